@@ -83,6 +83,8 @@ let targets: [Target] =
             shim("CFileSystem"),
             shim("CRegularExpression", ["CRE2"]),
             shim("CSystem"),
+            target("ByteSlices"),
+            target("FileSystem", ["ByteSlices", "CFileSystem"]),
             target("EventLoop", ["ApusCore", "CSystem"]),
             target("Telemetry", ["ApusCore"]),
             target("CommandLineArguments", ["ApusCore"]),
@@ -93,17 +95,12 @@ let targets: [Target] =
         [
             target("MessageSchema"),
             program("generate-messages", ["MessageSchema"]),
-            target("KafkaPrimitives", ["ApusCore"]),
+            target("KafkaPrimitives", ["ApusCore", "ByteSlices"]),
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
             target("Configuration", ["ApusCore"]),
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
-        ])
-    + room(
-        "System",
-        [
-            target("FileSystem", ["CFileSystem", "KafkaPrimitives"])
         ])
     + room(
         "Storage",
@@ -282,7 +279,7 @@ let targets: [Target] =
             tests("Telemetry", ["ApusCore"]),
             tests("CommandLineArguments"),
             tests("RegularExpressions"),
-            tests("FileSystem", ["SimulatedStorage", "KafkaPrimitives"]),
+            tests("FileSystem", ["ByteSlices", "SimulatedStorage"]),
         ])
     + room(
         "Formats",
@@ -290,7 +287,7 @@ let targets: [Target] =
             tests("KafkaPrimitives", ["ApusCore"]),
             tests("MessageSchema", ["generate-messages"]),
             tests(
-                "KafkaProtocol", ["KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
+                "KafkaProtocol", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
                 resources: [.copy("Golden")]),
             tests(
                 "KafkaStoredMessages", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],

@@ -1,5 +1,5 @@
+public import ByteSlices
 import Glibc
-public import KafkaPrimitives
 
 /// Small files that are read and replaced as a whole, such as checkpoints.
 extension FileSystemPort {

@@ -1,5 +1,5 @@
+public import ByteSlices
 public import Glibc
-public import KafkaPrimitives
 
 /// Pieces of memory to write to a file with one system call.
 ///

@@ -1,4 +1,4 @@
-public import KafkaPrimitives
+public import ByteSlices
 
 /// An open file with positional reads and writes. It is closed when the last reference to it is released.
 ///

@@ -1,5 +1,5 @@
+import ByteSlices
 import FileSystem
-import KafkaPrimitives
 import SimulatedStorage
 import Testing
 

@@ -1,7 +1,7 @@
+import ByteSlices
 import FileSystem
 import Foundation
 import Glibc
-import KafkaPrimitives
 import Testing
 
 @Suite("POSIX file system")

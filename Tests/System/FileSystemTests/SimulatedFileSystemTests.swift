@@ -1,6 +1,6 @@
+import ByteSlices
 import FileSystem
 import Glibc
-import KafkaPrimitives
 import SimulatedStorage
 import Testing
 

@@ -27,24 +27,6 @@ public protocol RegionFile: AnyObject, Sendable {
     func isResident(at offset: Int64) -> Bool
 }
 
-/// The value of a `records` field: null, bytes in memory, or a part of a file.
-///
-/// Decoding returns only `null` and `bytes`.
-public enum RecordsPayload: Sendable, Equatable {
-    case null
-    case bytes(ByteSlice)
-    case file(FileRegion)
-
-    /// The length in bytes; 0 for null.
-    public var count: Int {
-        switch self {
-        case .null: 0
-        case .bytes(let slice): slice.count
-        case .file(let region): region.count
-        }
-    }
-}
-
 extension FileRegion: Equatable {
     /// Whether both are the same part of the same open file.
     public static func == (lhs: FileRegion, rhs: FileRegion) -> Bool {
