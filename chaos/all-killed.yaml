@@ -1,4 +1,4 @@
-# The time counts from the start of the nodes.
+# The recovery time is measured from the restart of the nodes.
 summary: All nodes are killed at the same moment, and started again after a second.
 topics:
   - name: orders

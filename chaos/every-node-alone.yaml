@@ -1,5 +1,5 @@
-# No node hears another for longer than every timeout there is; clients reach them all. Nobody may acknowledge anything,
-# and whoever led must not have acknowledged what the next leader does not have.
+# The nodes cannot reach each other for longer than all timeouts, but clients reach them all. No node may acknowledge a
+# record during that time, and the next leader must have every acknowledged record.
 summary: All links between nodes are cut for twelve seconds, while clients reach every node.
 topics:
   - name: orders

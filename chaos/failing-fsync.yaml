@@ -1,4 +1,4 @@
-# After a failed sync nobody knows what the disk has: the broker must not go on as if nothing had happened.
+# After a failed fsync the contents of the disk are unknown, so the broker must stop using the log directory.
 summary: Syncing fails on the busiest leader, whose topic is synced for every batch.
 topics:
   - name: orders

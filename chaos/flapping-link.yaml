@@ -1,4 +1,4 @@
-# Shorter than any timeout, again and again: nothing should be elected for it, and nothing lost.
+# Each interruption is shorter than all timeouts. It should not cause an election or lose a record.
 summary: The busiest leader's links fail for 300 ms once a second, and then all its connections are reset.
 topics:
   - name: orders

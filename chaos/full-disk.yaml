@@ -1,4 +1,4 @@
-# A broker whose log directory fails leaves its partitions to others; it comes back when there is room.
+# Other brokers take over the partitions of a failed log directory. The broker returns when the disk has free space.
 summary: The disk of the busiest leader is full for eight seconds.
 topics:
   - name: orders

@@ -1,5 +1,5 @@
 # The members' requests wait until the coordinator is fenced, which takes broker.session.timeout.ms.
-summary: The coordinator of a consumer group stands still for twelve seconds.
+summary: The coordinator of a consumer group is paused for twelve seconds.
 topics:
   - name: orders
     partitions: 6

@@ -1,4 +1,4 @@
-# Brokers and controllers are processes of their own here, so that either can die alone: both die at once.
+# Brokers and controllers are separate processes here. A leader and the active controller are killed at the same time.
 summary: The busiest leader and the active controller are killed at the same moment.
 cluster:
   brokers: 3

@@ -1,4 +1,4 @@
-# Whoever is left has no quorum and no second replica: nothing may be acknowledged until the link is whole.
+# The remaining node has no quorum and no second replica. It must not acknowledge records until the links are restored.
 summary: Two of three nodes, the controller among them, are cut off from the third node and from all clients.
 topics:
   - name: orders

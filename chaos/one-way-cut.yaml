@@ -1,5 +1,5 @@
-# It hears its followers' requests and the controller's answers do arrive; what it says is lost.
-summary: What the busiest leader sends to other nodes and to clients is lost, while it hears them all.
+# The leader receives data from its followers and the controller, but everything that it sends is lost.
+summary: Everything that the busiest leader sends to nodes and clients is lost, but it still receives their data.
 topics:
   - name: orders
     partitions: 6

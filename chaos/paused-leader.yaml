@@ -1,5 +1,5 @@
-# A stopped process keeps its connections open and answers nothing, as one in a long collection of garbage does.
-summary: The busiest leader stands still for twelve seconds and then goes on as if nothing had happened.
+# A stopped process keeps its connections open and does not respond, as in a long garbage collection pause.
+summary: The busiest leader is paused for twelve seconds and then resumes.
 topics:
   - name: orders
     partitions: 6

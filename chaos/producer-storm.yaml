@@ -1,4 +1,4 @@
-summary: Thirty producers more begin to write, and in their midst the busiest leader is killed.
+summary: The busiest leader is killed while thirty more producers begin to write.
 topics:
   - name: orders
     partitions: 12

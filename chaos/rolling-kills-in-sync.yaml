@@ -1,5 +1,5 @@
-# As rolling-kills, but the next node dies only when all replicas are in sync: a cluster that takes long to start has the
-# time it needs, which makes this the one to compare clusters with.
+# Like rolling-kills, but the next node is killed only when all replicas are in sync. Use this scenario to compare
+# clusters, because it also waits for nodes that start slowly.
 summary: Three nodes are killed with kill -9 in turn, the next one when the last is in sync again.
 topics:
   - name: orders

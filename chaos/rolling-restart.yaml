@@ -1,4 +1,4 @@
-# What an upgrade does: SIGTERM, a new process, and on to the next node when all replicas are in sync again.
+# As in an upgrade, each node receives SIGTERM and is restarted. The next node follows when all replicas are in sync.
 summary: Every node is restarted in turn under load, and no client sees an error.
 topics:
   - name: orders

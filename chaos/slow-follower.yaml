@@ -1,4 +1,4 @@
-# acks=all waits for it as long as it is in sync; after replica.lag.time.max.ms it is not any more.
+# acks=all waits for the follower while it is in the ISR. The leader removes it after replica.lag.time.max.ms.
 summary: A follower's links become slow, first a little, then so much that it cannot keep up.
 cluster:
   config:

@@ -1,5 +1,6 @@
-# Who would notice is cut off too: the next controller counts the silence from the last word of the one before it.
-summary: The zone of the active controller falls silent, with all that nodes and clients have open there.
+# The active controller is cut off too. The next controller measures session timeouts from its last contact with the
+# previous one.
+summary: The zone of the active controller is cut off from all other nodes and from the clients.
 topics:
   - name: orders
     partitions: 12

@@ -1,5 +1,5 @@
-# Nothing closes a connection: only silence tells. The session timeout is Kafka's default, 9 s.
-summary: One zone falls silent, with all that nodes and clients have open there.
+# The connections stay open, so only a timeout detects the failure. The session timeout is Kafka's default, 9 s.
+summary: One zone is cut off from all other nodes and from the clients.
 topics:
   - name: orders
     partitions: 12

@@ -22,10 +22,11 @@ part() { # part NAME COMMAND...
     return $status
 }
 
+part "settings" python3 scripts/settings.py
 part "build" "$swift" build --build-tests
 part "tests of targets" "$swift" test --disable-xctest --skip-build
 # Like the simulator's new seeds, the requests depend only on the commit.
 seed=$((16#$(git rev-parse HEAD 2>/dev/null | cut -c1-8 || echo 1)))
-part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --seconds 45 --seed "$seed"
+part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --seconds 60 --seed "$seed"
 part "real clients and Kafka's tools" scripts/compatibility.sh -n 3 -m "not long"
 part "whole clusters in virtual time" scripts/simulate.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks repository rules: sizes, names, forbidden constructs, and required files of every target.
+"""Checks repository rules: sizes, names, wording, forbidden constructs, and required files of every target.
 
 Prints one line for each violation and exits with 1 if there are any. Generated files may have any size.
 """
@@ -23,6 +23,8 @@ FORBIDDEN = [
     (re.compile(r"\bfatalError\("), "use preconditionFailure or a typed error"),
     (re.compile(r"\bcatch \{\s*\}"), "an empty catch hides an error"),
 ]
+VAGUE = re.compile(r"\b(?:nobody|somebody|whoever)\b|(?<!there) is no (?!longer\b|more\b)", re.I)
+UNNAMED_TEST = re.compile(r'^ *@Test\b(?!\(\s*")', re.M)
 
 
 def tracked(*patterns: str) -> list[str]:
@@ -98,6 +100,23 @@ def check_targets() -> list[str]:
     return found
 
 
+def check_wording() -> list[str]:
+    """Vague words in any text, and tests without a description."""
+    found = []
+    for path in tracked("*.swift", "*.md", "*.py", "*.sh", "*.yaml", "*.properties", "*.mutant", "*.c", "*.h"):
+        if ROOT / path == Path(__file__).resolve():
+            continue
+        text = (ROOT / path).read_text(encoding="utf-8")
+        rules = [(VAGUE, 'name the subject, and write "is not a"')]
+        if path.endswith(".swift"):
+            rules.append((UNNAMED_TEST, 'write @Test("behaviour in plain words") func name()'))
+        for pattern, advice in rules:
+            for match in pattern.finditer(text):
+                number = text.count("\n", 0, match.start()) + 1
+                found.append(f"{path}:{number}: {match[0].strip()}: {advice}")
+    return found
+
+
 def check_merges() -> list[str]:
     """Merges that were committed with their conflicts."""
     command = ["git", "grep", "-nIE", "^(<<<<<<<|>>>>>>>) "]
@@ -112,7 +131,7 @@ def main() -> int:
         allowed = {entry for entry in entries if entry}
     swift = [path for path in tracked("*.swift") if "/Generated/" not in path]
     found = [violation for path in swift for violation in check_swift(path, allowed)]
-    found += check_allow_list(swift, allowed) + check_targets() + check_merges()
+    found += check_allow_list(swift, allowed) + check_targets() + check_wording() + check_merges()
     print("\n".join(found) if found else f"{len(swift)} files comply with the rules")
     return 1 if found else 0
 

@@ -14,7 +14,7 @@ import Synchronization
 final class LoadedProducer: @unchecked Sendable {
     // Unchecked: everything is accessed on the loop only, and read when the loop has stopped using it.
     private let cluster: ClusterClient
-    private let producer: TransactionalProducer
+    private let producer: TransactionRunner
     private let draft: TransactionDraft
     private let pause: Interval
     private var isStopping = false
@@ -29,7 +29,7 @@ final class LoadedProducer: @unchecked Sendable {
 
     init(number: Int, partitions: [TopicPartition], size: Int, pause: Interval, _ cluster: ClusterClient) {
         self.cluster = cluster
-        self.producer = TransactionalProducer("load-\(number)", timeout: .seconds(30), cluster: cluster)
+        self.producer = TransactionRunner("load-\(number)", timeout: .seconds(30), cluster: cluster)
         self.pause = pause
         let value = [UInt8](repeating: 120, count: size).withUnsafeBytes { ByteSlice(copying: $0) }
         var draft = TransactionDraft()

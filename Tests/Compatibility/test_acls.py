@@ -1,6 +1,7 @@
 """ACLs: nodes with certificates, clients with minimal permissions, and the tools of Kafka and Apus."""
 
 import pathlib
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -90,6 +91,48 @@ def test_denials_are_logged_with_who_what_and_why(cluster, admin):
     lines = [line for node in range(3) for line in log(cluster, node).splitlines() if "outcome=denied" in line]
     assert any("CN=bob" in line and "address=127.0.0.1" in line and "TOPIC:orders" in line and "operation=" in line
                and "api=" in line and "rule=" in line for line in lines), lines[:5]
+
+
+def changes(cluster):
+    """The principal, API, resources, outcome and rule of each logged change."""
+    lines = [line for node in range(3) for line in log(cluster, node).splitlines() if " resources=" in line]
+    entries = [dict(word.split("=", 1) for word in shlex.split(line) if "=" in word) for line in lines]
+    assert {entry["address"] for entry in entries} == {"127.0.0.1"}
+    return [tuple(entry[name] for name in ("principal", "api", "resources", "outcome", "rule")) for entry in entries]
+
+
+def test_changes_are_logged_with_the_deciding_rule(cluster, admin, apus):
+    def run(user, *arguments):
+        return subprocess.run([apus, *arguments, "--bootstrap-server", cluster.tls, "--tls-ca", cluster.authority,
+                               "--tls-identity", cluster.folder / f"{user}.pem"], check=True, capture_output=True, text=True).stdout
+
+    acl = allowing("alice", AclOperation.ALL, "audited")
+    admin.create_acls([acl])[acl].result(10)
+    # A node that knows the topic also knows the older ACL.
+    create_topic(admin, NewTopic("audited", 2, 3))
+    alice = AdminClient(settings(cluster, "alice"))
+    wait_until(lambda: "audited" in alice.list_topics(timeout=10).topics, 10, "alice sees the topic")
+    consumer = Consumer(settings(cluster, "admin") | {"group.id": "audit"})
+    consumer.commit(offsets=[TopicPartition("audited", 0, 0), TopicPartition("orders", 0, 0)], asynchronous=False)
+    consumer.close()
+    [deletion] = alice.delete_records([TopicPartition("audited", 0, 0)]).values()
+    deletion.result(20)
+    run("admin", "groups", "delete-offsets", "--group", "audit", "--topic", "audited")
+    admin.delete_consumer_groups(["audit"])["audit"].result(20)
+    assert admin.delete_consumer_groups(["unknown"])["unknown"].exception(20)
+    alice.delete_topics(["audited"])["audited"].result(20)
+    rule = run("admin", "acls", "explain", "User:CN=alice", "delete", "topic:audited").strip().removeprefix("allowed: ")
+    logged = changes(cluster)
+    for change in [
+        ("User:CN=admin", "CreateAcls", "acl:TOPIC:audited:User:CN=alice", "succeeded", "super user"),
+        ("User:CN=admin", "CreateTopics", "topic:audited", "succeeded", "super user"),
+        ("User:CN=alice", "DeleteRecords", "topic:audited", "succeeded", rule),
+        ("User:CN=admin", "OffsetDelete", "group:audit,topic:audited", "succeeded", "super user"),
+        ("User:CN=admin", "DeleteGroups", "group:audit", "succeeded", "super user"),
+        ("User:CN=admin", "DeleteGroups", "group:unknown", "GROUP_ID_NOT_FOUND", "super user"),
+        ("User:CN=alice", "DeleteTopics", "topic:audited", "succeeded", rule),
+    ]:
+        assert change in logged, "\n".join(map(str, logged))
 
 
 def test_a_forwarded_request_is_judged_by_its_sender(cluster, admin):

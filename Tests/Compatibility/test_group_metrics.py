@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import socket
 import tempfile
 import urllib.request
 import uuid
@@ -42,6 +43,15 @@ def lags(cluster, group):
     """Partition and lag of each series of the group."""
     return sorted((labels["topic"], int(labels["partition"]), value)
                   for labels, value in samples(cluster, "apus_group_lag_records") if labels["group"] == group)
+
+
+def test_scrapers_that_disconnect_before_the_response_do_no_harm(measured):
+    port = measured.port + 250
+    for _ in range(2):
+        with socket.create_connection(("127.0.0.1", port)) as scraper:
+            scraper.sendall(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n" * 2)
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=40) as answer:
+        assert b"apus_" in answer.read()
 
 
 def test_lag_and_rebalances(measured):

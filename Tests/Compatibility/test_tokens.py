@@ -349,7 +349,7 @@ class TokenClient(Raw):
 
 def answers(port):
     """What a broker answers to token requests of all kinds and versions."""
-    alice, admin, nobody = TokenClient(port, "alice"), TokenClient(port, "admin"), TokenClient(port + 200)
+    alice, admin, anonymous = TokenClient(port, "alice"), TokenClient(port, "admin"), TokenClient(port + 200)
     told = []
     for version in (1, 2, 3):
         usual, secret = alice.create(version, ["User:bob"])
@@ -357,7 +357,7 @@ def answers(port):
         name = alice.last[0]
         told.append(alice.create(version, lifetime=5000)[0])
         told.append(alice.create(version, ["Group:bob"])[0])
-        told.append(nobody.create(version)[0])
+        told.append(anonymous.create(version)[0])
         if version >= 3:
             told.append(alice.create(version, owner="User:bob")[0])
             told.append(alice.create(version, owner="User:alice")[0])
@@ -365,12 +365,12 @@ def answers(port):
         # Kafka's brokers and controllers know a new token slightly later, and forget a removed one slightly later.
         last = admin.last[0] if version >= 3 else alice.last[0]
         wait_until(lambda: admin.sees(last), 20, "the tokens are known")
-        for client in (alice, admin, nobody):
+        for client in (alice, admin, anonymous):
             told += [client.describe(version, owners) for owners in (None, [], ["User:alice"], ["User:bob", "User:carol"])]
         for key in (39, 40):
             told.append((key, alice.change(key, min(version, 2), b"wrong", 1000)))
             told.append((key, admin.change(key, min(version, 2), secret, 1000)))
-            told.append((key, nobody.change(key, min(version, 2), secret, 1000)))
+            told.append((key, anonymous.change(key, min(version, 2), secret, 1000)))
             told.append((key, alice.change(key, min(version, 2), secret, 600_000)))
         told.append(alice.change(40, min(version, 2), secret, -1))
         wait_until(lambda: not alice.sees(name), 20, "the token is gone")

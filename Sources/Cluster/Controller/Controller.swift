@@ -1,7 +1,7 @@
 package import ApusCore
 package import ClusterMetadata
 package import KafkaStoredMessages
-import Quotas
+package import Quotas
 import StateMachine
 
 /// The active controller of a cluster. It decides about brokers, topics, leaders and configs.
@@ -116,5 +116,40 @@ package struct Controller: ReplicatedStateMachine {
         let key = TopicName.collisionKey(name)
         self.collisions[key]?.remove(name)
         if self.collisions[key]?.isEmpty == true { self.collisions[key] = nil }
+    }
+}
+
+/// Additional input of a command.
+package struct ControllerContext: Sendable {
+    /// The current time.
+    package var now: Instant
+    /// The wall clock, for stored timestamps.
+    package var time: Timestamp
+    /// The log end offset, where the first record of the command will be written.
+    package var appendOffset: Offset
+    /// The version of the request.
+    package var apiVersion: Int16
+    /// New topics whose configs the client may not see.
+    package var hiddenConfigurations: Set<String> = []
+    /// The client whose quota applies; nil for none.
+    package var client: QuotaClient?
+
+    package init(now: Instant, time: Timestamp, appendOffset: Offset, apiVersion: Int16 = .max) {
+        self.now = now
+        self.time = time
+        self.appendOffset = appendOffset
+        self.apiVersion = apiVersion
+    }
+}
+
+/// An error response with Kafka's code and message.
+package struct ControllerError: Error, Equatable, Sendable {
+    package let code: ErrorCode
+    /// Kafka's error message; nil if Kafka sends none.
+    package let message: String?
+
+    package init(_ code: ErrorCode, _ message: String? = nil) {
+        self.code = code
+        self.message = message
     }
 }

@@ -1,3 +1,4 @@
+public import ApusCore
 public import KafkaPrimitives
 
 /// A request of the Kafka protocol.
@@ -8,4 +9,21 @@ public protocol KafkaRequest: KafkaMessage {
 }
 
 /// A response of the Kafka protocol.
-public protocol KafkaResponse: KafkaMessage {}
+public protocol KafkaResponse: KafkaMessage {
+    /// Calls `report` with the top-level error code and with that of every entry, including `noError`.
+    func reportErrors(_ report: (ErrorCode) -> Void)
+}
+
+/// A response with a top-level error code. The conformances are generated.
+public protocol WholeErrorResponse: KafkaResponse {
+    var errorCode: ErrorCode { get set }
+}
+
+/// A response with a throttle time. The conformances are generated.
+public protocol ThrottledResponse: KafkaResponse {
+    /// The first version with a throttle time if that is the first field; nil if another field precedes it.
+    static var beginsWithThrottleTimeFrom: Int16? { get }
+
+    /// In milliseconds. It is not encoded in versions without this field.
+    var throttleTimeMs: Int32 { get set }
+}

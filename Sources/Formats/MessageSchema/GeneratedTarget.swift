@@ -25,7 +25,7 @@ public struct GeneratedTarget: Sendable {
     package func messages() throws -> [(folder: String, message: MessageDefinition)] {
         let schemas = self.folder.appending(path: "Schemas")
         return try Self.files(below: schemas).flatMap { path in
-            guard path.hasSuffix(".schema") else { throw SchemaError("\(path) is no schema") }
+            guard path.hasSuffix(".schema") else { throw SchemaError("\(path) is not a schema") }
             let text = try String(contentsOf: schemas.appending(path: path), encoding: .utf8)
             let folder = path.split(separator: "/").dropLast().joined(separator: "/")
             do {
@@ -36,7 +36,7 @@ public struct GeneratedTarget: Sendable {
         }
     }
 
-    /// What is stored is compared by those who replay it.
+    /// Stored messages are equatable, because replay compares them.
     private func prepared(_ message: MessageDefinition) -> MessageDefinition {
         var message = message
         if self.catalog == .metadataRecords { message.isEquatable = true }
@@ -52,7 +52,10 @@ public struct GeneratedTarget: Sendable {
             files[path] = MessageRenderer(try MessageLayout(message)).source()
         }
         switch self.catalog {
-        case .apiTable: files["APITable+Rows.swift"] = CatalogRenderer.apiTable(messages.map(\.message))
+        case .apiTable:
+            files["APITable+Rows.swift"] = CatalogRenderer.apiTable(messages.map(\.message))
+            files["KafkaResponse+Fields.swift"] = ResponseRenderer.source(
+                try messages.map { try MessageLayout($0.message) })
         case .metadataRecords:
             files["Metadata/MetadataRecord.swift"] = CatalogRenderer.metadataRecords(messages.map(\.message))
             files["StoredMessages.swift"] = CatalogRenderer.storedMessages(messages.map(\.message))
@@ -94,5 +97,31 @@ public struct GeneratedTarget: Sendable {
         guard FileManager.default.fileExists(atPath: folder.path) else { return [] }
         return try FileManager.default.subpathsOfDirectory(atPath: folder.path)
             .filter { $0.hasSuffix(".swift") || $0.hasSuffix(".schema") }.sorted()
+    }
+}
+
+extension GeneratedTarget {
+    /// The file with the schemas that later changes must be compatible with.
+    private var baseline: URL { self.folder.appending(path: "Schemas/promised.baseline") }
+
+    /// The changes that are incompatible with the baseline; empty if there is no baseline yet.
+    public func brokenPromises() throws -> [String] {
+        guard FileManager.default.fileExists(atPath: self.baseline.path) else { return [] }
+        let text = try String(contentsOf: self.baseline, encoding: .utf8)
+        let promised = try SchemaParser.messages(in: text)
+        return SchemaEvolution(from: promised, to: try self.messages().map(\.message)).problems
+    }
+
+    /// Makes the schemas as they are the baseline; returns whether it changed.
+    public func promise() throws -> Bool {
+        let schemas = self.folder.appending(path: "Schemas")
+        var text =
+            "# What has been promised. `swift run generate-messages --promise` writes it; see MessageSchema/README.md.\n"
+        for path in try Self.files(below: schemas) {
+            text += "\n" + (try String(contentsOf: schemas.appending(path: path), encoding: .utf8))
+        }
+        let before = FileManager.default.contents(atPath: self.baseline.path)
+        try Data(text.utf8).write(to: self.baseline)
+        return before != Data(text.utf8)
     }
 }

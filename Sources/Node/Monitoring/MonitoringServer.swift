@@ -18,8 +18,8 @@ package final class MonitoringServer: Sendable {
 
     /// The address of the listener, with the actual port if port 0 was configured.
     package let address: HTTPListenerAddress
-    // Created here and used only by the thread. Exceptions are `apus_http_stop`, which is thread-safe, and
-    // `apus_http_free`, which is called after the thread was joined.
+    // Created here and used only by the thread. Exceptions are `apus_http_stop` and `apus_http_wake`, which are
+    // thread-safe, and `apus_http_free`, which is called after the thread was joined.
     private nonisolated(unsafe) let server: OpaquePointer
     private let thread: WorkerThread
     private let handler: MonitoringHandler
@@ -33,13 +33,14 @@ package final class MonitoringServer: Sendable {
         _ address: HTTPListenerAddress, registry: MetricRegistry, logger: Logger = .disabled,
         health: @escaping @Sendable () -> HealthReport
     ) throws(MonitoringServerError) {
-        let handler = MonitoringHandler(registry: registry, logger: logger, health: health)
+        let handler = try MonitoringHandler(registry: registry, logger: logger, health: health)
         let server = try Self.listen(address, handler)
         do {
             // Starting a thread is a memory barrier, so the thread sees everything written before.
             nonisolated(unsafe) let handed = server
             self.thread = try WorkerThread(name: "apus-http") { apus_http_run(handed) }
         } catch {
+            handler.stop()
             apus_http_free(server)
             throw MonitoringServerError(code: .resources, message: "\(error)")
         }
@@ -56,6 +57,7 @@ package final class MonitoringServer: Sendable {
             return !isStopped
         }
         guard isFirst else { return }
+        self.handler.stop()
         apus_http_stop(self.server)
         self.thread.join()
         apus_http_free(self.server)
@@ -75,11 +77,13 @@ package final class MonitoringServer: Sendable {
         // The server object contains the handler and joins the thread before it is released.
         let server = apus_http_create(
             address.host.isEmpty ? nil : address.host, address.port, limits,
-            { handler, exchange in
-                guard let handler, let exchange else { return }
-                Unmanaged<MonitoringHandler>.fromOpaque(handler).takeUnretainedValue().answer(exchange)
+            { context, server, exchange in
+                guard let context, let server else { return }
+                let handler = Unmanaged<MonitoringHandler>.fromOpaque(context).takeUnretainedValue()
+                if let exchange { handler.answer(exchange, of: server) } else { handler.sendFinished() }
             }, Unmanaged.passUnretained(handler).toOpaque(), &number)
         guard let server else {
+            handler.stop()
             throw MonitoringServerError(
                 code: .address, message: "cannot listen for HTTP on \(address): \(String(cString: strerror(number)))")
         }

@@ -5,10 +5,10 @@ package enum Mechanism: String, Hashable, Sendable, CaseIterable {
     case scramSHA512 = "SCRAM-SHA-512"
     /// Kerberos.
     case gssapi = "GSSAPI"
-    /// Only for clients. Nodes and the tools of Apus cannot authenticate with tokens.
+    /// Tokens of an identity provider.
     case oauthBearer = "OAUTHBEARER"
 
-    /// The mechanisms with which this process can authenticate to other nodes.
+    /// The mechanisms with which the commands of Apus can authenticate.
     package static let ofClients: [Mechanism] = Self.withPassword + [.gssapi]
     /// The mechanisms with user name and password.
     package static let withPassword: [Mechanism] = [.plain, .scramSHA256, .scramSHA512]

@@ -1,5 +1,7 @@
 import ApusCore
 package import CommandLineArguments
+import Configuration
+import Glibc
 
 /// The program `apus`.
 package enum ApusProgram {
@@ -54,14 +56,23 @@ package enum ApusProgram {
     }
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        guard let name = parsed.path.first else {
+        guard !parsed.path.isEmpty else {
             // The parser accepts arguments without a command only if there is --version.
             terminal.line("apus \(self.version)")
             return 0
         }
-        guard let command = self.commands.first(where: { $0.declaration.name == name }) else {
-            preconditionFailure("the parser accepts only declared commands")
-        }
-        return try command.run(parsed, terminal)
+        return try Command.run(parsed.path[...], among: self.commands, parsed, terminal)
+    }
+}
+
+extension ApusProgram {
+    /// Uses the Kerberos configuration that KAFKA_OPTS specifies for Java, unless KRB5_CONFIG specifies another one.
+    ///
+    /// Call it before other threads exist, because they may read the environment.
+    package static func adoptJavaOptions() {
+        guard let options = getenv("KAFKA_OPTS"),
+            let file = JavaOption.value(of: "java.security.krb5.conf", in: String(cString: options))
+        else { return }
+        setenv("KRB5_CONFIG", file, 0)
     }
 }

@@ -41,7 +41,7 @@ enum DirectoryFileReader {
     private static func readNames(_ text: String) {
         if let folder = PartitionFolder(name: text) {
             let renamed = folder.renamed(to: .deleted, id: KafkaUUID(high: 1, low: 2))
-            precondition(PartitionFolder(name: renamed.name)?.state == .deleted, "\(renamed.name) is no folder's name")
+            precondition(PartitionFolder(name: renamed.name)?.state == .deleted, "\(renamed.name) is not a folder name")
         }
         _ = SegmentFileName.parse(text)
         _ = SnapshotID(fileName: text)

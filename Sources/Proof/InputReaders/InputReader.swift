@@ -38,6 +38,6 @@ extension ByteSlice {
         return (first, self.dropping(1))
     }
 
-    /// The bytes as text; what is no UTF-8 is replaced.
+    /// The bytes as text; invalid UTF-8 is replaced.
     var text: String { self.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
 }

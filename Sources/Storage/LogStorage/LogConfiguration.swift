@@ -25,10 +25,6 @@ package struct LogConfiguration: Hashable, Sendable {
     package var messageBytesMax = 1_048_588
     /// `message.timestamp.type`
     package var timestampType = TimestampType.createTime
-    /// `message.timestamp.before.max.ms`
-    package var timestampBeforeMaxMilliseconds: Int64 = .max
-    /// `message.timestamp.after.max.ms`
-    package var timestampAfterMaxMilliseconds: Int64 = 3_600_000
     /// `cleanup.policy`
     package var cleanupPolicy: CleanupPolicy = .delete
     /// `file.delete.delay.ms`: how long a deleted file keeps its `.deleted` name.

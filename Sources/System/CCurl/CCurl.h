@@ -27,7 +27,11 @@ static inline int apus_http_begin(void) { return (int)curl_global_init(CURL_GLOB
 
 /// Downloads a document by HTTP or HTTPS. Does not follow redirects. Returns NULL for success, otherwise an error
 /// message.
-static inline const char *apus_http_get(const char *url, long timeout_milliseconds, apus_http_document *document) {
+///
+/// If `form` is not empty, it is sent with POST, and with `user` and `password` for basic authentication.
+static inline const char *apus_http_fetch(
+    const char *url, const char *form, const char *user, const char *password, long timeout_milliseconds,
+    apus_http_document *document) {
     CURL *request = curl_easy_init();
     if (request == NULL) return "out of memory";
     curl_easy_setopt(request, CURLOPT_URL, url);
@@ -38,8 +42,17 @@ static inline const char *apus_http_get(const char *url, long timeout_millisecon
     curl_easy_setopt(request, CURLOPT_TIMEOUT_MS, timeout_milliseconds);
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, apus_http_receive);
     curl_easy_setopt(request, CURLOPT_WRITEDATA, document);
+    struct curl_slist *headers = NULL;
+    if (form[0] != 0) {
+        headers = curl_slist_append(NULL, "Accept: application/json");
+        curl_easy_setopt(request, CURLOPT_HTTPHEADER, headers);
+        curl_easy_setopt(request, CURLOPT_POSTFIELDS, form);
+        curl_easy_setopt(request, CURLOPT_USERNAME, user);
+        curl_easy_setopt(request, CURLOPT_PASSWORD, password);
+    }
     CURLcode result = curl_easy_perform(request);
     curl_easy_cleanup(request);
+    curl_slist_free_all(headers);
     return result == CURLE_OK ? NULL : curl_easy_strerror(result);
 }
 

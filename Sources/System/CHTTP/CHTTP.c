@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -20,8 +21,9 @@
 struct apus_http_server {
     struct event_base *base;
     struct evhttp *http;
-    struct event *stop_event;
-    int stop_descriptor;
+    struct event *wake_event;
+    int wake_descriptor;
+    atomic_bool is_stopping;
     uint16_t port;
     apus_http_handler handler;
     void *context;
@@ -29,13 +31,16 @@ struct apus_http_server {
 
 static void handle(struct evhttp_request *request, void *argument) {
     apus_http_server *server = argument;
-    server->handler(server->context, (apus_http_exchange *)request);
+    server->handler(server->context, server, (apus_http_exchange *)request);
 }
 
-static void end_loop(evutil_socket_t descriptor, short what, void *base) {
-    (void)descriptor;
+static void woken(evutil_socket_t descriptor, short what, void *argument) {
     (void)what;
-    event_base_loopbreak(base);
+    apus_http_server *server = argument;
+    eventfd_t count;
+    eventfd_read(descriptor, &count);
+    server->handler(server->context, server, NULL);
+    if (atomic_load(&server->is_stopping)) event_base_loopbreak(server->base);
 }
 
 static uint16_t port_of(int descriptor) {
@@ -78,13 +83,13 @@ apus_http_server *apus_http_create(
     }
     server->handler = handler;
     server->context = context;
-    server->stop_descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (server->stop_descriptor < 0) goto failed;
+    server->wake_descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (server->wake_descriptor < 0) goto failed;
     errno = ENOMEM;
     if (!(server->base = event_base_new())) goto failed;
     if (!(server->http = evhttp_new(server->base))) goto failed;
-    server->stop_event = event_new(server->base, server->stop_descriptor, EV_READ, end_loop, server->base);
-    if (!server->stop_event || event_add(server->stop_event, NULL) != 0) goto failed;
+    server->wake_event = event_new(server->base, server->wake_descriptor, EV_READ | EV_PERSIST, woken, server);
+    if (!server->wake_event || event_add(server->wake_event, NULL) != 0) goto failed;
     evhttp_set_max_headers_size(server->http, (ev_ssize_t)limits.header_bytes_max);
     evhttp_set_max_body_size(server->http, (ev_ssize_t)limits.body_bytes_max);
     evhttp_set_timeout(server->http, limits.idle_seconds_max);
@@ -114,17 +119,22 @@ void apus_http_run(apus_http_server *server) {
 }
 
 void apus_http_stop(apus_http_server *server) {
+    atomic_store(&server->is_stopping, 1);
+    apus_http_wake(server);
+}
+
+void apus_http_wake(apus_http_server *server) {
     uint64_t one = 1;
     // This fails only if the counter is at its maximum, and then the loop is already awake.
-    ssize_t written = write(server->stop_descriptor, &one, sizeof one);
+    ssize_t written = write(server->wake_descriptor, &one, sizeof one);
     (void)written;
 }
 
 void apus_http_free(apus_http_server *server) {
-    if (server->stop_event) event_free(server->stop_event);
+    if (server->wake_event) event_free(server->wake_event);
     if (server->http) evhttp_free(server->http);
     if (server->base) event_base_free(server->base);
-    if (server->stop_descriptor >= 0) close(server->stop_descriptor);
+    if (server->wake_descriptor >= 0) close(server->wake_descriptor);
     free(server);
 }
 

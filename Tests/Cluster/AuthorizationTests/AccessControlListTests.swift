@@ -37,7 +37,7 @@ import Testing
         return isAllowed
     }
 
-    @Test(arguments: UInt64(1)...40)
+    @Test("Decisions follow from the entries that are left", arguments: UInt64(1)...40)
     func decisionsFollowFromTheEntriesThatAreLeft(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let authorizer = Authorizer(superUsers: [], allowsWithoutEntries: false)
@@ -66,7 +66,8 @@ import Testing
         #expect(everyone.operations(allowedTo: subject, on: .topic, "abc", in: list) == .every)
     }
 
-    @Test func aChangeGivesAnotherStamp() {
+    @Test("A change gives another stamp")
+    func aChangeGivesAnotherStamp() {
         var list = EntryList(allow("bob", .read, "t")).list
         let copy = list
         #expect(copy.stamp === list.stamp)
@@ -75,7 +76,8 @@ import Testing
         #expect(copy != list)
     }
 
-    @Test func filtersChooseByPatternAndName() {
+    @Test("Filters choose by pattern and name")
+    func filtersChooseByPatternAndName() {
         let entries = [
             allow("bob", .read, "orders"), allow("bob", .read, "*"), allow("bob", .all, "ord", .prefixed),
             allow("bob", .read, "orders", .prefixed), deny("alice", .read, "payments"),
@@ -92,7 +94,8 @@ import Testing
         #expect(found(AccessControlFilter(resourceType: .group)) == [])
     }
 
-    @Test func addressesAreReadAndWritten() {
+    @Test("Addresses are read and written")
+    func addressesAreReadAndWritten() {
         let cases = [
             "::1": "0:0:0:0:0:0:0:1", "2001:db8::ff00:42:8329": "2001:db8:0:0:0:ff00:42:8329",
             "1:2:3:4:5:6:7:8": "1:2:3:4:5:6:7:8", "::ffff:1.2.3.4": "1.2.3.4", "127.0.0.1": "127.0.0.1",

@@ -55,36 +55,42 @@ func deny(
         return isAllowed
     }
 
-    @Test func aSuperUserMayDoWhatIsDeniedToAll() throws {
+    @Test("A super user may do what is denied to all")
+    func aSuperUserMayDoWhatIsDeniedToAll() throws {
         #expect(try self.may("admin", .write, "orders", deny("*", .all, "*")))
         #expect(try !self.may("Admin", .write, "orders"))
     }
 
-    @Test func anEntryThatDeniesAllTopicsBeatsOneThatAllowsTheTopic() throws {
+    @Test("An entry that denies all topics beats one that allows the topic")
+    func anEntryThatDeniesAllTopicsBeatsOneThatAllowsTheTopic() throws {
         #expect(try !self.may("bob", .read, "orders", allow("bob", .read, "orders"), deny("bob", .read, "*")))
         #expect(try !self.may("bob", .read, "orders", allow("bob", .read, "orders"), deny("*", .all, "ord", .prefixed)))
     }
 
-    @Test(arguments: [AccessOperation.read, .write, .delete, .alter])
+    @Test(
+        "A topic may be described by those who may use it", arguments: [AccessOperation.read, .write, .delete, .alter])
     func aTopicMayBeDescribedByThoseWhoMayUseIt(operation: AccessOperation) throws {
         #expect(try self.may("bob", .describe, "orders", allow("bob", operation, "orders")))
         #expect(try !self.may("bob", .describeConfigs, "orders", allow("bob", operation, "orders")))
     }
 
-    @Test func toAlterConfigsImpliesToDescribeThemAndNothingElseImplies() throws {
+    @Test("Only AlterConfigs implies DescribeConfigs")
+    func onlyAlterConfigsImpliesDescribeConfigs() throws {
         #expect(try self.may("bob", .describeConfigs, "orders", allow("bob", .alterConfigs, "orders")))
         for operation in [AccessOperation.create, .clusterAction, .alterConfigs, .idempotentWrite] {
             #expect(try !self.may("bob", .describe, "orders", allow("bob", operation, "orders")))
         }
     }
 
-    @Test func toDenyImpliesNothing() throws {
+    @Test("A denied operation implies no other")
+    func aDeniedOperationImpliesNoOther() throws {
         let entries = [allow("bob", .write, "orders"), deny("bob", .read, "orders")]
         #expect(try self.may("bob", .describe, "orders", entries[0], entries[1]))
         #expect(try !self.may("bob", .read, "orders", entries[0], entries[1]))
     }
 
-    @Test func everyOperationIsCoveredByAll() throws {
+    @Test("Every operation is covered by all")
+    func everyOperationIsCoveredByAll() throws {
         for code in Int8(3)...15 {
             let operation = AccessOperation(rawValue: code)
             #expect(try self.may("bob", operation, "orders", allow("bob", .all, "orders")))
@@ -94,7 +100,8 @@ func deny(
         }
     }
 
-    @Test func entriesOfOthersEndTheDefaultForResourcesWithoutEntries() throws {
+    @Test("Entries of others end the default for resources without entries")
+    func entriesOfOthersEndTheDefaultForResourcesWithoutEntries() throws {
         #expect(try self.may("alice", .read, "orders", permissive: true))
         #expect(try self.may("alice", .read, "orders", allow("bob", .read, "payments"), permissive: true))
         #expect(try !self.may("alice", .read, "orders", allow("bob", .read, "*"), permissive: true))
@@ -103,7 +110,8 @@ func deny(
             try self.may("alice", .read, "orders", allow("bob", .read, "orders", type: .group), permissive: true))
     }
 
-    @Test func theEveryoneEntryServesThoseWhoDidNotLogIn() throws {
+    @Test("The everyone entry serves those who did not log in")
+    func theEveryoneEntryServesThoseWhoDidNotLogIn() throws {
         #expect(try self.may("ANONYMOUS", .read, "orders", allow("*", .read, "orders")))
         let token = Authorizer.Subject(
             principal: Principal(type: "Robot", name: "r2"), host: try #require(HostAddress("10.0.0.1")))
@@ -111,14 +119,16 @@ func deny(
         #expect(self.authorizer.operations(allowedTo: token, on: .topic, "orders", in: list).allows(.read))
     }
 
-    @Test func hostsAreComparedAsJavaWritesThem() throws {
+    @Test("Hosts are compared as Java writes them")
+    func hostsAreComparedAsJavaWritesThem() throws {
         #expect(try !self.may("bob", .read, "t", from: "::1", allow("bob", .read, "t", host: "::1")))
         #expect(try self.may("bob", .read, "t", from: "::1", allow("bob", .read, "t", host: "0:0:0:0:0:0:0:1")))
         #expect(try self.may("bob", .read, "t", from: "::ffff:10.0.0.7", allow("bob", .read, "t", host: "10.0.0.7")))
         #expect(try !self.may("bob", .read, "t", from: "10.0.0.8", allow("bob", .read, "t", host: "10.0.0.7")))
     }
 
-    @Test func networksCoverTheirAddresses() throws {
+    @Test("Networks cover their addresses")
+    func networksCoverTheirAddresses() throws {
         let cases: [(String, String, Bool)] = [
             ("10.0.0.0/8", "10.255.1.2", true), ("10.0.0.0/8", "11.0.0.1", false),
             ("192.168.4.0/22", "192.168.7.255", true), ("192.168.4.0/22", "192.168.8.0", false),
@@ -134,7 +144,8 @@ func deny(
         }
     }
 
-    @Test func textIsComparedByteByByte() throws {
+    @Test("Text is compared byte by byte")
+    func textIsComparedByteByByte() throws {
         let composed = "caf\u{E9}"
         let decomposed = "cafe\u{301}"
         #expect(try !self.may(decomposed, .read, "t", allow(composed, .read, "t")))
@@ -142,7 +153,8 @@ func deny(
         #expect(try self.may("bob", .read, decomposed, allow("bob", .read, "cafe", .prefixed)))
     }
 
-    @Test func anyTopicWillDoForAnIdempotentProducerUnlessItIsDeniedToo() throws {
+    @Test("Any topic will do for an idempotent producer unless it is denied too")
+    func anyTopicWillDoForAnIdempotentProducerUnlessItIsDeniedToo() throws {
         func mayWriteSomewhere(_ entries: AccessControlEntry...) throws -> Bool {
             self.authorizer.allowsAny(
                 .write, by: try self.subject("bob"), on: .topic, in: EntryList(entries).list)
@@ -159,7 +171,8 @@ func deny(
         #expect(try !mayWriteSomewhere(allow("bob", .read, "orders")))
     }
 
-    @Test func theRuleThatDecidedIsNamed() throws {
+    @Test("The rule that decided is named")
+    func theRuleThatDecidedIsNamed() throws {
         let subject = try self.subject("bob")
         let entries = [allow("bob", .write, "orders"), deny("bob", .describe, "ord", .prefixed)]
         let list = EntryList(entries).list

@@ -32,26 +32,30 @@ extension ClientQuotaEntity {
         return usage
     }
 
-    @Test func tenSecondsOfAQuotaAreFreeAtOnce() {
+    @Test("Ten seconds of a quota are free at once")
+    func tenSecondsOfAQuotaAreFreeAtOnce() {
         var usage = Self.usage(.producerByteRate, 1000)
         #expect(usage.produced(10_000, by: Self.bob, now: Self.start) == .zero)
         #expect(usage.produced(1, by: Self.bob, now: Self.start) == .milliseconds(1))
     }
 
-    @Test func whatIsAboveTheQuotaIsWaitedOff() {
+    @Test("Usage above the quota is throttled")
+    func usageAboveTheQuotaIsThrottled() {
         var usage = Self.usage(.producerByteRate, 1000)
         #expect(usage.produced(20_000, by: Self.bob, now: Self.start) == .milliseconds(10_000))
         #expect(usage.produced(0, by: Self.bob, now: Self.start + .milliseconds(500)) == .milliseconds(9_500))
     }
 
-    @Test func useIsForgottenAfterElevenSeconds() {
+    @Test("Use is forgotten after eleven seconds")
+    func useIsForgottenAfterElevenSeconds() {
         var usage = Self.usage(.producerByteRate, 1000)
         #expect(usage.produced(20_000, by: Self.bob, now: Self.start) == .milliseconds(10_000))
         #expect(usage.produced(0, by: Self.bob, now: Self.start + .milliseconds(10_999)) > .zero)
         #expect(usage.produced(10_000, by: Self.bob, now: Self.start + .seconds(22)) == .zero)
     }
 
-    @Test func aThrottledFetchDoesNotCount() {
+    @Test("A throttled fetch does not count")
+    func aThrottledFetchDoesNotCount() {
         var usage = Self.usage(.consumerByteRate, 1000)
         #expect(usage.fetchBytesMax(of: Self.bob) == 10_000)
         #expect(usage.fetched(9_000, by: Self.bob, now: Self.start) == .zero)
@@ -59,7 +63,8 @@ extension ClientQuotaEntity {
         #expect(usage.fetched(1_000, by: Self.bob, now: Self.start) == .zero)
     }
 
-    @Test func aBatchLargerThanTheQuotaAllowsPassesAfterAPause() {
+    @Test("A batch larger than the quota allows passes after a pause")
+    func aBatchLargerThanTheQuotaAllowsPassesAfterAPause() {
         var usage = Self.usage(.consumerByteRate, 1000)
         #expect(usage.fetched(50, by: Self.bob, now: Self.start) == .zero)
         #expect(usage.fetched(50_000, by: Self.bob, now: Self.start) == .milliseconds(40_050))
@@ -68,7 +73,8 @@ extension ClientQuotaEntity {
         #expect(usage.fetched(50, by: Self.bob, now: later) == .milliseconds(40_050))
     }
 
-    @Test func theTimeOfRequestsMakesAClientWaitOneWindowAtMost() {
+    @Test("The time of requests makes a client wait one window at most")
+    func theTimeOfRequestsMakesAClientWaitOneWindowAtMost() {
         var usage = Self.usage(.requestPercentage, 1)
         usage.worked(for: .milliseconds(100), on: Self.bob, now: Self.start)
         #expect(usage.waitForTime(of: Self.bob, now: Self.start) == .zero)
@@ -78,7 +84,8 @@ extension ClientQuotaEntity {
         #expect(usage.waitForTime(of: Self.bob, now: Self.start) == .seconds(1))
     }
 
-    @Test func whatNoClientMayUseIsNeverComputedWithToADeadEnd() {
+    @Test("Extreme quotas do not overflow")
+    func extremeQuotasDoNotOverflow() {
         for rate in [0, -1, Double.nan, .infinity, .leastNonzeroMagnitude, .greatestFiniteMagnitude] {
             var usage = Self.usage(.producerByteRate, rate)
             let wait = usage.produced(1, by: Self.bob, now: Self.start)
@@ -89,6 +96,7 @@ extension ClientQuotaEntity {
     }
 
     @Test(
+        "The most specific quota counts",
         arguments: [
             // For each row, the existing quotas. The first one applies.
             [("bob", "app"), ("bob", "*")], [("bob", "*"), ("bob", nil)], [("bob", nil), ("*", "app")],
@@ -102,7 +110,8 @@ extension ClientQuotaEntity {
         #expect(usage.fetchBytesMax(of: Self.bob) == 1000)
     }
 
-    @Test func whoeverSharesAQuotaSharesItsUse() {
+    @Test("Clients that share a quota share its usage")
+    func clientsThatShareAQuotaShareItsUsage() {
         let other = QuotaClient(user: "bob", id: "other")
         let eve = QuotaClient(user: "eve", id: "app")
         for (user, client, shares) in [
@@ -118,7 +127,8 @@ extension ClientQuotaEntity {
         }
     }
 
-    @Test func aQuotaThatIsRemovedHoldsNobody() {
+    @Test("A removed quota throttles no client")
+    func aRemovedQuotaThrottlesNoClient() {
         var limits = ClientQuotaLimits(.producerByteRate, [("bob", nil, 1000)])
         limits.set(1, of: "connection_creation_rate", for: ClientQuotaEntity([.init(type: "ip", name: nil)]))
         limits.set(nil, of: "producer_byte_rate", for: .test(user: "bob", client: nil))

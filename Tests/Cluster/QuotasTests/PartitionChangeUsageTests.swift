@@ -22,7 +22,8 @@ import Testing
         return self.usage.change(count, &charge) ? .passes(wait: charge.wait) : .refused(wait: charge.wait)
     }
 
-    @Test mutating func aChangePassesWhileTokensAreLeftHoweverLargeItIs() {
+    @Test("A change passes while tokens are left however large it is")
+    mutating func aChangePassesWhileTokensAreLeftHoweverLargeItIs() {
         #expect(self.change(22) == .passes(wait: .zero))
         #expect(self.change(10) == .passes(wait: .zero))
         #expect(self.change(1) == .refused(wait: .seconds(5)))
@@ -30,18 +31,21 @@ import Testing
         #expect(self.change(1, after: .seconds(5)) == .passes(wait: .zero))
     }
 
-    @Test mutating func clientsThatDoNotKnowTheErrorOnlyWait() {
+    @Test("Clients that do not know the error only wait")
+    mutating func clientsThatDoNotKnowTheErrorOnlyWait() {
         #expect(self.change(32, isStrict: false) == .passes(wait: .seconds(5)))
         #expect(self.change(2, isStrict: false) == .passes(wait: .seconds(6)))
     }
 
-    @Test mutating func aBucketFillsUpToElevenSeconds() {
+    @Test("A bucket fills up to eleven seconds")
+    mutating func aBucketFillsUpToElevenSeconds() {
         #expect(self.change(22) == .passes(wait: .zero))
         #expect(self.change(23, after: .seconds(100)) == .passes(wait: .zero))
         #expect(self.change(1, after: .seconds(100)) == .refused(wait: .milliseconds(500)))
     }
 
-    @Test mutating func whoHasNoQuotaIsNeverRefused() {
+    @Test("A client without a quota is never refused")
+    mutating func aClientWithoutAQuotaIsNeverRefused() {
         var charge = PartitionChangeUsage.Charge(client: nil, isStrict: true, now: Self.start)
         #expect(self.usage.change(1_000_000, &charge) && self.usage.change(1, &charge))
         charge.client = QuotaClient(user: "eve", id: "app")

@@ -27,6 +27,16 @@ struct ConfigTreatmentTests {
         #expect(report.configuration?.warnings == report.warnings)
     }
 
+    @Test(
+        "Settings of share groups cause a warning at the start",
+        arguments: ["group.share.max.size=10", "share.coordinator.threads=2"])
+    func shareGroups(line: String) throws {
+        #expect(
+            try self.report(line).configuration?.warnings == [
+                "f:13: \(line) is ignored: share groups are not supported"
+            ])
+    }
+
     @Test("Unsupported settings that operators rely on prevent the start; all are reported at once")
     func refused() throws {
         let lines = """

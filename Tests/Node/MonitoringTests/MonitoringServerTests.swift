@@ -74,6 +74,23 @@ struct MonitoringServerTests {
         }
     }
 
+    @Test("health is answered while metrics are being read", .timeLimit(.minutes(1)))
+    func slowMetrics() throws {
+        let registry = MetricRegistry()
+        let server = try MonitoringServer(HTTPListenerAddress(host: "127.0.0.1", port: 0), registry: registry) {
+            HealthReport(isHealthy: true)
+        }
+        defer { server.stop() }
+        let port = server.address.port
+        registry.gauge("apus_healthy", "Waits for a health check.") {
+            let response = try? Self.exchange(
+                port: port, "GET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
+            return response?.hasPrefix("HTTP/1.1 200") == true ? 1 : 0
+        }
+        let metrics = try Self.get(server, "/metrics")
+        #expect(metrics.contains("apus_healthy 1"))
+    }
+
     @Test("health is 200 or 503 with a reason")
     func health() throws {
         let node = Node()

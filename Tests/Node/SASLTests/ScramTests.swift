@@ -88,7 +88,7 @@ struct ScramTests {
     func unknownUser() {
         let questions = (0..<2).map { _ in
             var server = Example.server()
-            return server.receive(Array("n,,n=nobody,r=abc".utf8)).text
+            return server.receive(Array("n,,n=absent,r=abc".utf8)).text
         }
         #expect(questions[0] == questions[1])
         let parts = questions[0].split(separator: ",")

@@ -202,3 +202,53 @@ package struct Admin: Sendable {
         }
     }
 }
+
+/// A description of the cluster.
+package struct DescribedCluster: Hashable, Sendable {
+    package var clusterID: String
+    package var controllerID: NodeID
+    /// Sorted by id. Includes fenced brokers if they were requested.
+    package var brokers: [BrokerEndpoint]
+    /// The fenced brokers.
+    package var fenced: Set<NodeID>
+
+    package init(clusterID: String, controllerID: NodeID, brokers: [BrokerEndpoint], fenced: Set<NodeID> = []) {
+        self.clusterID = clusterID
+        self.controllerID = controllerID
+        self.brokers = brokers
+        self.fenced = fenced
+    }
+}
+
+/// The result of ListOffsets for a partition.
+package struct ListedOffset: Hashable, Sendable {
+    /// `unknown` if no record has the requested timestamp or a later one.
+    package var offset: Offset
+    package var timestamp: Timestamp
+}
+
+/// A topic to create.
+package struct TopicDraft: Hashable, Sendable {
+    package struct Setting: Hashable, Sendable {
+        package var name: String
+        package var value: String
+
+        package init(name: String, value: String) {
+            self.name = name
+            self.value = value
+        }
+    }
+
+    package var name: String
+    /// Nil uses the cluster's `num.partitions`.
+    package var partitionCount: Int32?
+    /// Nil uses the cluster's `default.replication.factor`.
+    package var replicationFactor: Int16?
+    package var settings: [Setting] = []
+
+    package init(_ name: String, partitionCount: Int32? = nil, replicationFactor: Int16? = nil) {
+        self.name = name
+        self.partitionCount = partitionCount
+        self.replicationFactor = replicationFactor
+    }
+}

@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
@@ -193,5 +193,75 @@ final class AnyBrokerChannel: RequestChannelObserver {
             if self.nextCandidate >= self.candidates.count, self.round.end() { return self.refuseWaiting(reason) }
         }
         if !self.waiting.isEmpty { self.scheduleRetry() }
+    }
+}
+
+/// The order in which brokers are tried. A broker that is late with other requests may be cut off from the cluster and
+/// return outdated metadata, so it comes last.
+package struct BrokerPreference: Equatable, Sendable {
+    /// Brokers with late requests.
+    package private(set) var doubtful: Set<NodeID> = []
+    private var leftAt: Instant?
+
+    /// The minimum time between two switches: if all brokers are late, switching does not help.
+    private static let leaveInterval = Interval.seconds(2)
+
+    package init() {}
+
+    /// Called when requests to these brokers are late.
+    ///
+    /// - Parameters:
+    ///   - current: the broker in use.
+    ///   - brokers: all known brokers.
+    /// - Returns: whether to switch to another broker.
+    package mutating func areLate(
+        _ late: Set<NodeID>, asking current: BrokerEndpoint?, among brokers: [NodeID: BrokerEndpoint], now: Instant
+    ) -> Bool {
+        self.doubtful = late
+        guard let current, brokers.keys.contains(where: { !late.contains($0) }),
+            self.leftAt.map({ now - $0 >= Self.leaveInterval }) ?? true,
+            // Bootstrap servers have no id, so compare their address.
+            late.contains(where: { brokers[$0].map { $0.host == current.host && $0.port == current.port } ?? false })
+        else { return false }
+        self.leftAt = now
+        return true
+    }
+
+    /// The brokers in the given order, with late ones last.
+    package func sorted(_ brokers: [BrokerEndpoint]) -> [BrokerEndpoint] {
+        brokers.filter { !self.doubtful.contains($0.node) } + brokers.filter { self.doubtful.contains($0.node) }
+    }
+}
+
+/// The attempts to connect to all known brokers in turn. No side effects.
+package struct ConnectionRound: Equatable, Sendable {
+    /// How long an attempt may take, including TLS and the login. At first it is short, so that a broker that hangs does
+    /// not delay the others. It doubles after each round with slow attempts, because the line may be long.
+    package private(set) var patience = Self.patienceMin
+    private var wasSlow = false
+    private var areAllRefusals = true
+
+    private static let patienceMin = Interval.seconds(1)
+    private static let patienceMax = Interval.seconds(32)
+
+    package init() {}
+
+    /// An attempt had no result within `patience`. `failed` follows.
+    package mutating func wasTooSlow() {
+        self.wasSlow = true
+    }
+
+    /// An attempt failed.
+    ///
+    /// - Parameter isRefusal: whether retries are useless until the configuration changes.
+    package mutating func failed(isRefusal: Bool) {
+        self.areAllRefusals = self.areAllRefusals && isRefusal
+    }
+
+    /// All brokers were tried. Returns whether all of them refused this client.
+    package mutating func end() -> Bool {
+        defer { (self.wasSlow, self.areAllRefusals) = (false, true) }
+        if self.wasSlow { self.patience = min(self.patience + self.patience, Self.patienceMax) }
+        return self.areAllRefusals
     }
 }

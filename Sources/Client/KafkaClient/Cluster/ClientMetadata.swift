@@ -17,7 +17,7 @@ package struct BrokerEndpoint: Hashable, Sendable {
 }
 
 /// The metadata of a partition.
-package struct PartitionMetadata: Hashable, Sendable {
+package struct DescribedPartition: Hashable, Sendable {
     /// `none` without a leader.
     package var leader: NodeID
     package var leaderEpoch: LeaderEpoch
@@ -43,9 +43,9 @@ package struct TopicMetadata: Hashable, Sendable {
     package var id: TopicID
     package var isInternal: Bool
     /// Ordered by index, from 0.
-    package var partitions: [PartitionMetadata]
+    package var partitions: [DescribedPartition]
 
-    package init(name: String, id: TopicID, isInternal: Bool = false, partitions: [PartitionMetadata]) {
+    package init(name: String, id: TopicID, isInternal: Bool = false, partitions: [DescribedPartition]) {
         self.name = name
         self.id = id
         self.isInternal = isInternal
@@ -68,7 +68,7 @@ package struct ClientMetadata: Equatable, Sendable {
 
     package func name(of id: TopicID) -> String? { self.names[id] }
 
-    package func partition(_ topic: String, _ index: PartitionIndex) -> PartitionMetadata? {
+    package func partition(_ topic: String, _ index: PartitionIndex) -> DescribedPartition? {
         guard let partitions = self.topics[topic]?.partitions, partitions.indices.contains(Int(index.rawValue)) else {
             return nil
         }
@@ -97,11 +97,11 @@ package struct ClientMetadata: Equatable, Sendable {
 
     private mutating func apply(_ topic: MetadataResponse.MetadataResponseTopic, name: String) {
         let known = self.topics[name].flatMap { $0.id == topic.topicId ? $0 : nil }
-        var partitions: [PartitionMetadata] = []
+        var partitions: [DescribedPartition] = []
         for partition in topic.partitions.sorted(by: { $0.partitionIndex < $1.partitionIndex }) {
             // Partitions are missing if the broker is just learning about the topic.
             guard Int(partition.partitionIndex.rawValue) == partitions.count else { break }
-            var current = PartitionMetadata(
+            var current = DescribedPartition(
                 leader: partition.leaderId, leaderEpoch: partition.leaderEpoch, replicas: partition.replicaNodes,
                 isr: partition.isrNodes, offline: partition.offlineReplicas)
             if let known, known.partitions.indices.contains(partitions.count) {

@@ -147,3 +147,57 @@ package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked S
         return false
     }
 }
+
+/// The state of a partition that a consumer reads.
+final class ConsumerPartition {
+    let topic: String
+    let index: PartitionIndex
+    /// The start position, until its offset is known.
+    var start: StartPosition?
+    /// The next offset to fetch.
+    var position: Offset = 0
+    /// The leader epoch of the last record read.
+    var lastEpoch: LeaderEpoch = .unknown
+    /// Whether a request in flight contains the partition.
+    var isInFlight = false
+    var isPaused = false
+    var hasFailed = false
+    var retryAt: Instant?
+    var refusedEpoch: LeaderEpoch?
+    /// The follower that the leader recommended, and until when it is used.
+    var preferred: (node: NodeID, until: Instant)?
+    /// The end offset that was reported to the handler.
+    var reportedEnd: Offset?
+
+    init(topic: String, index: PartitionIndex, start: StartPosition) {
+        self.topic = topic
+        self.index = index
+        if case .offset(let offset) = start { self.position = offset } else { self.start = start }
+    }
+}
+
+/// How to handle the error of a partition in a Fetch or ListOffsets response.
+package enum FetchErrorAction: Hashable, Sendable {
+    case proceed
+    /// Retry with the same broker after the backoff.
+    case retry
+    /// Retry after a metadata update.
+    case findLeader
+    /// The position is out of range.
+    case reset
+    /// The error is permanent.
+    case fail
+
+    package init(_ code: ErrorCode) {
+        switch code {
+        case .noError: self = .proceed
+        case .offsetOutOfRange: self = .reset
+        case .notLeaderOrFollower, .fencedLeaderEpoch, .unknownLeaderEpoch, .leaderNotAvailable, .replicaNotAvailable,
+            .unknownTopicOrPartition, .unknownTopicID, .inconsistentTopicID, .kafkaStorageError, .networkException,
+            .brokerNotAvailable:
+            self = .findLeader
+        case .corruptMessage: self = .retry
+        default: self = code.isRetriable || code == .unknownServerError ? .retry : .fail
+        }
+    }
+}

@@ -64,9 +64,6 @@ struct GroupOffsets: Equatable, Sendable {
     /// The partitions with pending offsets, in ascending order.
     var sortedPendingPartitions: [Partition] { self.producers.keys.sorted() }
 
-    /// The producers with pending offsets, in no particular order.
-    var pendingProducers: some Collection<ProducerID> { self.pending.keys }
-
     mutating func commit(_ offset: CommittedOffset, topic: TopicNames.Number) {
         if self.topics[topic, default: PartitionOffsets()].set(offset) { self.count += 1 }
     }

@@ -22,7 +22,6 @@ package struct BrokerConfiguration: Hashable, Sendable {
     package let topicDefaults: TopicConfiguration
     package let offsetsTopic: InternalTopicConfiguration
     package let transactionTopic: InternalTopicConfiguration
-    package let shareStateTopic: InternalTopicConfiguration
     /// `apus.http.listener`: the address that serves metrics and health. An empty host means all interfaces.
     package let httpListener: HTTPListenerAddress?
     /// The values of all declared configs.
@@ -58,7 +57,6 @@ package struct BrokerConfiguration: Hashable, Sendable {
         self.topicDefaults = TopicConfiguration(layers: layers, overrides: [:])
         self.offsetsTopic = .offsets(settings)
         self.transactionTopic = .transactions(settings)
-        self.shareStateTopic = .shareState(settings)
         self.httpListener = try check.httpListener()
         try check.quorum(self.quorum, nodeID: self.nodeID, roles: roles)
         try check.relations()
@@ -101,4 +99,16 @@ package struct BrokerConfiguration: Hashable, Sendable {
         }
         return layers
     }
+}
+
+/// The roles of a node: `process.roles`.
+package struct NodeRoles: OptionSet, Hashable, Sendable {
+    package let rawValue: UInt8
+
+    package init(rawValue: UInt8) {
+        self.rawValue = rawValue
+    }
+
+    package static let broker = NodeRoles(rawValue: 1)
+    package static let controller = NodeRoles(rawValue: 2)
 }

@@ -22,13 +22,4 @@ package struct InternalTopicConfiguration: Hashable, Sendable {
             segmentBytes: settings.int("transaction.state.log.segment.bytes"),
             minInsyncReplicas: settings.int("transaction.state.log.min.isr"))
     }
-
-    /// `__share_group_state`.
-    static func shareState(_ settings: ConfigSettings) -> InternalTopicConfiguration {
-        InternalTopicConfiguration(
-            partitionCount: Int32(clamping: settings.integer("share.coordinator.state.topic.num.partitions")),
-            replicationFactor: Int16(clamping: settings.integer("share.coordinator.state.topic.replication.factor")),
-            segmentBytes: settings.int("share.coordinator.state.topic.segment.bytes"),
-            minInsyncReplicas: settings.int("share.coordinator.state.topic.min.isr"))
-    }
 }

@@ -15,11 +15,6 @@ package struct ListenerPlan: Hashable, Sendable {
     /// The protocols of all known listener names, including those of other nodes.
     package var securityProtocols: [String: SecurityProtocol]
 
-    /// The security protocol for connections to controllers.
-    package var controllerSecurityProtocol: SecurityProtocol? {
-        self.controllerNames.first.flatMap { self.securityProtocols[$0] }
-    }
-
     /// Whether `listener` is a controller listener.
     package func isController(_ listener: ListenerEndpoint) -> Bool {
         self.controllerNames.contains(listener.name)

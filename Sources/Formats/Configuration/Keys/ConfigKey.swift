@@ -78,3 +78,91 @@ package struct ConfigKey: Hashable, Sendable {
         return String(scalars[first...last])
     }
 }
+
+extension ConfigKey {
+    /// Describes valid values for the end of an error message: `an integer of at least 1`.
+    package var expectation: String {
+        switch self.validator {
+        case .any: self.typeExpectation
+        case .atLeast(let low): "\(self.typeExpectation) of at least \(low)"
+        case .between(let low, let high): "\(self.typeExpectation) from \(low) to \(high)"
+        case .fraction(let low, let high): "a number from \(low) to \(high)"
+        case .gzipLevel: "an integer from 1 to 9, or -1"
+        case .oneOf(let allowed), .oneOfIgnoringCase(let allowed): "one of \(allowed.joined(separator: ", "))"
+        case .nonEmptyString: "a non-empty string"
+        case .list(let allowed, let emptyAllowed):
+            (allowed.isEmpty ? "distinct values" : "distinct values of \(allowed.joined(separator: ", "))")
+                + " separated by commas" + (emptyAllowed ? "" : ", at least one")
+        case .voters: "id@host:port entries separated by commas"
+        case .endpoints: "host:port entries separated by commas"
+        case .throttledReplicas: "* or partition:broker entries separated by commas"
+        case .principalMapping: "DEFAULT and RULE:pattern/replacement/[LU] entries separated by commas"
+        }
+    }
+
+    private var typeExpectation: String {
+        switch self.type {
+        case .boolean: "true or false"
+        case .int: "a 32-bit integer"
+        case .short: "a 16-bit integer"
+        case .long: "an integer"
+        case .double: "a number"
+        case .string, .password, .unknown: "a string"
+        case .javaClass: "a class name"
+        case .list: "values separated by commas"
+        }
+    }
+}
+
+/// The type of a config. The raw value is the same as in `DescribeConfigs`.
+///
+/// Source: `ConfigType` of the DescribeConfigs response, version 3 (KIP-569).
+package enum ConfigType: Int8, Hashable, Sendable, CaseIterable {
+    /// The config is not declared.
+    case unknown = 0
+    case boolean = 1
+    case string = 2
+    case int = 3
+    case short = 4
+    case long = 5
+    case double = 6
+    /// Values separated by commas.
+    case list = 7
+    /// The name of a Java class. It cannot be loaded.
+    case javaClass = 8
+    /// A secret, which is never shown or logged.
+    case password = 9
+
+    /// Kafka's name of the type.
+    package var name: String {
+        switch self {
+        case .unknown: "UNKNOWN"
+        case .boolean: "BOOLEAN"
+        case .string: "STRING"
+        case .int: "INT"
+        case .short: "SHORT"
+        case .long: "LONG"
+        case .double: "DOUBLE"
+        case .list: "LIST"
+        case .javaClass: "CLASS"
+        case .password: "PASSWORD"
+        }
+    }
+}
+
+/// The importance of a config, as in Kafka's documentation.
+package enum ConfigImportance: Hashable, Sendable {
+    case high
+    case medium
+    case low
+}
+
+/// How a broker config can be changed (KIP-226).
+package enum ConfigUpdateMode: String, Hashable, Sendable {
+    /// Only with a restart.
+    case readOnly = "read-only"
+    /// At runtime for single brokers.
+    case perBroker = "per-broker"
+    /// At runtime for single brokers and as the default of all brokers.
+    case clusterWide = "cluster-wide"
+}

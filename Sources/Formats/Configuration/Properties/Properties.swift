@@ -47,3 +47,31 @@ package struct Properties: Hashable, Sendable {
         self.latest.mapValues { self.entries[$0].value }
     }
 }
+
+/// A key with its value.
+package struct Property: Hashable, Sendable {
+    package var key: String
+    package var value: String
+    package var origin: PropertyOrigin
+
+    package init(key: String, value: String, origin: PropertyOrigin) {
+        self.key = key
+        self.value = value
+        self.origin = origin
+    }
+}
+
+/// Where a property was set, for error messages.
+package enum PropertyOrigin: Hashable, Sendable, CustomStringConvertible {
+    /// Line `line`, counted from 1, of `file`.
+    case file(String, line: Int)
+    /// `--override` on the command line.
+    case commandLine
+
+    package var description: String {
+        switch self {
+        case .file(let file, let line): "\(file):\(line)"
+        case .commandLine: "--override"
+        }
+    }
+}

@@ -85,3 +85,38 @@ package struct TopicConfiguration: Hashable, Sendable {
         self.uncleanLeaderElectionEnable = settings.boolean("unclean.leader.election.enable")
     }
 }
+
+/// The cleanup policy of a topic. Empty means that nothing is deleted or compacted.
+package struct CleanupPolicy: OptionSet, Hashable, Sendable {
+    package let rawValue: UInt8
+
+    package init(rawValue: UInt8) {
+        self.rawValue = rawValue
+    }
+
+    package static let delete = CleanupPolicy(rawValue: 1)
+    package static let compact = CleanupPolicy(rawValue: 2)
+
+    init(_ names: [String]) {
+        self = []
+        if names.contains("delete") { self.insert(.delete) }
+        if names.contains("compact") { self.insert(.compact) }
+    }
+}
+
+/// The compression of a topic: `compression.type`.
+package enum CompressionType: String, Hashable, Sendable, CaseIterable {
+    /// Keeps the compression of the producer.
+    case producer
+    case uncompressed
+    case gzip
+    case snappy
+    case lz4
+    case zstd
+}
+
+/// The meaning of record timestamps: `message.timestamp.type`.
+package enum TopicTimestampType: String, Hashable, Sendable, CaseIterable {
+    case createTime = "CreateTime"
+    case logAppendTime = "LogAppendTime"
+}

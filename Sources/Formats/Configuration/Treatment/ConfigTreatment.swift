@@ -10,20 +10,24 @@ package enum ConfigTreatment: Hashable, Sendable {
     /// It is not supported, and operators may rely on it. Setting it to another value than its default prevents the
     /// start.
     case refused(String)
-    /// Its feature is not implemented yet. `apus server --check` reports it.
-    case awaited(ConfigPart)
 
     /// How a config of a node or topic is handled.
     package static func of(_ key: ConfigKey) -> ConfigTreatment {
         if let reason = Self.refused[key.name] { return .refused(reason) }
-        // The built-in OAUTHBEARER handler can be configured by its class name.
-        if key.name == "sasl.server.callback.handler.class" { return .honoured }
+        // The built-in OAUTHBEARER handlers can be configured by their class names.
+        if key.name == "sasl.server.callback.handler.class" || key.name == LoginCallback.key { return .honoured }
         if key.type == .javaClass { return .refused("Java classes are not supported") }
         if let reason = Self.meaningless[key.name] { return .meaningless(reason) }
         if let group = Self.meaninglessByPrefix.first(where: { key.name.hasPrefix($0.prefix) }) {
             return .meaningless(group.reason)
         }
-        return ConfigPart.of(key.name).map { .awaited($0) } ?? .honoured
+        return .honoured
+    }
+
+    /// How a config is handled if it has this value.
+    static func of(_ key: ConfigKey, value: String) -> ConfigTreatment {
+        guard key.name == LoginCallback.key, LoginCallback(rawValue: value) == nil else { return .of(key) }
+        return .refused("Java classes are not supported")
     }
 
     /// Configs that Kafka can change at runtime, but Apus only with a restart.
@@ -49,7 +53,7 @@ package enum ConfigTreatment: Hashable, Sendable {
     private static let java = "it only affects Java"
     private static let coordinators = "coordinators run on the network threads"
     private static let loading = "coordinators read their logs in parts of 1 MiB"
-    private static let nodeLogins = "nodes authenticate to each other with a password or Kerberos, not with tokens"
+    private static let tokenTimeout = "a request for a token times out after 10 seconds"
     private static let tickets = "the Kerberos library renews tickets after half of their lifetime"
     private static let purgatory = "completed requests are removed at once"
 
@@ -96,14 +100,16 @@ package enum ConfigTreatment: Hashable, Sendable {
 
     private static let meaninglessByPrefix: [(prefix: String, reason: String)] = [
         ("alter.log.dirs.replication.quota.window.", "replicas cannot be moved between log directories"),
+        ("group.share.", "share groups are not supported"),
+        ("share.coordinator.", "share groups are not supported"),
         ("group.streams.", "streams groups are not supported"),
         ("remote.", "tiered storage is not supported"),
         ("sasl.kerberos.ticket.renew.", Self.tickets),
-        ("sasl.login.", Self.nodeLogins),
-        ("sasl.oauthbearer.assertion.", Self.nodeLogins),
-        ("sasl.oauthbearer.client.credentials.", Self.nodeLogins),
-        ("sasl.oauthbearer.scope", Self.nodeLogins),
-        ("sasl.oauthbearer.token.endpoint.url", Self.nodeLogins),
+        ("sasl.login.connect.", Self.tokenTimeout),
+        ("sasl.login.read.", Self.tokenTimeout),
+        ("sasl.login.refresh.", "a token is replaced after 80 % of its lifetime"),
+        ("sasl.login.retry.", "a failed request for a token is repeated at most once per second"),
+        ("sasl.oauthbearer.assertion.", "nodes request tokens with a client secret, not with an assertion"),
         ("log.local.retention.", "tiered storage is not supported"),
         ("local.retention.", "tiered storage is not supported"),
         ("follower.fetch.last.tiered.", "tiered storage is not supported"),

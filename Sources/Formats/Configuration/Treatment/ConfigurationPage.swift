@@ -27,7 +27,6 @@ package enum ConfigurationPage {
         - **honoured**: it works as described.
         - **ignored**: it has no effect. The node logs a warning if it is not set to its default.
         - **refused**: it is not supported. The node does not start if it is not set to its default.
-        - **not implemented**: its feature does not exist yet. It has no effect.
 
         *Update* shows how a config can be changed: with a restart, or at runtime for one broker or for all brokers.
 
@@ -74,7 +73,6 @@ package enum ConfigurationPage {
             return "honoured, for topics without a `\(topic.name)`"
         case .meaningless(let reason): return "ignored: \(Self.escaped(reason))"
         case .refused(let reason): return "refused: \(Self.escaped(reason))"
-        case .awaited(let part): return "not implemented: \(part.name)"
         }
     }
 

@@ -3,8 +3,6 @@ package struct ConfigurationReport: Sendable {
     /// Problems that prevent the start, one per line.
     package private(set) var problems: [String] = []
     package private(set) var warnings: [String] = []
-    /// Configs without effect, one line per missing feature.
-    package private(set) var notes: [String] = []
     /// Nil if there are problems.
     package private(set) var configuration: BrokerConfiguration?
 
@@ -34,7 +32,6 @@ package struct ConfigurationReport: Sendable {
         }
         self.configuration = configuration
         self.warnings = check.warnings()
-        self.notes = Self.notes(properties)
     }
 
     private mutating func look(_ check: () throws(ConfigurationError) -> Void) {
@@ -43,18 +40,6 @@ package struct ConfigurationReport: Sendable {
         } catch {
             let lines = error.message.split(separator: "\n").map(String.init)
             self.problems += lines.filter { !self.problems.contains($0) }
-        }
-    }
-
-    private static func notes(_ properties: Properties) -> [String] {
-        var keys: [ConfigPart: [String]] = [:]
-        for property in TreatedProperty.all(in: properties) {
-            if case .awaited(let part) = property.treatment { keys[part, default: []].append(property.property.key) }
-        }
-        return ConfigPart.allCases.compactMap { part in
-            keys[part].map {
-                "not implemented: \(part.name); these configs have no effect: \($0.joined(separator: ", "))"
-            }
         }
     }
 }

@@ -14,7 +14,8 @@ struct TreatedProperty {
             guard let key = declared, !Self.isDefault(property.value, of: key) else { return nil }
             let value = key.isSensitive ? "[hidden]" : property.value
             return TreatedProperty(
-                property: property, treatment: .of(key), text: "\(property.origin): \(property.key)=\(value)")
+                property: property, treatment: .of(key, value: property.value),
+                text: "\(property.origin): \(property.key)=\(value)")
         }
     }
 

@@ -29,3 +29,33 @@ package enum CompressionCodec: Int8, Hashable, Sendable, CaseIterable {
         }
     }
 }
+
+/// A codec with its level.
+package struct CompressionSetting: Hashable, Sendable {
+    package var codec: CompressionCodec
+    /// gzip 1 to 9, lz4 1 to 17, zstd -131072 to 22; nil is the default (6, 9 and 3). The others have no level.
+    package var level: Int32?
+
+    package init(_ codec: CompressionCodec, level: Int32? = nil) {
+        self.codec = codec
+        self.level = level
+    }
+
+    /// The valid levels of a codec, or nil if it has none.
+    package static func levels(of codec: CompressionCodec) -> ClosedRange<Int32>? {
+        switch codec {
+        case .none, .snappy: nil
+        case .gzip: 1...9
+        case .lz4: 1...17
+        case .zstd: -131_072...22
+        }
+    }
+}
+
+/// The compression of a topic's batches, as set by `compression.type` and the level.
+package enum TopicCompression: Hashable, Sendable {
+    /// Keeps the compression of the producer.
+    case producer
+    /// Stores all batches with this compression and rewrites others.
+    case fixed(CompressionSetting)
+}

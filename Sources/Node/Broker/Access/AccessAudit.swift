@@ -52,13 +52,16 @@ final class AccessAudit: Sendable {
     }
 
     /// Logs that a request to change the cluster succeeded or failed.
-    func note(_ change: ClusterChangeSummary, by caller: CallerIdentity, api: APIKey) {
+    func note(_ change: ClusterChangeSummary, errors: [ErrorCode], by caller: CallerIdentity, api: APIKey) {
         guard let subjects = change.subjects, self.log.isEnabled(.info),
             let suppressed = self.changes.admit(now: self.clock.monotonic)
         else { return }
+        let failures = Set(errors).filter { $0 != .noError }.map { "\($0)" }.sorted()
+        let outcome = failures.isEmpty ? "succeeded" : failures.joined(separator: ",")
         var fields: LogFields = [
             "principal": LogValue(caller.subject.principal), "address": LogValue(caller.subject.host),
-            "api": LogValue(api), "resources": LogValue(subjects), "outcome": LogValue(change.outcome),
+            "api": LogValue(api), "resources": LogValue(subjects), "outcome": LogValue(outcome),
+            "rule": LogValue(change.rules),
         ]
         fields.add(omitted: suppressed, as: "changes_left_out")
         self.log.log(.info, "change", fields)

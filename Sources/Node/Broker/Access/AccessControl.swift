@@ -65,9 +65,31 @@ package final class AccessControl: Sendable {
         return isAllowed
     }
 
+    /// The rules that decide about a change, for its log line. Call it before the change, which may remove them.
+    func rules(deciding message: some KafkaRequest, by caller: CallerIdentity, api: APIKey) -> String {
+        guard let authorizer = self.authorizer else { return "no authorizer" }
+        let image = self.metadata.current.image
+        func explain(_ operation: AccessOperation, _ resource: GuardedResource) -> Authorizer.Decision {
+            authorizer.explain(operation, by: caller.subject, on: resource.type, resource.name, in: image.accessControl)
+        }
+        if let operation = AccessTable.ofControllers[api]?.operations.first {
+            return explain(operation, .cluster).reason.description
+        }
+        let resources =
+            (message as? any GuardedChange)?.guardedResources(for: caller.subject.principal, in: image) ?? []
+        var rules: [String] = []
+        for resource in resources.prefix(ClusterChangeSummary.subjectsMax) {
+            guard let need = AccessTable.need(of: api, on: resource.type) else { continue }
+            let isCovered = need.isCoveredByCluster && explain(need.operation, .cluster).isAllowed
+            let rule = explain(need.operation, isCovered ? .cluster : resource).reason.description
+            if !rules.contains(rule) { rules.append(rule) }
+        }
+        return rules.isEmpty ? "no ACL is required" : rules.joined(separator: "; ")
+    }
+
     /// Logs the outcome of a request to change the cluster.
-    func noteChange(_ change: ClusterChangeSummary, by caller: CallerIdentity, api: APIKey) {
-        self.audit.note(change, by: caller, api: api)
+    func noteChange(_ change: ClusterChangeSummary, errors: [ErrorCode], by caller: CallerIdentity, api: APIKey) {
+        self.audit.note(change, errors: errors, by: caller, api: api)
     }
 
     /// All operations that `caller` is allowed on a resource.

@@ -9,24 +9,55 @@ protocol ClusterChange {
     var subjects: [String] { get }
 }
 
-/// The log line for one such request.
-struct ClusterChangeSummary {
-    /// The maximum number of resources in a line, and the maximum length of each in characters.
-    private static let (subjectsMax, subjectLengthMax) = (10, 100)
+/// The log line for one such request, without its outcome.
+struct ClusterChangeSummary: Sendable {
+    /// The maximum number of resources in a line.
+    static let subjectsMax = 10
+    /// The maximum length of a resource in characters.
+    private static let subjectLengthMax = 100
 
     /// The changed resources; nil if the request changes nothing.
     let subjects: String?
-    /// `succeeded`, or the errors in the response.
-    let outcome: String
+    /// The rules that allowed or denied the change.
+    let rules: String
 
-    init(_ subjects: [String], _ response: any ErrorReporting) {
+    init(_ subjects: [String], rules: String) {
         var text = subjects.prefix(Self.subjectsMax).map { String($0.prefix(Self.subjectLengthMax)) }
         if subjects.count > text.count { text.append("and \(subjects.count - text.count) more") }
         self.subjects = subjects.isEmpty ? nil : text.joined(separator: ",")
-        var errors: Set<ErrorCode> = []
-        response.reportErrors { if $0 != .noError { errors.insert($0) } }
-        self.outcome = errors.isEmpty ? "succeeded" : errors.map { "\($0)" }.sorted().joined(separator: ",")
+        self.rules = rules
     }
+}
+
+extension Request {
+    /// The rules that decide about the change in `message`. Call it before the change.
+    func rules(deciding message: some KafkaRequest) -> String {
+        self.caller.identity.access.rules(deciding: message, by: self.caller.identity, api: self.apiKey)
+    }
+
+    /// Prepares the log line of a change. Call it before the change.
+    func summary(of message: some KafkaRequest & ClusterChange) -> ClusterChangeSummary {
+        ClusterChangeSummary(message.subjects, rules: self.rules(deciding: message))
+    }
+
+    /// Logs a change with the error codes of its response.
+    func note(_ change: ClusterChangeSummary, response: some KafkaResponse) {
+        var errors: [ErrorCode] = []
+        response.reportErrors { errors.append($0) }
+        self.caller.identity.access.noteChange(change, errors: errors, by: self.caller.identity, api: self.apiKey)
+    }
+}
+
+extension DeleteRecordsRequest: ClusterChange {
+    var subjects: [String] { self.topics.map { "topic:\($0.name)" } }
+}
+
+extension DeleteGroupsRequest: ClusterChange {
+    var subjects: [String] { self.groupsNames.map { "group:\($0)" } }
+}
+
+extension OffsetDeleteRequest: ClusterChange {
+    var subjects: [String] { ["group:\(self.groupId)"] + self.topics.map { "topic:\($0.name)" } }
 }
 
 extension CreateTopicsRequest: ClusterChange {

@@ -3,15 +3,11 @@ import KafkaPrimitives
 import KafkaProtocol
 
 /// A request that can be answered with an error code.
+///
+/// `AccessTable` and `ForwardedHandler` accept only such requests, so a missing refusal is a compile error.
 protocol RefusableRequest: KafkaRequest {
     /// A response that contains `error` at the top level, or in every entry if there is no top-level error code.
     func refused(with error: ErrorCode) -> Response
-}
-
-/// A response with a top-level error code.
-protocol WholeErrorResponse: KafkaResponse {
-    init()
-    var errorCode: ErrorCode { get set }
 }
 
 extension Request {
@@ -20,40 +16,6 @@ extension Request {
         let refusal = try self.decode(Message.self).refused(with: error)
         self.metrics.failed(self.apiKey, error)
         self.respond(encodedBy: { refusal.encode(into: &$0, version: self.apiVersion) })
-    }
-
-    /// Requests that brokers forward to the controller.
-    private static let forwarded: [any RefusableRequest.Type] = [
-        CreateTopicsRequest.self, DeleteTopicsRequest.self, CreatePartitionsRequest.self, AlterConfigsRequest.self,
-        IncrementalAlterConfigsRequest.self, CreateAclsRequest.self, DeleteAclsRequest.self, ElectLeadersRequest.self,
-        AlterPartitionReassignmentsRequest.self, ListPartitionReassignmentsRequest.self,
-        AlterClientQuotasRequest.self, AlterUserScramCredentialsRequest.self, DescribeQuorumRequest.self,
-        UpdateFeaturesRequest.self, UnregisterBrokerRequest.self, AddRaftVoterRequest.self,
-        RemoveRaftVoterRequest.self, CreateDelegationTokenRequest.self, RenewDelegationTokenRequest.self,
-        ExpireDelegationTokenRequest.self,
-    ]
-
-    /// Whether a request for the controller has at most `count` array elements.
-    func hasForwardedElements(atMost count: Int) throws(DecodeError) -> Bool {
-        // Each takes at least a byte.
-        guard self.body.count > min(count, self.elementsMax),
-            let message = Self.forwarded.first(where: { $0.apiKey == self.apiKey })
-        else { return true }
-        do {
-            _ = try self.limited(toElements: min(count, self.elementsMax)).decode(message)
-            return true
-        } catch {
-            guard error.code == .tooManyElements, self.elementsMax > count else { throw error }
-            return false
-        }
-    }
-
-    /// Sends an error response for a request that could not be forwarded. Returns false if the response type has no
-    /// suitable error code.
-    func refuseForwarded(with error: ErrorCode) throws -> Bool {
-        guard let message = Self.forwarded.first(where: { $0.apiKey == self.apiKey }) else { return false }
-        try self.refuse(message, with: error)
-        return true
     }
 }
 
@@ -68,51 +30,28 @@ extension RefusableRequest where Response: WholeErrorResponse {
 // MARK: - Top-level error code
 
 extension VoteRequest: RefusableRequest {}
-extension VoteResponse: WholeErrorResponse {}
 extension BeginQuorumEpochRequest: RefusableRequest {}
-extension BeginQuorumEpochResponse: WholeErrorResponse {}
 extension EndQuorumEpochRequest: RefusableRequest {}
-extension EndQuorumEpochResponse: WholeErrorResponse {}
 extension FetchSnapshotRequest: RefusableRequest {}
-extension FetchSnapshotResponse: WholeErrorResponse {}
 extension UpdateRaftVoterRequest: RefusableRequest {}
-extension UpdateRaftVoterResponse: WholeErrorResponse {}
 extension AddRaftVoterRequest: RefusableRequest {}
-extension AddRaftVoterResponse: WholeErrorResponse {}
 extension RemoveRaftVoterRequest: RefusableRequest {}
-extension RemoveRaftVoterResponse: WholeErrorResponse {}
 extension AlterPartitionRequest: RefusableRequest {}
-extension AlterPartitionResponse: WholeErrorResponse {}
 extension EnvelopeRequest: RefusableRequest {}
-extension EnvelopeResponse: WholeErrorResponse {}
 extension BrokerRegistrationRequest: RefusableRequest {}
-extension BrokerRegistrationResponse: WholeErrorResponse {}
 extension BrokerHeartbeatRequest: RefusableRequest {}
-extension BrokerHeartbeatResponse: WholeErrorResponse {}
 extension ControllerRegistrationRequest: RefusableRequest {}
-extension ControllerRegistrationResponse: WholeErrorResponse {}
 extension AllocateProducerIdsRequest: RefusableRequest {}
-extension AllocateProducerIdsResponse: WholeErrorResponse {}
 extension AssignReplicasToDirsRequest: RefusableRequest {}
-extension AssignReplicasToDirsResponse: WholeErrorResponse {}
 extension DescribeClusterRequest: RefusableRequest {}
-extension DescribeClusterResponse: WholeErrorResponse {}
 extension DescribeAclsRequest: RefusableRequest {}
-extension DescribeAclsResponse: WholeErrorResponse {}
 extension DescribeLogDirsRequest: RefusableRequest {}
-extension DescribeLogDirsResponse: WholeErrorResponse {}
 extension DescribeQuorumRequest: RefusableRequest {}
-extension DescribeQuorumResponse: WholeErrorResponse {}
 extension DescribeUserScramCredentialsRequest: RefusableRequest {}
-extension DescribeUserScramCredentialsResponse: WholeErrorResponse {}
 extension ListConfigResourcesRequest: RefusableRequest {}
-extension ListConfigResourcesResponse: WholeErrorResponse {}
 extension ListPartitionReassignmentsRequest: RefusableRequest {}
-extension ListPartitionReassignmentsResponse: WholeErrorResponse {}
 extension UpdateFeaturesRequest: RefusableRequest {}
-extension UpdateFeaturesResponse: WholeErrorResponse {}
 extension UnregisterBrokerRequest: RefusableRequest {}
-extension UnregisterBrokerResponse: WholeErrorResponse {}
 
 // MARK: - Error codes at the top level and in the entries
 

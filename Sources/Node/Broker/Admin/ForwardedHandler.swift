@@ -25,17 +25,14 @@ struct ForwardedHandler: Sendable {
     /// The maximum size that the envelope adds to a request.
     private static let envelopeBytesMax = 4096
 
-    func handle(_ request: Request) throws {
+    func handle<Message: RefusableRequest>(_ request: Request, _: Message.Type) throws {
         // A request above the limit would make the controller close the connection, which all requests of this broker
         // share.
         guard request.frame.count <= self.services.configuration.network.requestBytesMax - Self.envelopeBytesMax else {
             throw RequestError(.invalidField, "\(request.apiKey) is too large to be forwarded to the controller")
         }
-        guard try request.hasForwardedElements(atMost: Self.elementsMax) else {
-            if try !request.refuseForwarded(with: .policyViolation) {
-                throw RequestError(.invalidField, "\(request.apiKey) has too many elements")
-            }
-            return
+        guard try request.hasElements(of: Message.self, atMost: Self.elementsMax) else {
+            return try request.refuse(Message.self, with: .policyViolation)
         }
         let wrapped = EnvelopeRequest(request.frame, from: request.caller)
         let losses = Atomic(0)
@@ -45,7 +42,7 @@ struct ForwardedHandler: Sendable {
                 case .success(let response) where response.errorCode == .notController:
                     retry()
                 case .success(let response):
-                    Self.pass(response, to: request)
+                    Self.pass(response, to: request, Message.self)
                 case .failure(.disconnected):
                     guard losses.wrappingAdd(1, ordering: .relaxed).newValue <= Self.lossesMax else {
                         request.connection.close(.requested("lost controllers while forwarding \(request.apiKey)"))
@@ -61,24 +58,68 @@ struct ForwardedHandler: Sendable {
         }
     }
 
-    private static func pass(_ response: EnvelopeResponse, to request: Request) {
+    private static func pass<Message: RefusableRequest>(
+        _ response: EnvelopeResponse, to request: Request, _: Message.Type
+    ) {
         if response.errorCode == .noError, let data = response.responseData {
-            request.respond(forwarded: data)
+            request.respond(forwarded: data, Message.Response.self)
             return
         }
         do {
             // A version mismatch between this broker and the controller is not the client's fault, unless its request
             // cannot be decoded.
-            if response.errorCode != .unsupportedVersion,
-                try request.refuseForwarded(with: .unknownServerError)
-            {
-                return
+            if response.errorCode != .unsupportedVersion {
+                return try request.refuse(Message.self, with: .unknownServerError)
             }
         } catch {
             request.connection.close(.requested("\(request.apiKey) cannot be decoded: \(error)"))
             return
         }
         request.connection.close(.requested("the controller rejected \(request.apiKey): \(response.errorCode)"))
+    }
+}
+
+extension Request {
+    /// Whether the body has at most `count` array elements.
+    fileprivate func hasElements(of message: (some KafkaRequest).Type, atMost count: Int) throws(DecodeError) -> Bool {
+        // Each takes at least a byte.
+        guard self.body.count > min(count, self.elementsMax) else { return true }
+        do {
+            _ = try self.limited(toElements: min(count, self.elementsMax)).decode(message)
+            return true
+        } catch {
+            guard error.code == .tooManyElements, self.elementsMax > count else { throw error }
+            return false
+        }
+    }
+
+    /// Sends the response of the controller to a forwarded request. The frame contains the header and the body.
+    ///
+    /// The controller sets the throttle time, and this broker stops reading from the connection.
+    fileprivate func respond<Response: KafkaResponse>(forwarded frame: ByteSlice, _: Response.Type) {
+        guard let throttled = Response.self as? any ThrottledResponse.Type else { return self.respond(frame: frame) }
+        var reader = ByteReader(frame)
+        do throws(DecodeError) {
+            _ = try reader.readInt32()
+            if APITable.responseHeaderVersion(for: self.apiKey, version: self.apiVersion) >= 1 {
+                try reader.skipTaggedFields()
+            }
+            guard let since = throttled.beginsWithThrottleTimeFrom else {
+                return self.respond(try Response(from: &reader, version: self.apiVersion))
+            }
+            guard self.throttle != nil, self.apiVersion >= since else { return self.respond(frame: frame) }
+            let told = Interval.milliseconds(Int64(try reader.readInt32()))
+            self.leaveUnread(for: told)
+            let wait = max(told, self.waitForTime() ?? .zero)
+            let rest = reader.rest
+            self.respond(encodedBy: { writer in
+                writer.writeInt32(Int32(clamping: wait.milliseconds))
+                writer.writeRaw(rest)
+            })
+        } catch {
+            // The client detects an invalid response itself.
+            self.respond(frame: frame)
+        }
     }
 }
 

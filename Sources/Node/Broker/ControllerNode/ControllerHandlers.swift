@@ -68,15 +68,15 @@ package final class ControllerHandlers: @unchecked Sendable {
         _ request: Request, _: Message.Type, subjects: ((Message.Response) -> [String])? = nil,
         command: (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>,
         refusal: @escaping (Message, ErrorCode) -> Message.Response
-    ) throws where Message.Response: ErrorReporting {
+    ) throws {
         let message = try request.decode(Message.self)
+        let change = message as? any ClusterChange
+        let rules = subjects == nil && change == nil ? nil : request.rules(deciding: message)
         self.service.run(apiVersion: request.apiVersion) { controller, context in
             command(&controller, message, context)
         } reply: { response in
-            if let subjects = subjects?(response) ?? (message as? any ClusterChange)?.subjects {
-                let caller = request.caller.identity
-                caller.access.noteChange(
-                    ClusterChangeSummary(subjects, response), by: caller, api: request.apiKey)
+            if let rules, let subjects = subjects?(response) ?? change?.subjects {
+                request.note(ClusterChangeSummary(subjects, rules: rules), response: response)
             }
             request.respond(response)
         } refuse: { error in
@@ -94,7 +94,7 @@ package final class ControllerHandlers: @unchecked Sendable {
     func run<Message: RefusableRequest>(
         _ request: Request, _: Message.Type, subjects: ((Message.Response) -> [String])? = nil,
         command: (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>
-    ) throws where Message.Response: ErrorReporting {
+    ) throws {
         try self.run(
             request, Message.self, subjects: subjects, command: command, refusal: { $0.refused(with: $1) })
     }

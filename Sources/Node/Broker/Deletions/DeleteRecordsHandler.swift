@@ -14,7 +14,8 @@ struct DeleteRecordsHandler: Sendable {
     func handle(_ request: Request) throws {
         let message = try request.decode(DeleteRecordsRequest.self)
         let waiting = WaitingDeletion(
-            request, services: self.services, loop: request.loop, topics: message.topics.map(\.name))
+            request, change: request.summary(of: message), services: self.services, loop: request.loop,
+            topics: message.topics.map(\.name))
         // As in Kafka, a partition has one result, and its last offset counts.
         var offsets: [TopicPartition: Offset] = [:]
         for topic in message.topics {

@@ -18,6 +18,7 @@ final class WaitingDeletion: @unchecked Sendable {
     }
 
     private let request: Request
+    private let change: ClusterChangeSummary
     private let services: BrokerServices
     private let loop: EventLoop
     private let topics: [String]
@@ -25,8 +26,10 @@ final class WaitingDeletion: @unchecked Sendable {
     private var timer: TimerID?
     private var isAnswered = false
 
-    init(_ request: Request, services: BrokerServices, loop: EventLoop, topics: [String]) {
+    init(_ request: Request, change: ClusterChangeSummary, services: BrokerServices, loop: EventLoop, topics: [String])
+    {
         self.request = request.withoutBytes()
+        self.change = change
         self.services = services
         self.loop = loop
         self.topics = topics
@@ -86,6 +89,7 @@ final class WaitingDeletion: @unchecked Sendable {
             result.lowWatermark = part.reply.error == .noError ? part.reply.lowWatermark : .unknown
             response.topics[part.topic].partitions.append(result)
         }
+        self.request.note(self.change, response: response)
         self.request.respond(response)
     }
 }

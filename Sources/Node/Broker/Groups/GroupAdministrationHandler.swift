@@ -77,11 +77,13 @@ struct GroupAdministrationHandler: Sendable {
 
     func delete(_ request: Request) throws {
         let message = try request.decode(DeleteGroupsRequest.self)
+        let change = request.summary(of: message)
         let groups = message.groupsNames.withoutRepetitions
         let waiting = request.withoutBytes()
         let collected = CollectedParts<DeleteGroupsResponse.DeletableGroupResult>(count: groups.count) { answers in
             var response = DeleteGroupsResponse()
             response.results = answers
+            waiting.note(change, response: response)
             waiting.respond(response)
         }
         for (place, group) in groups.enumerated() {
@@ -101,9 +103,11 @@ struct GroupAdministrationHandler: Sendable {
 
     func deleteOffsets(_ request: Request) throws {
         var message = try request.decode(OffsetDeleteRequest.self)
+        let change = request.summary(of: message)
         if let denial = request.denial(.group, message.groupId) {
             var response = OffsetDeleteResponse()
             response.errorCode = denial
+            request.note(change, response: response)
             request.respond(response)
             return
         }
@@ -132,6 +136,7 @@ struct GroupAdministrationHandler: Sendable {
             case .refused(let error): response.errorCode = error
             }
             if response.errorCode == .noError { response.topics = refused.merged(with: response.topics) }
+            waiting.note(change, response: response)
             waiting.respond(response)
         }
     }

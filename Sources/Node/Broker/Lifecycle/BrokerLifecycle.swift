@@ -22,6 +22,7 @@ package struct BrokerLifecycle: Equatable, Sendable {
         /// because a start or a failover depends on it.
         package var impatientInterval: Interval = .milliseconds(20)
         /// The maximum duration of a controlled shutdown. The broker then stops without the controller's permission.
+        /// Zero disables the controlled shutdown.
         package var leaveTimeout: Interval
         /// How long a controlled shutdown waits for a controller. If there is none, for example because all nodes of
         /// the cluster are being stopped, leaders cannot be moved.
@@ -140,6 +141,10 @@ package struct BrokerLifecycle: Equatable, Sendable {
             self.phase = .ended
             return [.end(clean: true)]
         case .fenced(let epoch), .running(let epoch):
+            guard self.timing.leaveTimeout > .zero else {
+                self.phase = .ended
+                return [.end(clean: true)]
+            }
             self.phase = .leaving(epoch, since: now)
             if !self.isConnected { self.controllerlessSince = now }
             return self.communicate(now: now) + [.setTimer(now + self.timing.impatientInterval)]

@@ -1,9 +1,6 @@
 import ApusCore
-import CCurl
 import Configuration
 import EventLoop
-import FileSystem
-import KafkaPrimitives
 import Networking
 import SASL
 import Telemetry
@@ -86,25 +83,15 @@ struct BearerConfiguration {
     // MARK: Keys
 
     private static let urlKey = "sasl.oauthbearer.jwks.endpoint.url"
-    private static let allowedProperty = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 
     private func keySource() throws(StartError) -> KeySource {
         guard let url = self[Self.urlKey] else {
             throw self.error("\(Self.urlKey) is missing: it is the URL of the issuer's key set")
         }
-        let allowed = JavaOption.value(of: Self.allowedProperty, in: self.javaOptions) ?? ""
-        guard allowed.split(separator: ",").contains(Substring(url)) else {
-            throw self.error(
-                "\(Self.urlKey)=\(url): the URL is not allowed; add it to -D\(Self.allowedProperty)= in KAFKA_OPTS")
-        }
-        let document: @Sendable () throws(StartError) -> [UInt8]
-        if url.hasPrefix("file:") {
-            let path = String(url.dropFirst("file:".count).drop { $0 == "/" })
-            document = { () throws(StartError) in try KeyDocument.read(file: "/\(path)") }
-            // A missing file at startup is a configuration error, but an issuer may be temporarily unavailable.
-            guard VerificationKeySet(try document()) != nil else { throw self.error("\(url) is not a JWK set") }
-        } else {
-            document = { () throws(StartError) in try KeyDocument.get(url) }
+        let endpoint = try IssuerEndpoint(url, key: Self.urlKey, of: self.listener, javaOptions: self.javaOptions)
+        // A missing file at startup is a configuration error, but an issuer may be temporarily unavailable.
+        if endpoint.isFile, VerificationKeySet(try endpoint.read()) == nil {
+            throw self.error("\(url) is not a JWK set")
         }
         let (threads, clock, log, name) = (self.threads, self.clock, self.log, self.listener.name)
         let source = KeySource(
@@ -115,7 +102,7 @@ struct BearerConfiguration {
         ) { done in
             let isAccepted = threads.submit {
                 do throws(StartError) {
-                    let keys = VerificationKeySet(try document())
+                    let keys = VerificationKeySet(try endpoint.read())
                     if keys == nil { throw StartError(.listener, "\(url) is not a JWK set") }
                     done(keys)
                 } catch {
@@ -129,37 +116,5 @@ struct BearerConfiguration {
         }
         source.refresh()
         return source
-    }
-}
-
-/// Reads a key set from a file or URL. Blocks on the disk or the network.
-private enum KeyDocument {
-    private static let bytesMax = 1 << 20
-    private static let timeoutMilliseconds = 10_000
-    private static let beginning = apus_http_begin()
-
-    static func read(file path: String) throws(StartError) -> [UInt8] {
-        do {
-            guard let contents = try PosixFileSystem().contents(of: path, maxBytes: self.bytesMax) else {
-                throw StartError(.listener, "\(path) is missing")
-            }
-            return contents.array
-        } catch let error as StartError {
-            throw error
-        } catch {
-            throw StartError(.listener, "\(path) cannot be read: \(error)")
-        }
-    }
-
-    static func get(_ url: String) throws(StartError) -> [UInt8] {
-        guard self.beginning == 0 else { throw StartError(.system, "cannot initialize the HTTP library") }
-        var failure: String?
-        let bytes = [UInt8](unsafeUninitializedCapacity: self.bytesMax) { room, count in
-            var document = apus_http_document(bytes: room.baseAddress, capacity: room.count, count: 0)
-            failure = apus_http_get(url, self.timeoutMilliseconds, &document).map { String(cString: $0) }
-            count = document.count
-        }
-        if let failure { throw StartError(.listener, "\(url) cannot be read: \(failure)") }
-        return bytes
     }
 }

@@ -55,15 +55,15 @@ extension ListenerSecurity {
     /// The credentials of this node for a listener with that name on other nodes; nil if the listener does not use
     /// SASL.
     ///
-    /// The user name and password, or the keytab, are those of the listener's JAAS entry for the mechanism.
-    func login(to name: String) throws(StartError) -> ClientLogin? {
+    /// The credentials are those of the listener's JAAS entry for the mechanism.
+    func login(to name: String, clock: NodeClock) throws(StartError) -> ClientLogin? {
         let listeners = self.configuration.listeners
         guard let security = listeners.securityProtocols[name], security.usesSASL else { return nil }
         let isController = listeners.controllerNames.contains(name)
         let key = isController ? "sasl.mechanism.controller.protocol" : "sasl.mechanism.inter.broker.protocol"
         let text = self.configuration.settings.string(key) ?? ""
-        guard let mechanism = Mechanism.ofClients.first(where: { $0.rawValue == text }) else {
-            let served = Mechanism.ofClients.map(\.rawValue).joined(separator: ", ")
+        guard let mechanism = Mechanism.allCases.first(where: { $0.rawValue == text }) else {
+            let served = Mechanism.allCases.map(\.rawValue).joined(separator: ", ")
             throw StartError(.listener, "\(key) is \(text); for listener \(name) use one of \(served)")
         }
         let listener = ListenerEndpoint(name: name, host: "", port: 0, securityProtocol: security)
@@ -74,6 +74,12 @@ extension ListenerSecurity {
                 listener: listener, mechanism: mechanism.rawValue, className: mechanism.loginModule, file: file)
         } catch {
             throw StartError(.listener, "listener \(name): \(error)")
+        }
+        if mechanism == .oauthBearer {
+            let bearer = BearerLoginConfiguration(
+                configuration: self.configuration, listener: listener, options: module?.options ?? [:],
+                javaOptions: Self.javaOptions, clock: clock, log: self.log)
+            return ClientLogin(try bearer.login())
         }
         guard let module else { throw StartError.missingLogin(listener, mechanism) }
         if mechanism == .gssapi {

@@ -79,14 +79,3 @@ struct DescribeScramCredentialsHandler: Sendable {
         return result
     }
 }
-
-extension AlterUserScramCredentialsResponse: ErrorReporting {
-    func reportErrors(_ report: (ErrorCode) -> Void) { for result in self.results { report(result.errorCode) } }
-}
-
-extension DescribeUserScramCredentialsResponse: ErrorReporting {
-    func reportErrors(_ report: (ErrorCode) -> Void) {
-        report(self.errorCode)
-        for result in self.results { report(result.errorCode) }
-    }
-}

@@ -69,13 +69,13 @@ enum BrokerAPIs {
     /// The APIs that the active controller handles.
     private static func forwarded(_ services: BrokerServices) -> [ServedAPI] {
         let handler = ForwardedHandler(services: services)
-        let apis: [any KafkaRequest.Type] = [
+        let apis: [any RefusableRequest.Type] = [
             CreateTopicsRequest.self, DeleteTopicsRequest.self, CreateAclsRequest.self, DeleteAclsRequest.self,
             CreatePartitionsRequest.self, ElectLeadersRequest.self, AlterPartitionReassignmentsRequest.self,
             ListPartitionReassignmentsRequest.self, IncrementalAlterConfigsRequest.self, AlterConfigsRequest.self,
             UpdateFeaturesRequest.self, UnregisterBrokerRequest.self, DescribeQuorumRequest.self,
             AlterUserScramCredentialsRequest.self, AlterClientQuotasRequest.self,
         ]
-        return apis.map { api in ServedAPI(api.apiKey, api.validVersions) { try handler.handle($0) } }
+        return apis.map { api in ServedAPI(api.apiKey, api.validVersions) { try handler.handle($0, api) } }
     }
 }

@@ -83,7 +83,7 @@ final class BrokerRuntime: ControllerChannel.Observer, @unchecked Sendable {
         let interBroker = configuration.listeners.interBrokerName ?? ""
         let access = PeerAccess(
             network: parts.platform.dataNetwork, listener: interBroker, tls: try security.client(interBroker),
-            login: try security.login(to: interBroker))
+            login: try security.login(to: interBroker, clock: parts.platform.clock))
         self.fetchers = FetcherPool(
             services: services.replication, network: access.network, listener: access.listener, tls: access.tls,
             login: access.login

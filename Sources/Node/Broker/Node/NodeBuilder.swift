@@ -81,7 +81,7 @@ struct NodeBuilder {
         let tokens = DelegationTokens(self.configuration, metadata: metadata, pool: self.platform.pool)
         let controllerName = self.configuration.listeners.controllerNames[0]
         let tls = try security.client(controllerName)
-        let login = try security.login(to: controllerName)
+        let login = try security.login(to: controllerName, clock: self.platform.clock)
         var endpoints: [NodeID: OutgoingConfiguration] = [:]
         for voter in self.configuration.quorum.voters {
             var endpoint = OutgoingConfiguration(

@@ -111,11 +111,3 @@ struct DescribeClientQuotasHandler: Sendable {
         return entry
     }
 }
-
-extension AlterClientQuotasResponse: ErrorReporting {
-    func reportErrors(_ report: (ErrorCode) -> Void) { for entry in self.entries { report(entry.errorCode) } }
-}
-
-extension DescribeClientQuotasResponse: ErrorReporting {
-    func reportErrors(_ report: (ErrorCode) -> Void) { report(self.errorCode) }
-}

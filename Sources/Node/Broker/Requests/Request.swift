@@ -81,14 +81,8 @@ package struct Request: Sendable {
         return request
     }
 
-    /// Sends `response` in the version of the request.
-    package func respond(_ response: some KafkaMessage) {
-        let response = self.throttle == nil ? response : self.throttled(response)
-        self.respond(encodedBy: { response.encode(into: &$0, version: self.apiVersion) })
-    }
-
     /// Sends `response` in the version of the request, and counts its error codes.
-    func respond(_ response: some KafkaMessage & ErrorReporting) {
+    package func respond(_ response: some KafkaResponse) {
         response.reportErrors { self.metrics.failed(self.apiKey, $0) }
         let response = self.throttle == nil ? response : self.throttled(response)
         self.respond(encodedBy: { response.encode(into: &$0, version: self.apiVersion) })

@@ -17,16 +17,22 @@ struct BrokerTokenHandlers: Sendable {
     var apis: [ServedAPI] {
         [
             ServedAPI(.createDelegationToken, CreateDelegationTokenRequest.validVersions) { request in
-                guard !request.mayUseTokenAPIs else { return try self.forwarded.handle(request) }
+                guard !request.mayUseTokenAPIs else {
+                    return try self.forwarded.handle(request, CreateDelegationTokenRequest.self)
+                }
                 let message = try request.decode(CreateDelegationTokenRequest.self)
                 request.respond(message.refused(with: Self.notAllowed, requester: request.caller.principal))
             },
             ServedAPI(.renewDelegationToken, RenewDelegationTokenRequest.validVersions) { request in
-                guard !request.mayUseTokenAPIs else { return try self.forwarded.handle(request) }
+                guard !request.mayUseTokenAPIs else {
+                    return try self.forwarded.handle(request, RenewDelegationTokenRequest.self)
+                }
                 try request.refuse(RenewDelegationTokenRequest.self, with: Self.notAllowed)
             },
             ServedAPI(.expireDelegationToken, ExpireDelegationTokenRequest.validVersions) { request in
-                guard !request.mayUseTokenAPIs else { return try self.forwarded.handle(request) }
+                guard !request.mayUseTokenAPIs else {
+                    return try self.forwarded.handle(request, ExpireDelegationTokenRequest.self)
+                }
                 try request.refuse(ExpireDelegationTokenRequest.self, with: Self.notAllowed)
             },
             DescribeTokensHandler(metadata: self.metadata, tokens: self.tokens).api,

@@ -38,7 +38,6 @@ extension CreateDelegationTokenRequest {
 }
 
 extension CreateDelegationTokenRequest: RefusableRequest {}
-extension CreateDelegationTokenResponse: WholeErrorResponse, SingleErrorReporting, ThrottledResponse {}
 
 extension RenewDelegationTokenRequest: RefusableRequest {
     func refused(with error: ErrorCode) -> RenewDelegationTokenResponse {
@@ -49,8 +48,6 @@ extension RenewDelegationTokenRequest: RefusableRequest {
     }
 }
 
-extension RenewDelegationTokenResponse: SingleErrorReporting, ThrottledResponse {}
-
 extension ExpireDelegationTokenRequest: RefusableRequest {
     func refused(with error: ErrorCode) -> ExpireDelegationTokenResponse {
         var response = ExpireDelegationTokenResponse()
@@ -60,7 +57,4 @@ extension ExpireDelegationTokenRequest: RefusableRequest {
     }
 }
 
-extension ExpireDelegationTokenResponse: SingleErrorReporting, ThrottledResponse {}
-
 extension DescribeDelegationTokenRequest: RefusableRequest {}
-extension DescribeDelegationTokenResponse: WholeErrorResponse, SingleErrorReporting, ThrottledResponse {}

@@ -93,7 +93,7 @@ struct AddPartitionsToTxnHandler: Sendable {
             }
             response.resultsByTransaction.append(result)
         }
-        if version < 4 { response.resultsByTopicV3AndBelow = response.resultsByTransaction[0].topicResults }
+        if version < 4 { response.resultsByTopicV3AndBelow = response.resultsByTransaction.removeFirst().topicResults }
         return response
     }
 

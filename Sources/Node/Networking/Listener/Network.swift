@@ -7,8 +7,8 @@ package final class Network: Sendable {
     package let blocking: BlockingPool
     /// Kerberos logins of clients to this process.
     package let serverLogins = RemoteCallThreads(name: "kerberos-server")
-    /// Kerberos logins of this process to other nodes.
-    let clientLogins = RemoteCallThreads(name: "kerberos-client")
+    /// Kerberos and OAUTHBEARER logins of this process to other nodes.
+    let clientLogins = RemoteCallThreads(name: "login-client")
     /// Lookups of host names, and downloads.
     package let lookups: RemoteCallThreads
     /// The simulated network; nil in a real process.

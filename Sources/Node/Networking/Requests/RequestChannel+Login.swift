@@ -48,7 +48,7 @@ extension RequestChannel {
             }
         }
         let isAccepted =
-            self.configuration.login?.mechanism == .gssapi
+            exchange.mayWaitForNetwork
             ? self.network.clientLogins.submit(compute) : self.network.blocking.submit(compute)
         if !isAccepted { self.fail("too many pending authentications") }
     }
@@ -89,11 +89,31 @@ extension RequestChannel {
         self.renewal = self.loop.schedule(after: wait) { [weak self] in
             guard let self else { return }
             self.renewal = nil
-            guard self.isOpen else { return }
-            // The peer accepts no other requests during re-authentication.
-            self.held = []
-            self.logIn(login)
+            if login.mechanism == .oauthBearer { self.renewToken(login) } else { self.beginRenewal(login) }
         }
+    }
+
+    /// Gets the token before the re-authentication begins, so that a slow issuer does not delay requests.
+    private func renewToken(_ login: ClientLogin) {
+        guard let connection = self.connection else { return }
+        let isAccepted = self.network.clientLogins.submit {
+            let current = Result { () throws(LoginFailure) in try login.withCurrentToken() }
+            self.loop.execute {
+                guard connection === self.connection else { return }
+                switch current {
+                case .failure(let failure): self.fail("\(failure)")
+                case .success(let login): self.beginRenewal(login)
+                }
+            }
+        }
+        if !isAccepted { self.fail("too many pending authentications") }
+    }
+
+    private func beginRenewal(_ login: ClientLogin) {
+        guard self.isOpen else { return }
+        // The peer accepts no other requests during re-authentication.
+        self.held = []
+        self.logIn(login)
     }
 
     /// Sends the delayed requests. If the connection was lost, they fail.

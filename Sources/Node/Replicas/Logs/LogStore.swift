@@ -351,7 +351,7 @@ extension LogStore {
     }
 
     /// Calls `work` for every working log directory, and marks those in which it fails. A lack of file descriptors is
-    /// an exception, because it is no disk failure.
+    /// an exception, because it is not a disk failure.
     ///
     /// - Throws: the first error, after all log directories were processed.
     func forEachInService(_ work: (Int, Opened) throws(LogError) -> Void) throws(LogError) {

@@ -54,7 +54,7 @@ package struct BearerRules: Sendable {
     }
 
     /// A time in seconds since 1970, which may have a fraction.
-    private static func time(_ value: JSONValue?) -> Timestamp? {
+    static func time(_ value: JSONValue?) -> Timestamp? {
         guard let seconds = value?.number, (0...self.millisecondsMax).contains(seconds * 1000) else { return nil }
         return Timestamp(Int64(seconds * 1000))
     }

@@ -27,6 +27,17 @@ package enum Base64 {
         return text
     }
 
+    /// Encodes Base64url without padding (RFC 7515).
+    static func encode(url bytes: [UInt8]) -> [UInt8] {
+        self.encode(bytes).filter { $0 != self.padding }.map { letter in
+            switch letter {
+            case UInt8(ascii: "+"): UInt8(ascii: "-")
+            case UInt8(ascii: "/"): UInt8(ascii: "_")
+            default: letter
+            }
+        }
+    }
+
     /// Returns nil if `text` is not valid Base64.
     package static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
         guard text.count % 4 == 0 else { return nil }

@@ -14,6 +14,8 @@ package final class ClientLogin: Sendable, CustomStringConvertible {
     private enum Credentials {
         case password(String)
         case kerberos(KerberosLogin)
+        case bearer(BearerLogin)
+        case bearerMessage([UInt8])
     }
 
     private struct Derived {
@@ -37,6 +39,21 @@ package final class ClientLogin: Sendable, CustomStringConvertible {
         self.isToken = false
     }
 
+    package convenience init(_ bearer: BearerLogin) { self.init(bearer: .bearer(bearer)) }
+
+    private init(bearer credentials: Credentials) {
+        self.mechanism = .oauthBearer
+        self.user = "the subject of the token"
+        self.credentials = credentials
+        self.isToken = false
+    }
+
+    /// The credentials for one authentication that does not wait for the issuer of tokens. This call may wait for it.
+    package func withCurrentToken() throws(LoginFailure) -> ClientLogin {
+        guard case .bearer(let login) = self.credentials else { return self }
+        return ClientLogin(bearer: .bearerMessage(try login.message()))
+    }
+
     package var description: String { "\(self.mechanism.rawValue) as \(self.user)" }
 
     /// Starts an authentication to the server on `host`.
@@ -44,6 +61,10 @@ package final class ClientLogin: Sendable, CustomStringConvertible {
         switch self.credentials {
         case .kerberos(let login):
             return ClientExchange(state: .kerberos(KerberosClient(login, host: host)))
+        case .bearer(let login):
+            return ClientExchange(state: .bearer(login))
+        case .bearerMessage(let message):
+            return ClientExchange(state: .bearerMessage(message))
         case .password(let password):
             guard let function = self.mechanism.scram else {
                 return ClientExchange(state: .plain(Array("\0\(self.user)\0\(password)".utf8)))
@@ -71,10 +92,21 @@ package struct ClientExchange: Sendable {
         case plain([UInt8])
         case scram(ScramClient)
         case kerberos(KerberosClient)
+        case bearer(BearerLogin)
+        case bearerMessage([UInt8])
+        case bearerSent
         case ended
     }
 
     var state: State
+
+    /// Whether the next `answer` may wait for a KDC or for the issuer of tokens.
+    package var mayWaitForNetwork: Bool {
+        switch self.state {
+        case .kerberos, .bearer: true
+        case .plain, .scram, .bearerMessage, .bearerSent, .ended: false
+        }
+    }
 
     /// The response to `challenge`, which is empty for the first message. Returns nil if the server is authenticated
     /// and the exchange is complete. May take milliseconds, and with Kerberos up to a minute if no KDC responds.
@@ -91,6 +123,16 @@ package struct ClientExchange: Sendable {
             let token = try client.answer(challenge)
             self.state = token == nil ? .ended : .kerberos(client)
             return token
+        case .bearer(let login):
+            self.state = .bearerSent
+            return try login.message()
+        case .bearerMessage(let message):
+            self.state = .bearerSent
+            return message
+        case .bearerSent:
+            // A challenge is an error status. The server fails the authentication after the acknowledgement.
+            self.state = .ended
+            return challenge.isEmpty ? nil : [1]
         case .ended:
             return nil
         }

@@ -10,22 +10,16 @@ enum AclsCommand {
         Command(
             CommandDeclaration(
                 "acls", "List, add, remove and explain ACLs.",
-                commands: [
-                    self.listDeclaration, self.addDeclaration, self.removeDeclaration, self.explainDeclaration,
-                ],
                 examples: [
                     "apus acls add --allow-principal User:bob --operation read --topic orders",
                     "apus acls explain User:bob read topic:orders",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "list": return try self.list(parsed, terminal)
-            case "add": return try self.add(parsed, terminal)
-            case "remove": return try self.remove(parsed, terminal)
-            case "explain": return try self.explain(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.addDeclaration) { try self.add($0, $1) },
+                Command(self.removeDeclaration) { try self.remove($0, $1) },
+                Command(self.explainDeclaration) { try self.explain($0, $1) },
+            ])
     }
 
     private static let listDeclaration = CommandDeclaration(

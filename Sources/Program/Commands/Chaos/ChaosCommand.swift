@@ -14,20 +14,16 @@ struct ChaosCommand {
                     A scenario is a file with the cluster, the faults and the expected results; see \
                     chaos/README.md. Each run has its own cluster on the loopback interface.
                     """,
-                commands: [self.runDeclaration, self.listDeclaration, ChaosPage.declaration],
                 examples: [
                     "apus chaos list", "apus chaos run chaos/rolling-kills.yaml --report .local/report",
                     "apus chaos run chaos/zone-killed.yaml --cluster kafka --kafka ../shared/kafka",
                     "apus chaos run chaos/rolling-kills.yaml --repeat 100",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "run": return try ChaosCommand(parsed: parsed, terminal: terminal).run()
-            case "list": return try self.list(parsed, terminal)
-            case "report": return try ChaosPage.run(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.runDeclaration) { try ChaosCommand(parsed: $0, terminal: $1).run() },
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(ChaosPage.declaration) { try ChaosPage.run($0, $1) },
+            ])
     }
 
     private let parsed: ParsedCommand

@@ -1,6 +1,8 @@
+import ApusCore
 import CommandLineArguments
 import FoundationEssentials
 import Glibc
+import KafkaClient
 import LocalCluster
 
 /// `apus cluster`: runs a local cluster.
@@ -13,21 +15,14 @@ enum ClusterCommand {
                     Each node is a process in its own zone. Its configuration, logs and data are in the cluster's \
                     directory and are kept when the cluster is stopped.
                     """,
-                commands: [
-                    self.upDeclaration, self.downDeclaration, self.statusDeclaration, self.killDeclaration,
-                    self.restartDeclaration,
-                ],
-                examples: ["apus cluster up --nodes 3", "apus cluster kill 1", "apus cluster restart 1"])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "up": return try self.up(parsed, terminal)
-            case "down": return try self.down(parsed, terminal)
-            case "status": return try ClusterStatus.show(self.open(parsed), parsed, terminal)
-            case "kill": return try self.kill(parsed, terminal)
-            case "restart": return try self.restart(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                examples: ["apus cluster up --nodes 3", "apus cluster kill 1", "apus cluster restart 1"]),
+            subcommands: [
+                Command(self.upDeclaration) { try self.up($0, $1) },
+                Command(self.downDeclaration) { try self.down($0, $1) },
+                Command(self.statusDeclaration) { try ClusterStatus.show(self.open($0), $0, $1) },
+                Command(self.killDeclaration) { try self.kill($0, $1) },
+                Command(self.restartDeclaration) { try self.restart($0, $1) },
+            ])
     }
 
     static let directory = ".local/cluster"
@@ -160,5 +155,34 @@ enum ClusterCommand {
             throw CommandFailure("'\(parsed.operands.first ?? "")' is not a node number")
         }
         return node
+    }
+}
+
+/// Waits until a local cluster can be used. Brokers accept connections before they are registered.
+enum ClusterReadiness {
+    private static let pause = Duration.milliseconds(20)
+
+    /// Waits until all running nodes accept connections and are active brokers.
+    ///
+    /// - Parameter started: the nodes that were just started. It is an error if one of them exits.
+    static func wait(for cluster: LocalCluster, started: some Collection<Int>, seconds: Int = 30) throws {
+        let nodes = cluster.nodes.filter { started.contains($0) || cluster.process(of: $0) != nil }
+        for node in nodes { try cluster.waitUntilListening(node, seconds: Double(seconds)) }
+        let runtime = try ClientRuntime()
+        defer { runtime.stop() }
+        let servers = try BootstrapServer.list(cluster.layout.bootstrapServers)
+        let client = ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime)
+        defer { client.close() }
+        try OneShot.run {
+            let admin = Admin(client, timeout: .seconds(Int64(seconds)))
+            let deadline = ContinuousClock.now + .seconds(seconds)
+            while try await admin.describeCluster().brokers.count < nodes.count {
+                if let node = nodes.first(where: { cluster.process(of: $0) == nil }) { throw cluster.exited(node) }
+                guard ContinuousClock.now < deadline else {
+                    throw CommandFailure("not all nodes have joined the cluster within \(seconds) s")
+                }
+                try await Task.sleep(for: Self.pause)
+            }
+        }
     }
 }

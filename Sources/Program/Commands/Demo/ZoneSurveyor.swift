@@ -62,7 +62,7 @@ final class ZoneSurveyor: Sendable {
         return picture
     }
 
-    private func take(_ partitions: [PartitionMetadata]) {
+    private func take(_ partitions: [DescribedPartition]) {
         self.state.withLock { state in
             for index in state.picture.zones.indices {
                 let nodes = state.picture.zones[index].nodes

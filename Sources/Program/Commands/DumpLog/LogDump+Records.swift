@@ -155,3 +155,70 @@ extension LogDump {
         return ReflectedValue.json(try Message(from: &reader, version: version))
     }
 }
+
+/// Converts any message to a JSON object by reflection.
+enum ReflectedValue {
+    /// Fields that are not printed, because they allow impersonating a user.
+    private static let secrets: Set<String> = ["salt", "storedKey", "serverKey"]
+
+    static func json(_ value: Any) -> JSONValue {
+        switch value {
+        case let text as String: return .string(text)
+        case let flag as Bool: return .boolean(flag)
+        case let bytes as ByteSlice: return StoredBytes.json(bytes)
+        case let uuid as KafkaUUID: return .string(uuid.description)
+        case let topic as TopicID: return .string(topic.description)
+        case let number as any IntegerValue: return .integer(self.integer(number))
+        case let number as any BinaryInteger: return .integer(Int64(number))
+        case let number as Double: return .double(number)
+        default: return self.composite(Mirror(reflecting: value))
+        }
+    }
+
+    private static func composite(_ mirror: Mirror) -> JSONValue {
+        switch mirror.displayStyle {
+        case .optional: mirror.children.first.map { self.json($0.value) } ?? .null
+        case .collection, .set: .array(mirror.children.map { self.json($0.value) })
+        default:
+            .object(
+                mirror.children.map { child in
+                    let name = child.label ?? "value"
+                    let value = self.secrets.contains(name) ? JSONValue.string("(hidden)") : self.json(child.value)
+                    return JSONValue.Member(name: name, value: value)
+                })
+        }
+    }
+
+    private static func integer(_ value: some IntegerValue) -> Int64 { Int64(value.rawValue) }
+}
+
+/// Formats keys and values, which may be text or binary.
+enum StoredBytes {
+    /// Text as a string, binary data as `{"hex":"…"}`, null as null.
+    static func json(_ bytes: ByteSlice?) -> JSONValue {
+        guard let bytes else { return .null }
+        if let text = self.text(bytes) { return .string(text) }
+        return .object(["hex": .string(self.hex(bytes))])
+    }
+
+    /// Text in quotes, binary data as `0x…`, null as `null`.
+    static func cell(_ bytes: ByteSlice?) -> String {
+        guard let bytes else { return "null" }
+        if let text = self.text(bytes), text.unicodeScalars.allSatisfy({ $0.value >= 32 && $0.value != 127 }) {
+            return "\"\(text)\""
+        }
+        return "0x\(self.hex(bytes))"
+    }
+
+    private static func text(_ bytes: ByteSlice) -> String? {
+        bytes.withUnsafeBytes { String(validating: $0, as: UTF8.self) }
+    }
+
+    static func hex(_ bytes: ByteSlice) -> String {
+        let digits = Array("0123456789abcdef".utf8)
+        return bytes.withUnsafeBytes { bytes in
+            String(
+                decoding: bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }, as: UTF8.self)
+        }
+    }
+}

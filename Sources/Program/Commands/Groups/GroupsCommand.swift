@@ -8,24 +8,17 @@ enum GroupsCommand {
         Command(
             CommandDeclaration(
                 "groups", "List, describe, reset and delete consumer groups.",
-                commands: [
-                    self.listDeclaration, self.describeDeclaration, OffsetReset.declaration,
-                    self.deleteOffsetsDeclaration, self.deleteDeclaration,
-                ],
                 examples: [
                     "apus groups describe --group billing",
                     "apus groups reset-offsets --group billing --topic orders --to-earliest",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "list": return try self.list(parsed, terminal)
-            case "describe": return try GroupReport.run(parsed, terminal)
-            case "reset-offsets": return try OffsetReset.run(parsed, terminal)
-            case "delete-offsets": return try self.deleteOffsets(parsed, terminal)
-            case "delete": return try self.delete(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.describeDeclaration) { try GroupReport.run($0, $1) },
+                Command(OffsetReset.declaration) { try OffsetReset.run($0, $1) },
+                Command(self.deleteOffsetsDeclaration) { try self.deleteOffsets($0, $1) },
+                Command(self.deleteDeclaration) { try self.delete($0, $1) },
+            ])
     }
 
     static let groupOption = OptionDeclaration(

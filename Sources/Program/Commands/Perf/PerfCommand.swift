@@ -2,6 +2,7 @@ import ApusCore
 import CommandLineArguments
 import Glibc
 import KafkaClient
+import LocalCluster
 
 /// `apus perf`: measures throughput, latency and CPU usage.
 enum PerfCommand {
@@ -9,19 +10,15 @@ enum PerfCommand {
         Command(
             CommandDeclaration(
                 "perf", "Measure the throughput, latency and CPU usage of a cluster.",
-                commands: [self.produceDeclaration, self.consumeDeclaration],
                 examples: [
                     "apus perf produce --topic load --num-records 10000000 --record-size 100 --batch-size 1048576",
                     "apus perf produce --topic load --num-records 100000 --throughput 5000 --cluster-dir .local/cluster",
                     "apus perf consume --topic load",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "produce": return try self.produce(parsed, terminal)
-            case "consume": return try self.consume(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.produceDeclaration) { try self.produce($0, $1) },
+                Command(self.consumeDeclaration) { try self.consume($0, $1) },
+            ])
     }
 
     /// The highest rate in records per second that can be requested. No client reaches it.
@@ -135,5 +132,37 @@ enum PerfCommand {
         report.clientCPUSeconds = Double(clock()) / Double(CLOCKS_PER_SEC)
         if !parsed.has("--quiet") { terminal.progress("") }
         terminal.write(parsed.has("--json") ? report.json.text + "\n" : report.text)
+    }
+}
+
+/// The CPU time of broker processes.
+struct BrokerUsage: Sendable {
+    private let pids: [Int32]
+    private let before: Double
+
+    /// Returns nil if no processes were specified.
+    init?(_ parsed: ParsedCommand) throws {
+        var pids: [Int32] = []
+        if let text = parsed.value("--broker-pids") {
+            for part in text.split(separator: ",") {
+                guard let pid = Int32(part) else {
+                    throw parsed.invalid("--broker-pids", "comma-separated process ids")
+                }
+                pids.append(pid)
+            }
+        } else if let folder = parsed.value("--cluster-dir") {
+            let cluster = try LocalCluster(opening: ClusterCommand.absolute(folder), program: "")
+            pids = cluster.nodes.compactMap { cluster.process(of: $0)?.pid }
+        }
+        guard !pids.isEmpty else { return nil }
+        self.pids = pids
+        self.before = Self.cpuSeconds(pids)
+    }
+
+    /// The CPU time in seconds of all processes since this value was created.
+    var cpuSeconds: Double { Self.cpuSeconds(self.pids) - self.before }
+
+    private static func cpuSeconds(_ pids: [Int32]) -> Double {
+        pids.reduce(0) { $0 + (ProcessUsage.read(pid: $1)?.cpuSeconds ?? 0) }
     }
 }

@@ -8,21 +8,17 @@ enum QuotasCommand {
         Command(
             CommandDeclaration(
                 "quotas", "List, set and remove the quotas of clients.",
-                commands: [self.listDeclaration, self.setDeclaration, self.removeDeclaration],
                 examples: [
                     "apus quotas set --user bob producer_byte_rate=1048576 consumer_byte_rate=2097152",
                     "apus quotas set --default-client request_percentage=50",
                     "apus quotas set --ip 10.0.0.7 connection_creation_rate=10",
                     "apus quotas remove --user bob producer_byte_rate",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "list": return try self.list(parsed, terminal)
-            case "set": return try self.set(parsed, terminal)
-            case "remove": return try self.remove(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.setDeclaration) { try self.set($0, $1) },
+                Command(self.removeDeclaration) { try self.remove($0, $1) },
+            ])
     }
 
     private static let keys = """

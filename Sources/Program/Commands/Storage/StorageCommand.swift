@@ -1,29 +1,88 @@
+import ApusCore
 import CommandLineArguments
+import Configuration
+import FileSystem
+import StorageFormat
 
 /// `apus storage`: like Kafka's `kafka-storage`.
 enum StorageCommand {
     static var command: Command {
         Command(
             CommandDeclaration(
-                "storage", "Format and inspect the log directories of a node.",
-                commands: [
-                    StorageInspectionCommand.declaration, StorageFormatCommand.declaration,
-                    VersionMappingCommand.declaration, CommandDeclaration("random-uuid", "Print a random UUID."),
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "info": return try StorageInspectionCommand.run(parsed, terminal)
-            case "format": return try StorageFormatCommand.run(parsed, terminal)
-            case "version-mapping": return try VersionMappingCommand.run(parsed, terminal)
-            case "random-uuid":
-                terminal.line(RandomUUID.next())
-                return 0
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                "storage", "Format and inspect the log directories of a node."),
+            subcommands: [
+                Command(StorageInspectionCommand.declaration) { try StorageInspectionCommand.run($0, $1) },
+                Command(StorageFormatCommand.declaration) { try StorageFormatCommand.run($0, $1) },
+                Command(VersionMappingCommand.declaration) { try VersionMappingCommand.run($0, $1) },
+                Command(CommandDeclaration("random-uuid", "Print a random UUID.")) { _, terminal in
+                    terminal.line(RandomUUID.next())
+                    return 0
+                },
+            ])
     }
 
     static let configOption = OptionDeclaration(
         "--config", short: "-c", value: "FILE", required: true, completion: .files,
         "The server.properties of the node.")
+}
+
+/// `apus storage info`
+enum StorageInspectionCommand {
+    static let declaration = CommandDeclaration(
+        "info", "Show the state of the log directories of a node.",
+        discussion: "Can be used while the node is running. Exits with 1 if there is a problem.",
+        options: [StorageCommand.configOption])
+
+    static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let configuration = try NodeConfigurationFile.load(parsed.required("--config"), terminal: terminal)
+        let found = try FormattedDirectories.read(configuration.allDirectories, fileSystem: PosixFileSystem())
+        if !found.existing.isEmpty {
+            self.list(
+                found.existing, found.existing.count == 1 ? "Found log directory:" : "Found log directories:", terminal)
+        }
+        if let properties = found.first {
+            terminal.line("Found metadata: \(FormattedDirectories.text(properties))")
+            terminal.line("")
+        }
+        if !found.problems.isEmpty {
+            self.list(found.problems, found.problems.count == 1 ? "Found problem:" : "Found problems:", terminal)
+        }
+        return found.problems.isEmpty ? 0 : 1
+    }
+
+    private static func list(_ lines: [String], _ title: String, _ terminal: Terminal) {
+        terminal.line(title)
+        for line in lines { terminal.line("  \(line)") }
+        terminal.line("")
+    }
+}
+
+/// `apus storage version-mapping`
+enum VersionMappingCommand {
+    static let declaration = CommandDeclaration(
+        "version-mapping", "Show the feature levels of a release.",
+        options: [
+            OptionDeclaration(
+                "--release-version", short: "-r", value: "RELEASE",
+                "The release, from 3.3-IV3 on; default: the latest.")
+        ])
+
+    static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let name = parsed.value("--release-version")
+        let release = try FeatureChoice(release: name, features: []).release
+        terminal.line("metadata.version=\(release.level) (\(name ?? release.name))")
+        for feature in release.features {
+            terminal.line("\(feature.feature.rawValue)=\(feature.level)")
+        }
+        return 0
+    }
+}
+
+/// Random ids from the random number generator of the system.
+enum RandomUUID {
+    /// The text of a new id.
+    static func next() -> String {
+        var random = SystemRandomNumberGenerator()
+        return KafkaUUID.random(using: &random).description
+    }
 }

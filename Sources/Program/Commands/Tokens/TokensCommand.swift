@@ -16,22 +16,16 @@ enum TokensCommand {
                     password. Clients that use it have the rights of its owner. The brokers need \
                     delegation.token.secret.key, and the caller must have authenticated without a token.
                     """,
-                commands: [
-                    self.createDeclaration, self.listDeclaration, self.renewDeclaration, self.expireDeclaration,
-                ],
                 examples: [
                     "apus tokens create --owner-principal User:acme.reports --command-config acme.properties",
                     "apus tokens list --command-config acme.properties",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "create": return try self.create(parsed, terminal)
-            case "list": return try self.list(parsed, terminal)
-            case "renew": return try self.renew(parsed, terminal)
-            case "expire": return try self.expire(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.createDeclaration) { try self.create($0, $1) },
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.renewDeclaration) { try self.renew($0, $1) },
+                Command(self.expireDeclaration) { try self.expire($0, $1) },
+            ])
     }
 
     private static let createDeclaration = CommandDeclaration(

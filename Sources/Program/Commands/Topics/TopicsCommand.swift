@@ -8,24 +8,17 @@ enum TopicsCommand {
         Command(
             CommandDeclaration(
                 "topics", "Create, list, describe, alter and delete topics.",
-                commands: [
-                    self.createDeclaration, self.listDeclaration, self.describeDeclaration, self.alterDeclaration,
-                    self.deleteDeclaration,
-                ],
                 examples: [
                     "apus topics create --topic orders --partitions 12 --replication-factor 3",
                     "apus topics describe --topic orders",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "create": return try self.create(parsed, terminal)
-            case "list": return try self.list(parsed, terminal)
-            case "describe": return try TopicDescription.run(parsed, terminal)
-            case "alter": return try self.alter(parsed, terminal)
-            case "delete": return try self.delete(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.createDeclaration) { try self.create($0, $1) },
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.describeDeclaration) { try TopicDescription.run($0, $1) },
+                Command(self.alterDeclaration) { try self.alter($0, $1) },
+                Command(self.deleteDeclaration) { try self.delete($0, $1) },
+            ])
     }
 
     private static let createDeclaration = CommandDeclaration(

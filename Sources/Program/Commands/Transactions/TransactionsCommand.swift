@@ -8,19 +8,15 @@ enum TransactionsCommand {
         Command(
             CommandDeclaration(
                 "transactions", "List, describe and abort transactions.",
-                commands: [self.listDeclaration, self.describeDeclaration, self.abortDeclaration],
                 examples: [
                     "apus transactions list --state Ongoing --longer-than 60",
                     "apus transactions describe --transactional-id payments-1",
-                ])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "list": return try self.list(parsed, terminal)
-            case "describe": return try self.describe(parsed, terminal)
-            case "abort": return try self.abort(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                ]),
+            subcommands: [
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.describeDeclaration) { try self.describe($0, $1) },
+                Command(self.abortDeclaration) { try self.abort($0, $1) },
+            ])
     }
 
     private static let listDeclaration = CommandDeclaration(

@@ -13,16 +13,12 @@ enum ZonesCommand {
                     A zone consists of the brokers with the same broker.rack. A drained zone keeps its replicas but \
                     leads no partitions, so that it can be shut down for maintenance without affecting clients.
                     """,
-                commands: [self.listDeclaration, self.drainDeclaration, self.restoreDeclaration],
-                examples: ["apus zones list", "apus zones drain zone-a", "apus zones restore zone-a"])
-        ) { parsed, terminal in
-            switch parsed.path.last {
-            case "list": return try self.list(parsed, terminal)
-            case "drain": return try ZoneDrain.drain(parsed, terminal)
-            case "restore": return try ZoneDrain.restore(parsed, terminal)
-            default: preconditionFailure("the parser accepts only declared commands")
-            }
-        }
+                examples: ["apus zones list", "apus zones drain zone-a", "apus zones restore zone-a"]),
+            subcommands: [
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.drainDeclaration) { try ZoneDrain.drain($0, $1) },
+                Command(self.restoreDeclaration) { try ZoneDrain.restore($0, $1) },
+            ])
     }
 
     private static let zone = OperandDeclaration("ZONE", "The name of the zone, as in 'apus zones list'.")

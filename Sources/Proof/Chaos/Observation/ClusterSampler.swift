@@ -14,7 +14,6 @@ final class ClusterSampler: @unchecked Sendable {
     private var began: Instant?
     private var runningNodes: [Int] = []
     private var seen = (acknowledged: 0, bytes: 0, received: 0)
-    private var lastSample = Instant(nanoseconds: 0)
     private var controller: (node: Int, at: Instant)?
 
     private static let interval = Interval.milliseconds(50)

@@ -111,3 +111,88 @@ package struct Note: Codable, Equatable, Sendable {
         self.text = text
     }
 }
+
+/// A fault with its start and end.
+package struct FaultSpan: Codable, Equatable, Sendable {
+    /// The name in the scenario: `kill`, `stop`, `pause`, `cut`, `one-way-cut`, `latency`, `bandwidth`, `reset`,
+    /// `refuse`, `slow-disk`, `full-disk`, `failing-fsync`, `clock`.
+    package var kind: String
+    /// The node selector in the scenario: `leader-of-most`, `zone b`.
+    package var target: String
+    /// The affected nodes in ascending order.
+    package var nodes: [Int]
+    package var from: Double
+    /// When the fault was removed: the process was started or the link was restored. Nil if this did not happen.
+    package var to: Double?
+    /// When the stopped nodes were serving again: they listen and the cluster knows them. Nil for other faults.
+    package var servedAgain: Double?
+
+    package init(
+        kind: String, target: String, nodes: [Int], from: Double, to: Double? = nil, servedAgain: Double? = nil
+    ) {
+        self.kind = kind
+        self.target = target
+        self.nodes = nodes
+        self.from = from
+        self.to = to
+        self.servedAgain = servedAgain
+    }
+}
+
+/// The totals of a consumer group.
+package struct GroupTotals: Codable, Equatable, Sendable {
+    package var members: Int
+    package var received: Int
+    /// Acknowledged records that the group has not read.
+    package var skipped: Int
+    /// Records that the group read again after it had committed them.
+    package var readAgain: Int
+    package var rebalances: Int
+    /// The longest time without a record of a partition, in seconds.
+    package var longestPause: Double
+
+    package init(
+        members: Int, received: Int, skipped: Int, readAgain: Int, rebalances: Int, longestPause: Double
+    ) {
+        self.members = members
+        self.received = received
+        self.skipped = skipped
+        self.readAgain = readAgain
+        self.rebalances = rebalances
+        self.longestPause = longestPause
+    }
+}
+
+/// The state of the cluster at a point in time, and the traffic since the previous sample.
+package struct Sample: Codable, Equatable, Sendable {
+    package var at: Double
+    /// The active controller; nil if no node returned it.
+    package var controller: Int?
+    /// The leader of each partition in the order of `RunResult.partitions`; -1 for none. Empty if no node returned
+    /// metadata.
+    package var leaders: [Int]
+    /// The number of in-sync replicas, in the same form.
+    package var inSync: [Int]
+    /// Nodes with a running process, excluding paused ones (SIGSTOP).
+    package var running: [Int]
+    /// Records acknowledged since the last sample.
+    package var acknowledged: Int
+    /// The size of their values in bytes.
+    package var acknowledgedBytes: Int
+    /// Records that consumers received since the last sample.
+    package var received: Int
+
+    package init(
+        at: Double, controller: Int? = nil, leaders: [Int] = [], inSync: [Int] = [], running: [Int] = [],
+        acknowledged: Int = 0, acknowledgedBytes: Int = 0, received: Int = 0
+    ) {
+        self.at = at
+        self.controller = controller
+        self.leaders = leaders
+        self.inSync = inSync
+        self.running = running
+        self.acknowledged = acknowledged
+        self.acknowledgedBytes = acknowledgedBytes
+        self.received = received
+    }
+}

@@ -15,7 +15,7 @@ final class RunRecord: Sendable {
         var samples: [Sample] = []
         var view: ClusterView?
         /// The consumer group, if the workload has one, and the node that coordinates it.
-        var group: GroupRecord?
+        var group: GroupReadHistory?
         var groupCoordinator: Int?
         /// Batches that were not stored, by partition and reason.
         var failures: [String: Int] = [:]

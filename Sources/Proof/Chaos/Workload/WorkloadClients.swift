@@ -40,7 +40,7 @@ final class WorkloadClients {
         self.scenario = scenario
         let record = RunRecord(Self.partitions(scenario.topics), sources: Self.sources(scenario.topics))
         if scenario.workload.groupMemberCount > 0 {
-            let group = GroupRecord(
+            let group = GroupReadHistory(
                 memberCount: scenario.workload.groupMemberCount, partitionCount: record.partitions.count)
             record.change { $0.group = group }
         }

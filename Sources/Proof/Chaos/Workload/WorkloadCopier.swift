@@ -35,7 +35,7 @@ final class WorkloadCopier: ConsumerHandler, @unchecked Sendable {
     private let scratch = CompressionScratch()
     private var lanes: [TopicPartition: Lane]
     private var clusters: [ClusterClient] = []
-    private var producer: TransactionalProducer?
+    private var producer: TransactionRunner?
     private var consumer: Consumer?
     private var attempt: Attempt?
     private var attemptCount = 0
@@ -83,7 +83,7 @@ final class WorkloadCopier: ConsumerHandler, @unchecked Sendable {
     private func begin() {
         self.stop()
         self.clusters = [self.makeCluster(), self.makeCluster()]
-        let producer = TransactionalProducer(self.name, timeout: .seconds(10), cluster: self.clusters[0])
+        let producer = TransactionRunner(self.name, timeout: .seconds(10), cluster: self.clusters[0])
         let consumer = Consumer(ConsumerConfiguration(), cluster: self.clusters[1], handler: self)
         (self.producer, self.consumer) = (producer, consumer)
         producer.start {

@@ -1,4 +1,6 @@
 package import ApusCore
+import KafkaPrimitives
+import KafkaRecords
 
 /// The batches of a log in the order of their offsets.
 package struct BatchList: Hashable, Sendable {
@@ -48,5 +50,35 @@ package struct BatchList: Hashable, Sendable {
         let index = self.index(after: offset)
         guard index < self.batches.count, self.batches[index].baseOffset <= offset else { return nil }
         return self.batches[index]
+    }
+}
+
+/// A summary of a stored batch. Two summaries are equal if the batches have the same bytes.
+package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
+    package var baseOffset: Offset
+    /// The offset after the last record.
+    package var endOffset: Offset
+    package var epoch: LeaderEpoch
+    /// A hash of all bytes including the header.
+    package var bytes: UInt64
+
+    package init(baseOffset: Offset, endOffset: Offset, epoch: LeaderEpoch, bytes: UInt64) {
+        self.baseOffset = baseOffset
+        self.endOffset = endOffset
+        self.epoch = epoch
+        self.bytes = bytes
+    }
+
+    init(_ batch: RecordBatchView) {
+        self.init(
+            baseOffset: batch.header.baseOffset, endOffset: batch.header.nextOffset, epoch: batch.header.leaderEpoch,
+            bytes: batch.bytes.withUnsafeBytes { UInt64.digest($0) })
+    }
+
+    /// What compaction does not change.
+    var range: [Int64] { [self.baseOffset.rawValue, self.endOffset.rawValue, Int64(self.epoch.rawValue)] }
+
+    package var description: String {
+        "\(self.baseOffset)..<\(self.endOffset) of epoch \(self.epoch) (\(String(self.bytes, radix: 16)))"
     }
 }

@@ -21,8 +21,9 @@ typedef struct {
     int idle_seconds_max;
 } apus_http_limits;
 
-// Handles an exchange. Must call `apus_http_reply` exactly once before it returns.
-typedef void (*apus_http_handler)(void *context, apus_http_exchange *exchange);
+// Handles an exchange. Must call `apus_http_reply` exactly once for it, in this call or in a later one. `exchange` is
+// NULL in a call that `apus_http_wake` has caused.
+typedef void (*apus_http_handler)(void *context, apus_http_server *server, apus_http_exchange *exchange);
 
 // Creates a server that listens on `host` (an address; NULL for all interfaces) and `port` (0 for a free port). On
 // failure, returns NULL and sets `error` to an errno.
@@ -34,6 +35,9 @@ uint16_t apus_http_port(const apus_http_server *server);
 
 // Handles requests on the calling thread until the server is stopped.
 void apus_http_run(apus_http_server *server);
+
+// Makes the server's thread call the handler without an exchange. Any thread may call it.
+void apus_http_wake(apus_http_server *server);
 
 // Makes `apus_http_run` return. Any thread may call it.
 void apus_http_stop(apus_http_server *server);

@@ -54,3 +54,51 @@ package struct Logger: Sendable {
         self.log(.error, event(), fields())
     }
 }
+
+/// The fields of a log line, in order.
+package struct LogFields: Hashable, Sendable, ExpressibleByDictionaryLiteral {
+    package var fields: [Field]
+
+    package struct Field: Hashable, Sendable {
+        package var name: String
+        package var value: LogValue
+
+        package init(name: String, value: LogValue) {
+            self.name = name
+            self.value = value
+        }
+    }
+
+    package init(dictionaryLiteral elements: (String, LogValue)...) {
+        self.fields = elements.map { Field(name: $0.0, value: $0.1) }
+    }
+}
+
+/// The value of a field.
+package enum LogValue: Hashable, Sendable {
+    case text(String)
+    case integer(Int64)
+    case double(Double)
+    case boolean(Bool)
+
+    /// The description of a value, such as an offset, an epoch or an error.
+    package init(_ value: some CustomStringConvertible) {
+        self = .text(value.description)
+    }
+
+    package init(_ value: some BinaryInteger) {
+        self = .integer(Int64(clamping: value))
+    }
+}
+
+extension LogValue: ExpressibleByStringInterpolation, ExpressibleByIntegerLiteral, ExpressibleByBooleanLiteral,
+    ExpressibleByFloatLiteral
+{
+    package init(stringLiteral value: String) { self = .text(value) }
+
+    package init(integerLiteral value: Int64) { self = .integer(value) }
+
+    package init(booleanLiteral value: Bool) { self = .boolean(value) }
+
+    package init(floatLiteral value: Double) { self = .double(value) }
+}

@@ -52,3 +52,58 @@ package final class Histogram: Sendable {
         return HistogramSnapshot(unit: self.unit, counts: counts, sum: self.sum.load(ordering: .relaxed))
     }
 }
+
+/// The buckets of a histogram: 16 of equal width for each power of two, so that the relative error is at most 1/16.
+package enum HistogramScale {
+    private static let subBits = 4
+    private static let subCount = 1 << Self.subBits
+
+    /// The number of buckets for 64-bit values.
+    package static let bucketCount = (64 - Self.subBits + 1) * Self.subCount
+
+    /// The bucket of `value`.
+    package static func bucket(of value: UInt64) -> Int {
+        if value < UInt64(Self.subCount) { return Int(value) }
+        let exponent = 63 - value.leadingZeroBitCount
+        let shift = exponent - Self.subBits
+        return (shift + 1) * Self.subCount + Int((value >> UInt64(shift)) & UInt64(Self.subCount - 1))
+    }
+
+    /// The largest value of a bucket.
+    package static func lastValue(of bucket: Int) -> UInt64 {
+        if bucket < Self.subCount { return UInt64(bucket) }
+        let shift = UInt64(bucket / Self.subCount - 1)
+        let first = UInt64(Self.subCount + bucket % Self.subCount) << shift
+        return first + ((1 << shift) - 1)
+    }
+}
+
+/// The contents of a histogram at one time.
+package struct HistogramSnapshot: Hashable, Sendable {
+    package var unit: Histogram.Unit
+    /// By bucket index of `HistogramScale`.
+    package var counts: [UInt64]
+    package var sum: UInt64
+
+    package var count: UInt64 { self.counts.reduce(0, &+) }
+
+    /// The quantile for `fraction` (0...1), with a relative error of 1/16; nil if the histogram is empty.
+    package func quantile(_ fraction: Double) -> UInt64? {
+        precondition((0...1).contains(fraction), "a quantile must be between 0 and 1")
+        let total = self.count
+        guard total > 0 else { return nil }
+        let rank = max(1, UInt64((Double(total) * fraction).rounded(.up)))
+        var seen: UInt64 = 0
+        for (bucket, count) in self.counts.enumerated() {
+            seen += count
+            if seen >= rank { return HistogramScale.lastValue(of: bucket) }
+        }
+        return nil
+    }
+
+    /// The number of values up to `limit`, with an error of 1/16 of the limit.
+    package func count(upTo limit: UInt64) -> UInt64 {
+        let last = HistogramScale.bucket(of: limit)
+        return self.counts[0...last].reduce(0, &+)
+    }
+}

@@ -39,7 +39,8 @@ import Testing
         snapshot.topics["t"]?.partitions.map(\.leader) ?? []
     }
 
-    @Test func anAnswerTellsBrokersAndLeaders() {
+    @Test("A response provides brokers and leaders")
+    func aResponseProvidesBrokersAndLeaders() {
         var snapshot = ClientMetadata()
         snapshot.apply(Self.answer([(1, 4), (2, 5)]))
         #expect(
@@ -47,7 +48,7 @@ import Testing
                 "t": TopicMetadata(
                     name: "t", id: Self.id,
                     partitions: [
-                        PartitionMetadata(leader: 1, leaderEpoch: 4), PartitionMetadata(leader: 2, leaderEpoch: 5),
+                        DescribedPartition(leader: 1, leaderEpoch: 4), DescribedPartition(leader: 2, leaderEpoch: 5),
                     ])
             ])
         #expect(snapshot.name(of: Self.id) == "t")
@@ -57,14 +58,16 @@ import Testing
             ])
     }
 
-    @Test func anOlderLeaderEpochDoesNotReplaceANewerOne() {
+    @Test("An older leader epoch does not replace a newer one")
+    func anOlderLeaderEpochDoesNotReplaceANewerOne() {
         var snapshot = ClientMetadata()
         snapshot.apply(Self.answer([(1, 4), (1, 4)]))
         snapshot.apply(Self.answer([(2, 3), (2, 5)]))
         #expect(Self.leaders(snapshot) == [1, 2])
     }
 
-    @Test func aRecreatedTopicBeginsWithOldEpochsAgain() {
+    @Test("A recreated topic begins with old epochs again")
+    func aRecreatedTopicBeginsWithOldEpochsAgain() {
         var snapshot = ClientMetadata()
         snapshot.apply(Self.answer([(1, 4)]))
         snapshot.apply(Self.answer([(2, 0)], id: Self.otherID))
@@ -73,7 +76,8 @@ import Testing
         #expect(snapshot.name(of: Self.otherID) == "t")
     }
 
-    @Test func aHintCountsOnlyIfItsEpochIsNewer() {
+    @Test("A hint counts only if its epoch is newer")
+    func aHintCountsOnlyIfItsEpochIsNewer() {
         var snapshot = ClientMetadata()
         snapshot.apply(Self.answer([(1, 4)]))
         let refused = [
@@ -87,7 +91,8 @@ import Testing
         #expect(Self.leaders(snapshot) == [2])
     }
 
-    @Test func aDeletedTopicIsForgottenAndATroubledOneIsNot() {
+    @Test("A deleted topic is removed and one with another error is kept")
+    func aDeletedTopicIsRemovedAndOneWithAnotherErrorIsKept() {
         var snapshot = ClientMetadata()
         snapshot.apply(Self.answer([(1, 4)]))
         snapshot.apply(Self.answer([], error: .leaderNotAvailable))

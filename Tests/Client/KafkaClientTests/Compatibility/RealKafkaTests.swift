@@ -21,7 +21,8 @@ private let kafkaProgram: String? = {
 
 @Suite(.enabled(if: kafkaProgram != nil, "there is no Apache Kafka beside the repository, and KAFKA_HOME is not set"))
 struct RealKafkaTests {
-    @Test(.timeLimit(.minutes(3))) func apacheKafkaStoresAndReturnsWhatIsWritten() async throws {
+    @Test("Apache Kafka stores and returns what is written", .timeLimit(.minutes(3)))
+    func apacheKafkaStoresAndReturnsWhatIsWritten() async throws {
         let program = try #require(kafkaProgram)
         let folder = "\(NSTemporaryDirectory())apus-client-\(getpid())"
         defer {

@@ -15,7 +15,8 @@ import Testing
             recordCount: 1)
     }
 
-    @Test func recordsOfAnAbortedTransactionAreLeftOutUntilItsMarker() {
+    @Test("Records of an aborted transaction are left out until its marker")
+    func recordsOfAnAbortedTransactionAreLeftOutUntilItsMarker() {
         var filter = AbortedTransactionFilter([.init(producerID: 5, firstOffset: 10)])
         var isAccepted: [Bool] = []
         isAccepted.append(filter.accepts(self.header(9, producer: 5), control: nil))
@@ -27,7 +28,8 @@ import Testing
         #expect(isAccepted == [true, false, true, true, false, true])
     }
 
-    @Test func aProducerMayAbortTwiceInOneFetch() {
+    @Test("A producer may abort twice in one fetch")
+    func aProducerMayAbortTwiceInOneFetch() {
         var filter = AbortedTransactionFilter([
             .init(producerID: 5, firstOffset: 20), .init(producerID: 5, firstOffset: 10),
         ])

@@ -3,7 +3,8 @@ import KafkaClient
 import Testing
 
 @Suite struct FetchErrorActionTests {
-    @Test func everyRefusalHasItsConsequence() {
+    @Test("Every fetch error has an action")
+    func everyFetchErrorHasAnAction() {
         let expected: [(ErrorCode, FetchErrorAction)] = [
             (.noError, .proceed), (.offsetOutOfRange, .reset), (.notLeaderOrFollower, .findLeader),
             (.fencedLeaderEpoch, .findLeader), (.unknownLeaderEpoch, .findLeader), (.unknownTopicID, .findLeader),

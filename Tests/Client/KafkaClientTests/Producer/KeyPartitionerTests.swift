@@ -5,7 +5,8 @@ import Testing
 
 @Suite struct KeyPartitionerTests {
     /// Values of Kafka's own `UtilsTest.testMurmur2`, as partitions of 2^31 - 1.
-    @Test func keysGoWhereKafkasClientsSendThem() {
+    @Test("Keys go where Kafka's clients send them")
+    func keysGoWhereKafkasClientsSendThem() {
         let hashes: [(String, Int32)] = [
             ("21", -973_932_308), ("foobar", -790_332_482), ("a-little-bit-long-string", -985_981_536),
             ("a-little-bit-longer-string", -1_486_304_829),

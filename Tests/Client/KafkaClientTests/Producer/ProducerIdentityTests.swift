@@ -3,7 +3,8 @@ import KafkaClient
 import Testing
 
 @Suite struct ProducerIdentityTests {
-    @Test func sequencesGoOnAndBeginAnewInTheNextEpoch() {
+    @Test("Sequences go on and begin anew in the next epoch")
+    func sequencesGoOnAndBeginAnewInTheNextEpoch() {
         var identity = ProducerIdentity(id: 7, epoch: 0)
         identity.advance(by: 10)
         #expect(identity.nextSequence == 10)
@@ -15,7 +16,8 @@ import Testing
         #expect(next?.nextSequence == 0)
     }
 
-    @Test func theLastEpochHasNoSuccessor() {
+    @Test("The last epoch has no successor")
+    func theLastEpochHasNoSuccessor() {
         #expect(ProducerIdentity(id: 7, epoch: ProducerEpoch(Int16.max - 1)).successor == nil)
     }
 }

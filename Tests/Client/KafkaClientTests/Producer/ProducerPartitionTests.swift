@@ -15,7 +15,8 @@ import Testing
         return batch
     }
 
-    @Test func recordsGoToTheOpenBatchUntilItIsFull() {
+    @Test("Records go to the open batch until it is full")
+    func recordsGoToTheOpenBatchUntilItIsFull() {
         let partition = ProducerPartition(topic: "t", index: 0)
         #expect(partition.openBatch(for: 100, limit: 1000) == nil)
         let first = self.batch(2, in: partition)
@@ -25,7 +26,8 @@ import Testing
         #expect(partition.openBatch(for: 1, limit: 1000) == nil)
     }
 
-    @Test func anOpenBatchLingersAndAClosedOneDoesNot() {
+    @Test("An open batch lingers and a closed one does not")
+    func anOpenBatchLingersAndAClosedOneDoesNot() {
         let partition = ProducerPartition(topic: "t", index: 0)
         #expect(partition.due(linger: .milliseconds(5)) == nil)
         let first = self.batch(1, in: partition)
@@ -38,7 +40,8 @@ import Testing
         #expect(partition.due(linger: .milliseconds(5)) == nil)
     }
 
-    @Test func aBatchKeepsItsSequenceUntilItIsRestamped() throws {
+    @Test("A batch keeps its sequence until it is restamped")
+    func aBatchKeepsItsSequenceUntilItIsRestamped() throws {
         let partition = ProducerPartition(topic: "t", index: 0)
         let batch = self.batch(3, in: partition)
         var identity = ProducerIdentity(id: 9, epoch: 2)

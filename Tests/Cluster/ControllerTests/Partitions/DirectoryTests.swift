@@ -56,7 +56,7 @@ struct DirectoryTests {
         #expect(try test.replay() == test.image)
     }
 
-    @Test("A replica whose log directory was removed is no eligible leader, also after a clean shutdown")
+    @Test("A replica whose log directory was removed is not an eligible leader, also after a clean shutdown")
     func removedDirectory() throws {
         var test = try TestController()
         try test.start([0])

@@ -40,7 +40,8 @@ import Testing
 
     private static let bob = ClientQuotaEntity([.init(type: "user", name: "bob")])
 
-    @Test func quotasAreSetAndRemoved() throws {
+    @Test("Quotas are set and removed")
+    func quotasAreSetAndRemoved() throws {
         var test = try TestController()
         let both = Self.entry([("user", "bob")], [("producer_byte_rate", 1000), ("request_percentage", 12.5)])
         #expect(try Self.alter([both], validateOnly: true, in: &test) == [.noError])
@@ -56,7 +57,8 @@ import Testing
         #expect(try test.replay().clientQuotas == test.image.clientQuotas)
     }
 
-    @Test func whatKafkaRefusesIsRefusedAndTheRestApplies() throws {
+    @Test("What Kafka refuses is refused and the rest applies")
+    func whatKafkaRefusesIsRefusedAndTheRestApplies() throws {
         var test = try TestController()
         let good: Change = ("producer_byte_rate", 1000)
         let refused = [
@@ -81,7 +83,8 @@ import Testing
         #expect(test.image.clientQuotas == [Self.bob: ["producer_byte_rate": 1000]])
     }
 
-    @Test func anAddressCanHaveAConnectionCreationRate() throws {
+    @Test("An address can have a connection creation rate")
+    func anAddressCanHaveAConnectionCreationRate() throws {
         var test = try TestController()
         let entries = ["10.0.0.1", nil].map { Self.entry([("ip", $0)], [("connection_creation_rate", 5)]) }
         #expect(try Self.alter(entries, in: &test) == [.noError, .noError])
@@ -94,7 +97,8 @@ import Testing
             ])
     }
 
-    @Test func theFirstChangeOfAnEntityThatIsNamedTwiceIsMade() throws {
+    @Test("The first change of an entity that is named twice is made")
+    func theFirstChangeOfAnEntityThatIsNamedTwiceIsMade() throws {
         var test = try TestController()
         let errors = try Self.alter(
             [
@@ -132,7 +136,8 @@ import Testing
         return Outcome(response.topics.first?.errorCode, response.throttleTimeMs)
     }
 
-    @Test func changesAboveTheQuotaAreRefusedOrWaitedOff() throws {
+    @Test("Changes above the quota are refused or throttled")
+    func changesAboveTheQuotaAreRefusedOrThrottled() throws {
         var test = try TestController()
         try test.start([1])
         // A bucket of 11 partitions.

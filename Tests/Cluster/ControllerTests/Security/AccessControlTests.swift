@@ -42,7 +42,8 @@ import Testing
         return filter
     }
 
-    @Test func anEntryIsAddedOnce() throws {
+    @Test("An entry is added once")
+    func anEntryIsAddedOnce() throws {
         var test = try TestController()
         let entry = Self.creation("orders")
         #expect(try Self.create([entry, entry], in: &test) == [.noError, .noError])
@@ -51,7 +52,8 @@ import Testing
         #expect(try test.replay().accessControl == test.image.accessControl)
     }
 
-    @Test func eachEntryIsJudgedOnItsOwn() throws {
+    @Test("Each entry is judged on its own")
+    func eachEntryIsJudgedOnItsOwn() throws {
         var test = try TestController()
         let errors = try Self.create(
             [
@@ -62,7 +64,8 @@ import Testing
         #expect(test.image.accessControl.entries.count == 2)
     }
 
-    @Test func oneCodeThatOnlyFiltersMayHoldSpoilsTheRequest() throws {
+    @Test("A code that is valid only in filters fails the request")
+    func aCodeThatIsValidOnlyInFiltersFailsTheRequest() throws {
         for bad in [
             Self.creation("x", type: 1), Self.creation("x", pattern: 1), Self.creation("x", pattern: 2),
             Self.creation("x", operation: 1), Self.creation("x", permission: 1),
@@ -76,7 +79,8 @@ import Testing
         }
     }
 
-    @Test func filtersRemoveWhatTheyChooseAndTellIt() throws {
+    @Test("Filters remove and return the matching entries")
+    func filtersRemoveAndReturnTheMatchingEntries() throws {
         var test = try TestController()
         let names = ["orders", "orders-eu", "payments"]
         _ = try Self.create(names.map { Self.creation($0) } + [Self.creation("ord", pattern: 4)], in: &test)
@@ -91,7 +95,8 @@ import Testing
         #expect(try test.replay().accessControl == test.image.accessControl)
     }
 
-    @Test func aRequestRemovesNoMoreThanTheLimit() throws {
+    @Test("A request removes no more than the limit")
+    func aRequestRemovesNoMoreThanTheLimit() throws {
         var test = try TestController()
         for batch in 0..<2 {
             _ = try Self.create((0..<6000).map { Self.creation("t\(batch)-\($0)") }, in: &test)
@@ -103,7 +108,8 @@ import Testing
         #expect(test.image.accessControl.entries.count == 12_000)
     }
 
-    @Test func equalFiltersReturnTheSameUpToALimit() throws {
+    @Test("Equal filters return the same up to a limit")
+    func equalFiltersReturnTheSameUpToALimit() throws {
         var test = try TestController()
         _ = try Self.create((0..<6000).map { Self.creation("t\($0)") }, in: &test)
         for (count, code, left) in [(9, ErrorCode.invalidRequest, 6000), (8, .noError, 0)] {
@@ -117,7 +123,8 @@ import Testing
     }
 
     /// Authorization compares bytes, so an ACL for one of these names does not apply to the other.
-    @Test func namesWithDifferentBytesAreDifferent() throws {
+    @Test("Names with different bytes are different")
+    func namesWithDifferentBytesAreDifferent() throws {
         let names = ["caf\u{e9}", "cafe\u{301}"]
         var test = try TestController()
         #expect(try Self.create(names.map { Self.creation($0) }, in: &test) == [.noError, .noError])

@@ -101,7 +101,7 @@ struct ScramCredentialTests {
         let result = try self.alter(
             &test,
             self.request(
-                remove: [("nobody", 1), ("twice", 1), ("strange", 3)],
+                remove: [("absent", 1), ("twice", 1), ("strange", 3)],
                 set: [
                     ("few", 1, 4095), ("many", 1, 16385), ("", 1, 4096), ("odd", 0, 4096), ("twice", 1, 4096),
                     ("both", 1, 4096), ("both", 2, 4096), ("fine", 1, 4096),
@@ -109,7 +109,7 @@ struct ScramCredentialTests {
         let twice = "\(ErrorCode.duplicateResource) A user credential cannot be altered twice in the same request"
         #expect(
             result.outcomes == [
-                "nobody: \(ErrorCode.resourceNotFound) Attempt to delete a user credential that does not exist",
+                "absent: \(ErrorCode.resourceNotFound) Attempt to delete a user credential that does not exist",
                 "twice: \(twice)",
                 "strange: \(ErrorCode.unsupportedSASLMechanism) Unknown SCRAM mechanism",
                 "few: \(ErrorCode.unacceptableCredential) Too few iterations",

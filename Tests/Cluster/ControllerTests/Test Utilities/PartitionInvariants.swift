@@ -34,8 +34,8 @@ enum PartitionInvariants {
         if !state.hasLeader, state.isr.contains(where: { Self.canLead($0, state, image) }) {
             return "an ISR member could lead"
         }
-        if !replicas.isSuperset(of: state.addingReplicas) { return "an adding replica is no replica" }
-        if !replicas.isSuperset(of: state.removingReplicas) { return "a removing replica is no replica" }
+        if !replicas.isSuperset(of: state.addingReplicas) { return "an adding replica is not a replica" }
+        if !replicas.isSuperset(of: state.removingReplicas) { return "a removing replica is not a replica" }
         return nil
     }
 

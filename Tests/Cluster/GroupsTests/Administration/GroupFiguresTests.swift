@@ -6,7 +6,8 @@ import Testing
 struct GroupFiguresTests {
     private typealias Harness = GroupHarness
 
-    @Test func `groups count by protocol and state, also at the next coordinator`() throws {
+    @Test("Groups count by protocol and state, also at the next coordinator")
+    func countsByProtocolAndState() throws {
         let harness = Harness()
         try harness.createTopics(["t": 2])
         _ = try harness.stableGroup("classic", memberCount: 2)
@@ -24,7 +25,8 @@ struct GroupFiguresTests {
         #expect(harness.coordinator.figures == expected)
     }
 
-    @Test func `positions have whole groups up to a limit`() throws {
+    @Test("Positions have whole groups up to a limit")
+    func positionLimit() throws {
         let harness = Harness()
         _ = try harness.commit("a", [0: 5, 1: 7])
         _ = try harness.commit("b", [0: 1, 1: 2])
@@ -37,7 +39,8 @@ struct GroupFiguresTests {
         #expect(positions(0) == [])
     }
 
-    @Test func `each rebalance has its cause`() throws {
+    @Test("Each rebalance has its cause")
+    func rebalanceCauses() throws {
         let harness = Harness()
         try harness.createTopics(["t": 2])
         _ = try harness.beat(Harness.joinRequest(consumer: "a"))

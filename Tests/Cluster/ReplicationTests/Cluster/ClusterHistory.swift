@@ -47,7 +47,7 @@ struct ClusterHistory {
 
     mutating func completed(_ completion: ProduceCompletion) {
         guard let wait = self.waits.removeValue(forKey: completion.waiter) else {
-            return self.fail("\(completion) for nobody")
+            return self.fail("\(completion) without a waiting request")
         }
         guard completion.error == .noError else {
             self.refusals[completion.error, default: 0] += 1

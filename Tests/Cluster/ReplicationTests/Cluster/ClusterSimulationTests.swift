@@ -10,7 +10,7 @@ import Testing
     static let seedsPerBatch: UInt64 =
         (ProcessInfo.processInfo.environment["APUS_SIMULATION_SEEDS"].flatMap(UInt64.init) ?? 240) / batches
 
-    @Test(arguments: 0..<batches)
+    @Test("Nothing acknowledged is lost and healed clusters converge", arguments: 0..<batches)
     func nothingAcknowledgedIsLostAndHealedClustersConverge(batch: UInt64) {
         for seed in batch * Self.seedsPerBatch..<(batch + 1) * Self.seedsPerBatch {
             let problem = Self.problem(ofSeed: seed)

@@ -68,7 +68,8 @@ import Testing
         return answers.filter(\.isIncluded).map(\.slot)
     }
 
-    @Test mutating func onlyChangesAreTold() throws {
+    @Test("Only changes are returned")
+    mutating func onlyChangesAreReturned() throws {
         let id = self.open(3)
         let first = try self.started(id, 1)
         #expect(first.sessionID == id)
@@ -84,7 +85,8 @@ import Testing
                 == [2])
     }
 
-    @Test mutating func whatAClientWasToldOfAHighWatermarkIsListed() throws {
+    @Test("What a client was told of a high watermark is listed")
+    mutating func whatAClientWasToldOfAHighWatermarkIsListed() throws {
         func listed(_ turn: FetchSessionTurn) -> [Offset] {
             var partitions: [FetchSessionPartition] = []
             self.cache.list(turn, into: &partitions)
@@ -97,7 +99,8 @@ import Testing
         #expect(listed(try self.started(id, 2)) == [6, -1, -1])
     }
 
-    @Test mutating func anErrorIsToldEachTimeAndItsEndToo() throws {
+    @Test("An error is told each time and its end too")
+    mutating func anErrorIsToldEachTimeAndItsEndToo() throws {
         let id = self.open(1)
         let first = try self.started(id, 1)
         #expect(self.told(first, [self.answer(0, error: .notLeaderOrFollower)]) == [0])
@@ -109,7 +112,8 @@ import Testing
         #expect(self.told(fourth, [self.answer(0)]) == [])
     }
 
-    @Test mutating func partitionsWithRecordsGoLast() throws {
+    @Test("Partitions with records go last")
+    mutating func partitionsWithRecordsGoLast() throws {
         let id = self.open(3)
         let first = try self.started(id, 1)
         #expect(self.order(first) == [0, 1, 2])
@@ -121,7 +125,8 @@ import Testing
         #expect(partitions.first?.request == self.asked(1, at: 4))
     }
 
-    @Test mutating func aNewPartitionIsToldOnce() throws {
+    @Test("A new partition is told once")
+    mutating func aNewPartitionIsToldOnce() throws {
         let id = self.open(1)
         let first = try self.started(id, 1, adding: [self.asked(9)])
         #expect(self.told(first, [self.answer(0), self.answer(1)]) == [1])
@@ -129,7 +134,8 @@ import Testing
         #expect(self.told(second, [self.answer(0), self.answer(1)]) == [])
     }
 
-    @Test mutating func aWrongIDEpochOrVersionIsRefused() {
+    @Test("A wrong ID epoch or version is refused")
+    mutating func aWrongIDEpochOrVersionIsRefused() {
         let id = self.open(1)
         func begin(_ head: FetchSessionRequest) -> FetchContext {
             self.cache.begin(head, partitions: [], forgotten: [], now: self.now)
@@ -142,7 +148,8 @@ import Testing
         #expect(begin(self.head(id, 1)) == .refused(.fetchSessionIDNotFound))
     }
 
-    @Test mutating func aSecondRequestOverAnUnfinishedOneInvalidatesIt() throws {
+    @Test("A second request over an unfinished one invalidates it")
+    mutating func aSecondRequestOverAnUnfinishedOneInvalidatesIt() throws {
         let id = self.open(1)
         let first = try self.started(id, 1)
         let second = try self.started(id, 2)
@@ -151,13 +158,15 @@ import Testing
         #expect(self.told(second, [self.answer(0)]) == [])
     }
 
-    @Test mutating func aSessionThatForgetsEverythingEnds() {
+    @Test("A session that forgets everything ends")
+    mutating func aSessionThatForgetsEverythingEnds() {
         let id = self.open(1)
         #expect(self.turn(id, 1, forgetting: [0]) == nil)
         #expect(self.cache.count == 0)
     }
 
-    @Test mutating func theEpochWrapsToOne() {
+    @Test("The epoch wraps to one")
+    mutating func theEpochWrapsToOne() {
         let id = self.open(1)
         for epoch in Int32(1)...3 { #expect(self.turn(id, epoch) != nil) }
         var client = FetchSessionClient()
@@ -165,7 +174,8 @@ import Testing
         #expect(client.next == FetchSessionMetadata(sessionID: id, epoch: 1))
     }
 
-    @Test mutating func aSettledPartitionIsReadAgainAfterAChange() throws {
+    @Test("A settled partition is read again after a change")
+    mutating func aSettledPartitionIsReadAgainAfterAChange() throws {
         let id = self.open(4, follower: true)
         let waiter = FetchWaiterID(rawValue: 7)
         let first = try self.started(id, 1)
@@ -188,7 +198,8 @@ import Testing
         #expect(self.order(third) == [1, 2, 3, 0])
     }
 
-    @Test mutating func aChangeOfAnUnknownSessionIsIgnored() throws {
+    @Test("A change of an unknown session is ignored")
+    mutating func aChangeOfAnUnknownSessionIsIgnored() throws {
         let id = self.open(1, follower: true)
         let turn = try self.started(id, 1)
         _ = self.told(turn, [self.answer(0, upToDate: true)])
@@ -197,7 +208,8 @@ import Testing
         #expect(self.order(try self.started(id, 2)) == [])
     }
 
-    @Test mutating func aSessionOfSettledPartitionsEndsWithTheLastOfThem() throws {
+    @Test("A session of settled partitions ends with the last of them")
+    mutating func aSessionOfSettledPartitionsEndsWithTheLastOfThem() throws {
         let id = self.open(2, follower: true)
         let turn = try self.started(id, 1)
         _ = self.told(turn, [self.answer(0, upToDate: true), self.answer(1, upToDate: true)])
@@ -206,7 +218,8 @@ import Testing
         #expect(self.cache.count == 0)
     }
 
-    @Test mutating func aFullCacheGivesWayToFollowersThenToWhatIsUnused() {
+    @Test("A full cache gives way to followers then to what is unused")
+    mutating func aFullCacheGivesWayToFollowersThenToWhatIsUnused() {
         let first = self.open(2)
         let second = self.open(1)
         #expect(first != 0 && second != 0)
@@ -227,7 +240,8 @@ import Testing
         #expect(self.cache.count == 2)
     }
 
-    @Test mutating func anOldSessionGivesWayToALargerOne() {
+    @Test("An old session gives way to a larger one")
+    mutating func anOldSessionGivesWayToALargerOne() {
         let first = self.open(2)
         let second = self.open(3)
         self.now = self.now + .seconds(100)
@@ -242,7 +256,8 @@ import Testing
         #expect(self.turn(first, 3) == nil)
     }
 
-    @Test mutating func aSessionThatGrowsTooLargeEnds() {
+    @Test("A session that grows too large ends")
+    mutating func aSessionThatGrowsTooLargeEnds() {
         for forgotten in [0, 100_001] as [Int32] {
             let id = self.open(1)
             let added = (1...100_001).map { self.asked($0) }
@@ -256,7 +271,8 @@ import Testing
         }
     }
 
-    @Test mutating func thePartitionsOfAllSessionsAreLimited() {
+    @Test("The partitions of all sessions are limited")
+    mutating func thePartitionsOfAllSessionsAreLimited() {
         self.cache = FetchSessionCache(capacity: 100, evictionAge: .seconds(120), seed: 1)
         let consumers = (0..<5).map { self.open($0 < 4 ? 100_000 : 99_999) }
         #expect(!consumers.contains(0))
@@ -273,7 +289,8 @@ import Testing
         #expect(self.open(100_000) != 0)
     }
 
-    @Test func theClientFollowsItsTable() {
+    @Test("The client follows its table")
+    func theClientFollowsItsTable() {
         var client = FetchSessionClient()
         #expect(client.next == .initial)
         #expect(client.responded(error: .noError, sessionID: 0) == true)

@@ -68,7 +68,8 @@ import Testing
         #expect(self.respond(2) == true)
     }
 
-    @Test mutating func aThrottledPartitionIsNotFetchedForSomeTimeAndOthersAre() {
+    @Test("A throttled partition is not fetched for some time and others are")
+    mutating func aThrottledPartitionIsNotFetchedForSomeTimeAndOthersAre() {
         self.openSession()
         #expect(self.answer(1) == .append(at: 10, leaderEpoch: 1))
         self.state.appended(self.key(1), leaderEpoch: 1, endOffset: 12, latestEpoch: 1)
@@ -81,7 +82,8 @@ import Testing
         #expect(self.next(milliseconds: 500) == self.request((5, 3), [(1, self.position(12))]))
     }
 
-    @Test mutating func whatHasToBeOnTheDiskIsNotAcknowledgedBefore() {
+    @Test("What has to be on the disk is not acknowledged before")
+    mutating func whatHasToBeOnTheDiskIsNotAcknowledgedBefore() {
         self.openSession()
         #expect(self.answer(1) == .append(at: 10, leaderEpoch: 1))
         self.state.flushing(self.key(1), leaderEpoch: 1)
@@ -91,7 +93,8 @@ import Testing
         #expect(self.next() == self.request((5, 1), [(1, self.position(12))]))
     }
 
-    @Test mutating func aSlowDiskKeepsTheOtherPartitionsForAShortTimeOnly() {
+    @Test("A slow disk keeps the other partitions for a short time only")
+    mutating func aSlowDiskKeepsTheOtherPartitionsForAShortTimeOnly() {
         self.openSession()
         #expect(self.answer(1) == .append(at: 10, leaderEpoch: 1))
         self.state.flushing(self.key(1), leaderEpoch: 1)
@@ -109,7 +112,8 @@ import Testing
         #expect(self.state.wakeUp == nil)
     }
 
-    @Test mutating func aRemovedPartitionIsNotWaitedFor() {
+    @Test("A removed partition is not waited for")
+    mutating func aRemovedPartitionIsNotWaitedFor() {
         self.openSession()
         #expect(self.answer(1) == .append(at: 10, leaderEpoch: 1))
         self.state.flushing(self.key(1), leaderEpoch: 1)
@@ -118,7 +122,8 @@ import Testing
         #expect(self.next() == self.request((5, 1), [], forgotten: [1]))
     }
 
-    @Test mutating func onlyWhatChangedIsSentWithinASession() {
+    @Test("Only what changed is sent within a session")
+    mutating func onlyWhatChangedIsSentWithinASession() {
         self.openSession()
         #expect(self.answer(1) == .append(at: 10, leaderEpoch: 1))
         self.state.appended(self.key(1), leaderEpoch: 1, endOffset: 15, latestEpoch: 1)
@@ -130,7 +135,8 @@ import Testing
         #expect(self.next() == self.request((5, 2), []))
     }
 
-    @Test mutating func aRemovedPartitionIsForgottenAndOneThatComesBackIsNot() {
+    @Test("A removed partition is forgotten and one that comes back is not")
+    mutating func aRemovedPartitionIsForgottenAndOneThatComesBackIsNot() {
         self.openSession()
         self.state.remove(self.key(1))
         self.state.remove(self.key(2))
@@ -144,7 +150,8 @@ import Testing
         #expect(self.state.isEmpty)
     }
 
-    @Test mutating func anAnswerToAnEarlierPositionIsIgnored() {
+    @Test("An answer to an earlier position is ignored")
+    mutating func anAnswerToAnEarlierPositionIsIgnored() {
         self.openSession()
         #expect(self.next() == self.request((5, 1), []))
         self.add(1, end: 10, epoch: 2)
@@ -154,14 +161,16 @@ import Testing
         #expect(self.answer(3) == .ignore)
     }
 
-    @Test mutating func anOlderEpochDoesNotReplaceANewerOne() {
+    @Test("An older epoch does not replace a newer one")
+    mutating func anOlderEpochDoesNotReplaceANewerOne() {
         self.add(1, end: 10, epoch: 3)
         self.add(1, end: 4, epoch: 2)
         self.add(1, end: 4, epoch: 3)
         #expect(self.state.partition(self.key(1))?.position == self.position(10, epoch: 3))
     }
 
-    @Test mutating func divergingEpochsCutTheLogBeforeItIsFetchedAgain() {
+    @Test("Diverging epochs cut the log before it is fetched again")
+    mutating func divergingEpochsCutTheLogBeforeItIsFetchedAgain() {
         self.openSession()
         let end = EpochEndOffset(leaderEpoch: 0, endOffset: 7)
         #expect(self.answer(1, diverging: end) == .truncate(end, leaderEpoch: 1))
@@ -172,7 +181,8 @@ import Testing
         #expect(self.next() == self.request((5, 1), [(1, self.position(7, last: 0))]))
     }
 
-    @Test mutating func aLogOlderThanEpochsIsCutToItsHighWatermark() {
+    @Test("A log older than epochs is cut to its high watermark")
+    mutating func aLogOlderThanEpochsIsCutToItsHighWatermark() {
         #expect(self.add(1, end: 10, latest: nil, highWatermark: 6) == .truncate(to: 6))
         #expect(self.next() == nil)
         self.state.truncated(
@@ -181,7 +191,8 @@ import Testing
         #expect(self.add(2, end: 10, latest: nil, highWatermark: 10) == .none)
     }
 
-    @Test mutating func anErrorDelaysItsPartitionOnly() {
+    @Test("An error delays its partition only")
+    mutating func anErrorDelaysItsPartitionOnly() {
         self.openSession()
         #expect(self.answer(1, error: .unknownLeaderEpoch) == .backOff(until: self.start + .milliseconds(100)))
         #expect(self.answer(2) == .append(at: 10, leaderEpoch: 1))
@@ -194,7 +205,8 @@ import Testing
         #expect(self.state.wakeUp == nil)
     }
 
-    @Test mutating func restsGrowWithErrorsInARowAndStartAnewAfterAnAppend() {
+    @Test("The backoff grows with errors and is reset by an append")
+    mutating func theBackoffGrowsWithErrorsAndIsResetByAnAppend() {
         self.openSession()
         for (at, until) in [(0, 100), (100, 300), (300, 550)] as [(Int64, Int64)] {
             let decision = self.state.answered(
@@ -208,7 +220,8 @@ import Testing
         #expect(self.answer(1, error: .unknownLeaderEpoch) == .backOff(until: self.start + .milliseconds(100)))
     }
 
-    @Test mutating func aFailedAppendIsFetchedAgainFromWhereTheLogEndsNow() {
+    @Test("A failed append is fetched again from where the log ends now")
+    mutating func aFailedAppendIsFetchedAgainFromWhereTheLogEndsNow() {
         self.openSession()
         #expect(self.answer(1) == .append(at: 10, leaderEpoch: 1))
         self.state.appendFailed(
@@ -218,14 +231,16 @@ import Testing
         #expect(self.next(milliseconds: 100) == self.request((5, 2), [(1, self.position(12))]))
     }
 
-    @Test mutating func aFencedPartitionIsFetchedNoLonger() {
+    @Test("A fenced partition is fetched no longer")
+    mutating func aFencedPartitionIsFetchedNoLonger() {
         self.openSession()
         #expect(self.answer(1, error: .fencedLeaderEpoch) == .remove)
         #expect(self.next() == self.request((5, 1), [], forgotten: [1]))
         #expect(self.state.partition(self.key(1)) == nil)
     }
 
-    @Test mutating func aPositionOutOfRangeAsksTheLeaderForItsEnds() {
+    @Test("A position out of range asks the leader for its ends")
+    mutating func aPositionOutOfRangeAsksTheLeaderForItsEnds() {
         self.openSession()
         let log = LogBounds(startOffset: 4, endOffset: 10)
         func received(_ earliest: Offset, _ latest: Offset) -> FollowerTruncation {
@@ -246,7 +261,8 @@ import Testing
         #expect(self.next() == self.request((5, 1), [(1, self.position(20, last: nil, start: 20))]))
     }
 
-    @Test mutating func aQuestionForEndsThatFailsIsAskedAgainOrFenced() {
+    @Test("A question for ends that fails is asked again or fenced")
+    mutating func aQuestionForEndsThatFailsIsAskedAgainOrFenced() {
         self.openSession()
         #expect(self.answer(1, error: .offsetOutOfRange) == .queryLeaderOffsets(leaderEpoch: 1))
         #expect(self.answer(2, error: .offsetOutOfRange) == .queryLeaderOffsets(leaderEpoch: 1))
@@ -262,7 +278,8 @@ import Testing
                 == .ignore)
     }
 
-    @Test mutating func aLostConnectionRestsAndStartsANewSession() {
+    @Test("A lost connection backs off and starts a new session")
+    mutating func aLostConnectionBacksOffAndStartsANewSession() {
         self.openSession()
         _ = self.next()
         self.state.connectionLost(now: self.start)
@@ -273,7 +290,8 @@ import Testing
                 == self.request((5, 0), [(1, self.position(10)), (2, self.position(10))]))
     }
 
-    @Test mutating func anErrorOfTheSessionIsAnsweredByAFullRequestAtOnce() {
+    @Test("An error of the session is answered by a full request at once")
+    mutating func anErrorOfTheSessionIsAnsweredByAFullRequestAtOnce() {
         self.openSession()
         _ = self.next()
         #expect(self.respond(0, session: 0, error: .fetchSessionIDNotFound) == false)
@@ -282,7 +300,8 @@ import Testing
         #expect(self.next() == nil)
     }
 
-    @Test func truncationFollowsTheEpochsOfBothLogs() {
+    @Test("Truncation follows the epochs of both logs")
+    func truncationFollowsTheEpochsOfBothLogs() {
         let log = LogBounds(startOffset: 3, endOffset: 20)
         func cut(_ leader: EpochEndOffset, _ local: EpochEndOffset?) -> FollowerTruncation {
             FollowerFetchState.truncation(leaderEnd: leader, localEnd: local, log: log)

@@ -13,7 +13,8 @@ import Testing
             mayReadFollower: mayReadFollower)
     }
 
-    @Test func aFetchOfAnotherEpochMovesNothing() {
+    @Test("A fetch of another epoch moves nothing")
+    func aFetchOfAnotherEpochMovesNothing() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         _ = fixture.assign(leader: 1, isr: [1, 2])
         fixture.append(to: 5)
@@ -26,14 +27,16 @@ import Testing
         #expect(fixture.take() == expected())
     }
 
-    @Test func aFollowerServesNoFollower() {
+    @Test("A follower serves no follower")
+    func aFollowerServesNoFollower() {
         var fixture = ReplicaFixture()
         #expect(fixture.fetch(from: 2, at: 0, epoch: 0) == .refuse(.notLeaderOrFollower))
         _ = fixture.assign(leader: 3, isr: [1, 2, 3])
         #expect(fixture.fetch(from: 2, at: 0, epoch: 1) == .refuse(.notLeaderOrFollower))
     }
 
-    @Test func aDivergingFetchIsToldWhereAndMovesNothing() {
+    @Test("A diverging fetch is told where and moves nothing")
+    func aDivergingFetchIsToldWhereAndMovesNothing() {
         var fixture = ReplicaFixture(logEnd: 10, highWatermark: 4)
         _ = fixture.assign(leader: 1, isr: [1, 2])
         _ = fixture.take()
@@ -51,7 +54,8 @@ import Testing
         #expect(fixture.replica != before)
     }
 
-    @Test func aConsumerSeesUpToItsIsolation() {
+    @Test("A consumer sees up to its isolation")
+    func aConsumerSeesUpToItsIsolation() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.append(to: 10)
         fixture.fetch(from: 2, at: 6)
@@ -72,7 +76,8 @@ import Testing
                 == .refuse(.offsetOutOfRange))
     }
 
-    @Test func aFollowerServesConsumersThatMayReadIt() {
+    @Test("A follower serves consumers that may read it")
+    func aFollowerServesConsumersThatMayReadIt() {
         var fixture = ReplicaFixture()
         _ = fixture.assign(leader: 2, isr: [1, 2])
         fixture.replica.replicated(endOffset: 9, leaderHighWatermark: 7, effects: &fixture.effects)
@@ -89,7 +94,8 @@ import Testing
                 == .refuse(.fencedLeaderEpoch))
     }
 
-    @Test func latestIsNotAvailableUntilTheHighWatermarkReachesTheEpoch() {
+    @Test("Latest is not available until the high watermark reaches the epoch")
+    func latestIsNotAvailableUntilTheHighWatermarkReachesTheEpoch() {
         var fixture = ReplicaFixture(logEnd: 10, highWatermark: 4)
         _ = fixture.assign(leader: 1, isr: [1, 2])
         func limit(_ isolation: FetchIsolation, epoch: LeaderEpoch? = 1) -> OffsetsDecision<ListOffsetsLimit> {
@@ -108,7 +114,8 @@ import Testing
         #expect(limit(.highWatermark) == answer(10, awaiting: false))
     }
 
-    @Test func offsetForLeaderEpochIsTheLeadersAnswer() {
+    @Test("OffsetForLeaderEpoch is the leader's answer")
+    func offsetForLeaderEpochIsTheLeadersAnswer() {
         var fixture = ReplicaFixture.leader()
         let end = EpochEndOffset(leaderEpoch: 1, endOffset: 3)
         func ask(_ epoch: LeaderEpoch?, _ end: EpochEndOffset?) -> OffsetsDecision<EpochEndOffset> {
@@ -121,7 +128,8 @@ import Testing
         #expect(ask(2, end) == .refuse(.notLeaderOrFollower))
     }
 
-    @Test func onlyRecordsOfTheFollowedEpochAtTheLogEndAreAdmitted() {
+    @Test("Only records of the followed epoch at the log end are admitted")
+    func onlyRecordsOfTheFollowedEpochAtTheLogEndAreAdmitted() {
         var fixture = ReplicaFixture(logEnd: 5)
         #expect(fixture.replica.replicationAdmission(leaderEpoch: 0, at: 5) == .notLeaderOrFollower)
         _ = fixture.assign(leader: 2, isr: [2])

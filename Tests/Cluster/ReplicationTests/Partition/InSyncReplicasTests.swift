@@ -13,7 +13,8 @@ import Testing
         return fixture
     }
 
-    @Test func aFollowerThatReachesTheHighWatermarkIsProposed() {
+    @Test("A follower that reaches the high watermark is proposed")
+    func aFollowerThatReachesTheHighWatermarkIsProposed() {
         var fixture = self.leaderWithOutsider()
         fixture.fetch(from: 3, at: 9)
         #expect(fixture.take() == expected())
@@ -23,7 +24,8 @@ import Testing
                 == expected(proposal: proposal(1, partitionEpoch: 1, isr: [(1, 100), (2, 200), (3, 300)])))
     }
 
-    @Test func aFollowerMustReachTheEpochStartToBeProposed() {
+    @Test("A follower must reach the epoch start to be proposed")
+    func aFollowerMustReachTheEpochStartToBeProposed() {
         var fixture = ReplicaFixture(logEnd: 10, highWatermark: 4)
         _ = fixture.assign(leader: 1, isr: [1, 2])
         _ = fixture.take()
@@ -34,7 +36,8 @@ import Testing
             fixture.take() == expected(proposal: proposal(1, partitionEpoch: 1, isr: [(1, 100), (2, -1), (3, 300)])))
     }
 
-    @Test func theHighWatermarkWaitsForAProposedReplicaButItDoesNotCountForAcks() {
+    @Test("The high watermark waits for a proposed replica but it does not count for acks")
+    func theHighWatermarkWaitsForAProposedReplicaButItDoesNotCountForAcks() {
         var fixture = ReplicaFixture.leader(isr: [1, 2], minISR: 3)
         fixture.fetch(from: 3, at: 0)
         #expect(fixture.take().proposal != nil)
@@ -49,7 +52,8 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 5, produces: [(1, .noError)]))
     }
 
-    @Test func aCaughtUpReplicaHoldsTheHighWatermarkBeforeItIsProposed() {
+    @Test("A caught up replica holds the high watermark before it is proposed")
+    func aCaughtUpReplicaHoldsTheHighWatermarkBeforeItIsProposed() {
         var fixture = self.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         let sent = fixture.take()
@@ -65,10 +69,12 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 12))
     }
 
-    @Test(arguments: [
-        BrokerStatus(id: 3, epoch: 300, isFenced: true), BrokerStatus(id: 3, epoch: 300, isShuttingDown: true),
-        BrokerStatus(id: 3, epoch: nil),
-    ])
+    @Test(
+        "An ineligible broker is not proposed",
+        arguments: [
+            BrokerStatus(id: 3, epoch: 300, isFenced: true), BrokerStatus(id: 3, epoch: 300, isShuttingDown: true),
+            BrokerStatus(id: 3, epoch: nil),
+        ])
     func anIneligibleBrokerIsNotProposed(status: BrokerStatus) {
         var fixture = self.leaderWithOutsider()
         fixture.replica.brokerChanged(status, now: fixture.now, effects: &fixture.effects)
@@ -76,7 +82,8 @@ import Testing
         #expect(fixture.take() == expected())
     }
 
-    @Test func aNewerRegistrationThanTheMetadataKnowsIsNotProposedAndAnOlderOneIsRefused() {
+    @Test("A newer registration than the metadata knows is not proposed and an older one is refused")
+    func aNewerRegistrationThanTheMetadataKnowsIsNotProposedAndAnOlderOneIsRefused() {
         var fixture = self.leaderWithOutsider()
         #expect(fixture.fetch(from: 3, at: 10, brokerEpoch: 301) == .read(upTo: 10))
         #expect(fixture.take() == expected())
@@ -85,7 +92,8 @@ import Testing
         #expect(fixture.take().proposal != nil)
     }
 
-    @Test func onlyOneChangeIsUnderWay() {
+    @Test("Only one change is under way")
+    func onlyOneChangeIsUnderWay() {
         var fixture = ReplicaFixture.leader(isr: [1])
         fixture.fetch(from: 2, at: 0)
         #expect(fixture.take().proposal?.isr.map(\.id) == [1, 2])
@@ -97,7 +105,8 @@ import Testing
         #expect(fixture.take().proposal?.isr.map(\.id) == [1, 2, 3])
     }
 
-    @Test func aFollowerThatLagsTooLongIsProposedToLeaveAndExcludedOnlyWhenCommitted() {
+    @Test("A follower that lags too long is proposed to leave and excluded only when committed")
+    func aFollowerThatLagsTooLongIsProposedToLeaveAndExcludedOnlyWhenCommitted() {
         var fixture = ReplicaFixture.leader()
         fixture.append(to: 10)
         fixture.tick(milliseconds: 20_000)
@@ -116,7 +125,8 @@ import Testing
         #expect(fixture.replica.partitionEpoch == 2)
     }
 
-    @Test func aFollowerAtTheLogEndStaysInSyncHoweverLongItIsQuiet() {
+    @Test("A follower at the log end stays in sync however long it is quiet")
+    func aFollowerAtTheLogEndStaysInSyncHoweverLongItIsQuiet() {
         var fixture = ReplicaFixture.leader()
         fixture.append(to: 10)
         fixture.fetch(from: 2, at: 10)
@@ -126,7 +136,8 @@ import Testing
         #expect(fixture.take() == expected())
     }
 
-    @Test func passingTheEndOfThePreviousFetchCountsAsCaughtUpThen() {
+    @Test("Passing the end of the previous fetch counts as caught up then")
+    func passingTheEndOfThePreviousFetchCountsAsCaughtUpThen() {
         var fixture = ReplicaFixture.leader()
         fixture.fetch(from: 3, at: 0)
         for step in 1...8 {
@@ -142,7 +153,8 @@ import Testing
         #expect(fixture.take().proposal?.isr.map(\.id) == [1, 2])
     }
 
-    @Test func theMetadataMayOvertakeTheAnswer() {
+    @Test("The metadata may overtake the answer")
+    func theMetadataMayOvertakeTheAnswer() {
         var fixture = self.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
@@ -153,7 +165,8 @@ import Testing
         #expect(fixture.replica.partitionEpoch == 2)
     }
 
-    @Test func theSamePartitionEpochFromTheMetadataLeavesAProposalUnderWay() {
+    @Test("The same partition epoch from the metadata leaves a proposal under way")
+    func theSamePartitionEpochFromTheMetadataLeavesAProposalUnderWay() {
         var fixture = self.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
@@ -162,10 +175,13 @@ import Testing
         #expect(fixture.replica.leaderRole?.hasPendingISRChange == true)
     }
 
-    @Test(arguments: [
-        ErrorCode.unknownTopicOrPartition, .unknownTopicID, .fencedLeaderEpoch, .invalidUpdateVersion, .invalidRequest,
-        .newLeaderElected,
-    ])
+    @Test(
+        "A code that tells of an old view waits for the metadata",
+        arguments: [
+            ErrorCode.unknownTopicOrPartition, .unknownTopicID, .fencedLeaderEpoch, .invalidUpdateVersion,
+            .invalidRequest,
+            .newLeaderElected,
+        ])
     func aCodeThatTellsOfAnOldViewWaitsForTheMetadata(code: ErrorCode) {
         var fixture = self.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
@@ -179,7 +195,9 @@ import Testing
         #expect(fixture.take() == expected())
     }
 
-    @Test(arguments: [ErrorCode.ineligibleReplica, .operationNotAttempted])
+    @Test(
+        "A code that says the change was not made returns to the committed ISR",
+        arguments: [ErrorCode.ineligibleReplica, .operationNotAttempted])
     func aCodeThatSaysTheChangeWasNotMadeReturnsToTheCommittedISR(code: ErrorCode) {
         var fixture = self.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
@@ -190,7 +208,8 @@ import Testing
         #expect(fixture.replica.leaderRole?.isr == [1, 2])
     }
 
-    @Test func anyOtherCodeIsProposedAgainAfterTheBackoff() {
+    @Test("Any other code is proposed again after the backoff")
+    func anyOtherCodeIsProposedAgainAfterTheBackoff() {
         var fixture = self.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
@@ -205,7 +224,8 @@ import Testing
         #expect(fixture.replica.leaderRole?.isr == [1, 2, 3])
     }
 
-    @Test func aReplicaThatLeavesTheAssignmentIsForgotten() {
+    @Test("A replica that leaves the assignment is forgotten")
+    func aReplicaThatLeavesTheAssignmentIsForgotten() {
         var fixture = ReplicaFixture.leader()
         fixture.append(to: 3)
         fixture.fetch(from: 2, at: 3)

@@ -4,7 +4,8 @@ import Testing
 
 /// The transitions listed in `PartitionReplica`, and the high watermark with a constant ISR.
 @Suite struct PartitionReplicaTests {
-    @Test func becomingLeaderStartsTheEpochAtTheLogEnd() {
+    @Test("Becoming leader starts the epoch at the log end")
+    func becomingLeaderStartsTheEpochAtTheLogEnd() {
         var fixture = ReplicaFixture(logEnd: 7, highWatermark: 5)
         #expect(fixture.assign(leader: 1, isr: [1, 2, 3]) == .newEpoch)
         #expect(fixture.take() == expected(epochStart: (1, 7)))
@@ -12,7 +13,8 @@ import Testing
         #expect(fixture.replica.highWatermark == 5)
     }
 
-    @Test func aLeaderAloneInItsISRCommitsAtOnce() {
+    @Test("A leader alone in its ISR commits at once")
+    func aLeaderAloneInItsISRCommitsAtOnce() {
         var fixture = ReplicaFixture(minISR: 1, logEnd: 7, highWatermark: 5)
         #expect(fixture.assign(leader: 1, isr: [1]) == .newEpoch)
         #expect(fixture.take() == expected(epochStart: (1, 7), highWatermark: 7))
@@ -20,7 +22,8 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 9))
     }
 
-    @Test func everyTransitionChangesTheRoleAndDismissesTheWaiters() {
+    @Test("Every transition changes the role and dismisses the waiters")
+    func everyTransitionChangesTheRoleAndDismissesTheWaiters() {
         var fixture = ReplicaFixture()
         #expect(fixture.assign(leader: 2, isr: [1, 2, 3]) == .newEpoch)
         #expect(fixture.replica.role == .follower(FollowerRole(leader: 2)))
@@ -39,7 +42,8 @@ import Testing
         #expect(fixture.replica.isLeader)
     }
 
-    @Test func aFollowerWithoutALeaderKeepsItsLog() {
+    @Test("A follower without a leader keeps its log")
+    func aFollowerWithoutALeaderKeepsItsLog() {
         var fixture = ReplicaFixture(logEnd: 4, highWatermark: 4)
         #expect(fixture.assign(leader: .none, isr: [2]) == .newEpoch)
         #expect(fixture.replica.role == .follower(FollowerRole(leader: .none)))
@@ -47,7 +51,8 @@ import Testing
         #expect(fixture.take() == expected())
     }
 
-    @Test func anOlderAssignmentChangesNothing() {
+    @Test("An older assignment changes nothing")
+    func anOlderAssignmentChangesNothing() {
         var fixture = ReplicaFixture.leader()
         _ = fixture.assign(leader: 1, isr: [1, 2], sameEpoch: true)
         fixture.partitionEpoch += -2
@@ -56,7 +61,8 @@ import Testing
         #expect(fixture.replica == before)
     }
 
-    @Test func theHighWatermarkIsTheLowestLogEndOfTheISR() {
+    @Test("The high watermark is the lowest log end of the ISR")
+    func theHighWatermarkIsTheLowestLogEndOfTheISR() {
         var fixture = ReplicaFixture.leader()
         fixture.append(to: 10)
         #expect(fixture.take() == expected())
@@ -69,7 +75,8 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 10))
     }
 
-    @Test func theHighWatermarkNeverFallsOnALeader() {
+    @Test("The high watermark never falls on a leader")
+    func theHighWatermarkNeverFallsOnALeader() {
         var fixture = ReplicaFixture.leader()
         fixture.append(to: 10)
         fixture.fetch(from: 2, at: 10)
@@ -80,7 +87,8 @@ import Testing
         #expect(fixture.take() == expected())
     }
 
-    @Test func belowTheMinimumISRNothingIsCommitted() {
+    @Test("Below the minimum ISR nothing is committed")
+    func belowTheMinimumISRNothingIsCommitted() {
         var fixture = ReplicaFixture.leader(isr: [1])
         fixture.append(to: 4)
         #expect(fixture.take() == expected())
@@ -89,7 +97,8 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 4))
     }
 
-    @Test func theMinimumISRIsAtMostTheNumberOfReplicas() {
+    @Test("The minimum ISR is at most the number of replicas")
+    func theMinimumISRIsAtMostTheNumberOfReplicas() {
         var fixture = ReplicaFixture.leader(isr: [1, 2, 3], minISR: 5)
         #expect(fixture.replica.produceAdmission(requiredAcks: -1) == .noError)
         fixture.append(to: 1)
@@ -98,7 +107,8 @@ import Testing
         #expect(fixture.replica.highWatermark == 1)
     }
 
-    @Test func aFollowerTakesTheLeadersHighWatermarkAsFarAsItsLogReaches() {
+    @Test("A follower takes the leader's high watermark as far as its log reaches")
+    func aFollowerTakesTheLeadersHighWatermarkAsFarAsItsLogReaches() {
         var fixture = ReplicaFixture()
         _ = fixture.assign(leader: 2, isr: [1, 2])
         fixture.replica.replicated(endOffset: 5, leaderHighWatermark: 9, effects: &fixture.effects)
@@ -109,7 +119,8 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 3))
     }
 
-    @Test func aLogStartBeyondTheHighWatermarkCarriesItAlong() {
+    @Test("A log start beyond the high watermark carries it along")
+    func aLogStartBeyondTheHighWatermarkCarriesItAlong() {
         var fixture = ReplicaFixture()
         _ = fixture.assign(leader: 2, isr: [1, 2])
         fixture.replica.replicated(endOffset: 8, leaderHighWatermark: 2, effects: &fixture.effects)
@@ -119,7 +130,8 @@ import Testing
         #expect(fixture.replica.log == LogBounds(startOffset: 6, endOffset: 8))
     }
 
-    @Test func theLowWatermarkRisesWithTheLastLiveFollower() {
+    @Test("The low watermark rises with the last live follower")
+    func theLowWatermarkRisesWithTheLastLiveFollower() {
         var fixture = ReplicaFixture.leader()
         fixture.append(to: 10)
         fixture.fetch(from: 2, at: 10)
@@ -132,7 +144,8 @@ import Testing
         #expect(fixture.take() == expected(lowWatermark: 5))
     }
 
-    @Test func aFencedFollowerDoesNotHoldBackTheLowWatermark() {
+    @Test("A fenced follower does not hold back the low watermark")
+    func aFencedFollowerDoesNotHoldBackTheLowWatermark() {
         var fixture = ReplicaFixture.leader()
         fixture.append(to: 10)
         fixture.fetch(from: 2, at: 10)

@@ -4,7 +4,8 @@ import Testing
 
 /// Admission of produce requests, and the responses to delayed ones.
 @Suite struct ProduceTests {
-    @Test func admissionDependsOnTheRoleTheAcksAndTheCommittedISR() {
+    @Test("Admission depends on the role the acks and the committed ISR")
+    func admissionDependsOnTheRoleTheAcksAndTheCommittedISR() {
         var fixture = ReplicaFixture()
         #expect(fixture.replica.produceAdmission(requiredAcks: 1) == .notLeaderOrFollower)
         _ = fixture.assign(leader: 2, isr: [2])
@@ -20,7 +21,8 @@ import Testing
         #expect(fixture.replica.produceAdmission(requiredAcks: -1) == .kafkaStorageError)
     }
 
-    @Test func waitsEndInTheOrderOfTheirOffsets() {
+    @Test("Waits end in the order of their offsets")
+    func waitsEndInTheOrderOfTheirOffsets() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.produce(1, to: 3)
         fixture.produce(2, to: 5)
@@ -31,7 +33,8 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 9, produces: [(2, .noError), (3, .noError)]))
     }
 
-    @Test func aDuplicateOfAnOlderAppendWaitsForItsOwnOffsetOnly() {
+    @Test("A duplicate of an older append waits for its own offset only")
+    func aDuplicateOfAnOlderAppendWaitsForItsOwnOffsetOnly() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.produce(1, to: 3)
         fixture.produce(2, to: 9)
@@ -46,7 +49,8 @@ import Testing
         #expect(fixture.take() == expected(produces: [(4, .noError)]))
     }
 
-    @Test func anAppendThatIsCommittedWhenTheISRIsTooSmallIsTold() {
+    @Test("An append that is committed when the ISR is too small is told")
+    func anAppendThatIsCommittedWhenTheISRIsTooSmallIsTold() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.append(to: 3)
         fixture.fetch(from: 2, at: 3)
@@ -58,7 +62,8 @@ import Testing
         #expect(fixture.take() == expected(produces: [(1, .notEnoughReplicasAfterAppend)]))
     }
 
-    @Test func aWaitEndsAtItsDeadline() {
+    @Test("A wait ends at its deadline")
+    func aWaitEndsAtItsDeadline() {
         var fixture = ReplicaFixture.leader()
         fixture.produce(1, to: 3, deadline: 200)
         fixture.produce(2, to: 5, deadline: 100)
@@ -72,7 +77,8 @@ import Testing
         #expect(fixture.replica.produceWaiters.earliestDeadline == Instant(nanoseconds: 300_000_000))
     }
 
-    @Test func anAppendOfAnOlderEpochIsNeverAnsweredWithSuccess() {
+    @Test("An append of an older epoch is never answered with success")
+    func anAppendOfAnOlderEpochIsNeverAnsweredWithSuccess() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.append(to: 3)
         _ = fixture.assign(leader: 2, isr: [1, 2])
@@ -84,7 +90,8 @@ import Testing
         #expect(fixture.take() == expected(produces: [(1, .notLeaderOrFollower)]))
     }
 
-    @Test func aLeaderThatIsElectedAgainWithoutABreakKeepsItsWaits() {
+    @Test("A leader that is elected again without a break keeps its waits")
+    func aLeaderThatIsElectedAgainWithoutABreakKeepsItsWaits() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.produce(1, to: 3)
         #expect(fixture.assign(leader: 1, isr: [1, 2]) == .newEpoch)
@@ -93,7 +100,8 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 3, produces: [(1, .noError)]))
     }
 
-    @Test func manyWaitsCompleteOnceEach() {
+    @Test("Many waits complete once each")
+    func manyWaitsCompleteOnceEach() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         var completed: [UInt64] = []
         for waiter in 1...5000 {

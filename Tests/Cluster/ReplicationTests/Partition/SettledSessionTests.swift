@@ -29,7 +29,8 @@ import Testing
         return fixture
     }
 
-    @Test func onlyAFollowerWithNothingToReadIsSettled() {
+    @Test("Only a follower with nothing to read is settled")
+    func onlyAFollowerWithNothingToReadIsSettled() {
         var fixture = self.caughtUp()
         #expect(self.settle(&fixture, epoch: 0) == false)
         #expect(self.settle(&fixture, start: 1) == false)
@@ -45,7 +46,8 @@ import Testing
         #expect(self.settle(&fixture, end: 0) == false)
     }
 
-    @Test func aSettledFollowerIsNotifiedOnceOfAnAppend() {
+    @Test("A settled follower is notified once of an append")
+    func aSettledFollowerIsNotifiedOnceOfAnAppend() {
         var fixture = self.settled()
         fixture.append(to: 12)
         #expect(fixture.take().changedSessions == [self.session])
@@ -53,7 +55,8 @@ import Testing
         #expect(fixture.take().changedSessions == [])
     }
 
-    @Test func aSettledFollowerIsNotifiedOfEveryOtherChange() {
+    @Test("A settled follower is notified of every other change")
+    func aSettledFollowerIsNotifiedOfEveryOtherChange() {
         func sessions(_ change: (inout ReplicaFixture) -> Void) -> [FetchSessionSlot] {
             var fixture = self.settled()
             change(&fixture)
@@ -75,7 +78,8 @@ import Testing
             } == [])
     }
 
-    @Test func anotherSessionOfTheFollowerIsNotified() {
+    @Test("Another session of the follower is notified")
+    func anotherSessionOfTheFollowerIsNotified() {
         var fixture = self.settled()
         let newer = FetchSessionSlot(sessionID: 8, slot: 0)
         let isSettled = fixture.replica.awaitChange(
@@ -86,7 +90,8 @@ import Testing
         #expect(fixture.take().changedSessions == [newer])
     }
 
-    @Test func aSettledFollowerCountsAsCaughtUpUntilTheNextAppend() {
+    @Test("A settled follower counts as caught up until the next append")
+    func aSettledFollowerCountsAsCaughtUpUntilTheNextAppend() {
         var fixture = self.settled()
         fixture.tick(milliseconds: 100_000)
         #expect(fixture.take() == expected())

@@ -19,30 +19,35 @@ import Testing
         fixture.replica.preferredReadReplica(clientRack: rack, fetchOffset: offset, racks: self.racks)
     }
 
-    @Test func theLongestLogInTheRackIsPreferred() {
+    @Test("The longest log in the rack is preferred")
+    func theLongestLogInTheRackIsPreferred() {
         #expect(self.choice(self.fixture(), rack: "b") == 2)
     }
 
-    @Test func theLeaderIsReadWhereItIsInTheRackOrNobodyIs() {
+    @Test("The leader is read if it is in the rack or no replica is")
+    func theLeaderIsReadIfItIsInTheRackOrNoReplicaIs() {
         #expect(self.choice(self.fixture(), rack: "a") == nil)
         #expect(self.choice(self.fixture(), rack: "c") == nil)
         #expect(self.choice(self.fixture(), rack: "") == nil)
     }
 
-    @Test func aReplicaWithoutTheOffsetIsNotPreferred() {
+    @Test("A replica without the offset is not preferred")
+    func aReplicaWithoutTheOffsetIsNotPreferred() {
         var fixture = self.fixture()
         #expect(self.choice(fixture, rack: "b", offset: 9) == nil)
         fixture.fetch(from: 2, at: 8, logStart: 6)
         #expect(self.choice(fixture, rack: "b") == 3)
     }
 
-    @Test func aReplicaOutOfSyncIsNotPreferred() {
+    @Test("A replica out of sync is not preferred")
+    func aReplicaOutOfSyncIsNotPreferred() {
         var fixture = self.fixture()
         _ = fixture.assign(leader: 1, isr: [1, 3], sameEpoch: true)
         #expect(self.choice(fixture, rack: "b") == 3)
     }
 
-    @Test func amongEqualsTheOneCaughtUpLastThenTheHighestID() {
+    @Test("Ties go to the replica that caught up last and then to the highest ID")
+    func tiesGoToTheReplicaThatCaughtUpLastAndThenToTheHighestID() {
         var fixture = self.fixture()
         fixture.fetch(from: 3, at: 8)
         #expect(self.choice(fixture, rack: "b") == 3)
@@ -53,7 +58,8 @@ import Testing
         #expect(self.choice(fixture, rack: "b") == 2)
     }
 
-    @Test func aFollowerPrefersNobody() {
+    @Test("A follower prefers no replica")
+    func aFollowerPrefersNoReplica() {
         var fixture = self.fixture()
         _ = fixture.assign(leader: 2, isr: [2, 3])
         #expect(self.choice(fixture, rack: "b") == nil)

@@ -9,7 +9,8 @@ import Testing
         fixture.replica.awaitFetch(FetchWaiterID(rawValue: waiter), isolation: isolation, offset: offset)
     }
 
-    @Test func eachEndWakesWhoWaitsBelowIt() {
+    @Test("Each end offset wakes the fetches below it")
+    func eachEndOffsetWakesTheFetchesBelowIt() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         _ = self.wait(&fixture, 1, .logEnd, 0)
         _ = self.wait(&fixture, 2, .highWatermark, 0)
@@ -33,7 +34,8 @@ import Testing
         #expect(fixture.replica.fetchWaiters.count == 0)
     }
 
-    @Test func aCancelledWaitIsNotWokenAndItsTokenStaysSpent() {
+    @Test("A cancelled wait is not woken and its token stays spent")
+    func aCancelledWaitIsNotWokenAndItsTokenStaysSpent() {
         var fixture = ReplicaFixture.leader()
         let first = self.wait(&fixture, 1, .logEnd, 0)
         #expect(first != nil)
@@ -45,7 +47,8 @@ import Testing
         #expect(fixture.replica.fetchWaiters.count == 0)
     }
 
-    @Test func aTruncationWakesEveryone() {
+    @Test("A truncation wakes everyone")
+    func aTruncationWakesEveryone() {
         var fixture = ReplicaFixture(logEnd: 5)
         _ = fixture.assign(leader: 2, isr: [2])
         _ = self.wait(&fixture, 1, .highWatermark, 5)
@@ -53,7 +56,8 @@ import Testing
         #expect(fixture.take() == expected(fetches: [1]))
     }
 
-    @Test func beyondTheCapacityAWaitIsRefused() {
+    @Test("Beyond the capacity a wait is refused")
+    func beyondTheCapacityAWaitIsRefused() {
         var fixture = ReplicaFixture.leader()
         for waiter in 0..<FetchWaiters.capacity {
             _ = self.wait(&fixture, UInt64(waiter), .logEnd, 0)
@@ -64,7 +68,8 @@ import Testing
         #expect(self.wait(&fixture, 1, .logEnd, 1) != nil)
     }
 
-    @Test func aRandomHistoryWakesExactlyWhoAModelWakes() {
+    @Test("A random history wakes the same fetches as a model")
+    func aRandomHistoryWakesTheSameFetchesAsAModel() {
         var random = SeededRandom(seed: 11)
         var fixture = ReplicaFixture.leader()
         var live: [(id: UInt64, offset: Int64, token: FetchWaitToken)] = []

@@ -227,7 +227,7 @@ extension AccessCase {
         AccessCase("AlterUserScramCredentials", [.cluster(.alter)], denial: .clusterAuthorizationFailed) {
             // The caller is authorized, but there is no such user.
             var deletion = AlterUserScramCredentialsRequest.ScramCredentialDeletion()
-            deletion.name = "nobody"
+            deletion.name = "absent"
             deletion.mechanism = 1
             var request = AlterUserScramCredentialsRequest()
             request.deletions = [deletion]

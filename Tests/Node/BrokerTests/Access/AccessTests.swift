@@ -54,10 +54,12 @@ final class GuardedNode {
 }
 
 @Suite struct AccessTests {
-    @Test(arguments: [
-        AccessCase.topics, AccessCase.configs, AccessCase.cluster, AccessCase.producers, AccessCase.groups,
-        AccessCase.transactions,
-    ])
+    @Test(
+        "Each API is denied without its right and served with nothing else",
+        arguments: [
+            AccessCase.topics, AccessCase.configs, AccessCase.cluster, AccessCase.producers, AccessCase.groups,
+            AccessCase.transactions,
+        ])
     func eachAPIIsDeniedWithoutItsRightAndServedWithNothingElse(cases: [AccessCase]) throws {
         let guarded = try GuardedNode(seed: 11)
         defer { guarded.close() }
@@ -80,11 +82,13 @@ final class GuardedNode {
         AccessCase.topics + AccessCase.configs + AccessCase.cluster + AccessCase.producers + AccessCase.groups
         + AccessCase.transactions
 
-    /// Whoever may do everything but exactly what an API requires is denied.
-    @Test(arguments: [
-        AccessCase.topics, AccessCase.configs, AccessCase.cluster, AccessCase.producers, AccessCase.groups,
-        AccessCase.transactions,
-    ])
+    /// A caller that may do everything but exactly what an API requires is denied.
+    @Test(
+        "No other right is sufficient",
+        arguments: [
+            AccessCase.topics, AccessCase.configs, AccessCase.cluster, AccessCase.producers, AccessCase.groups,
+            AccessCase.transactions,
+        ])
     func noOtherRightIsSufficient(cases: [AccessCase]) throws {
         let guarded = try GuardedNode(seed: 18)
         defer { guarded.close() }
@@ -104,7 +108,8 @@ final class GuardedNode {
     }
 
     /// A new API must be in the table of cases, or here.
-    @Test func everyServedAPIIsTested() throws {
+    @Test("Every served API is tested")
+    func everyServedAPIIsTested() throws {
         let guarded = try GuardedNode(seed: 19)
         defer { guarded.close() }
         var request = ApiVersionsRequest()
@@ -120,7 +125,8 @@ final class GuardedNode {
         #expect(served.filter { !tested.contains(Substring($0.description)) } == others)
     }
 
-    @Test func metadataOfAllTopicsHideWhatMayNotBeDescribed() throws {
+    @Test("Metadata of all topics hide what may not be described")
+    func metadataOfAllTopicsHideWhatMayNotBeDescribed() throws {
         let guarded = try GuardedNode(seed: 12)
         defer { guarded.close() }
         #expect(try guarded.node.createTopic("open") == .noError)
@@ -135,7 +141,8 @@ final class GuardedNode {
         #expect(partitions.topics.map(\.name) == ["open"])
     }
 
-    @Test func aMemberSubscribesToTopicsThatItMayDescribe() throws {
+    @Test("A member subscribes to topics that it may describe")
+    func aMemberSubscribesToTopicsThatItMayDescribe() throws {
         let guarded = try GuardedNode(seed: 16)
         defer { guarded.close() }
         try guarded.node.permit(.read, on: .group, "reports", from: GuardedNode.stranger)
@@ -151,7 +158,8 @@ final class GuardedNode {
         #expect(try guarded.settles { try ask() != .topicAuthorizationFailed })
     }
 
-    @Test func aTopicThatMayNotBeDescribedIsNotNamedToWhoHasItsID() throws {
+    @Test("A topic ID does not reveal the name without Describe")
+    func aTopicIDDoesNotRevealTheNameWithoutDescribe() throws {
         let guarded = try GuardedNode(seed: 13)
         defer { guarded.close() }
         let id = try AccessCase.topicID(guarded.node)
@@ -174,7 +182,8 @@ final class GuardedNode {
         #expect(deleted?.name == nil && deleted?.topicId == id)
     }
 
-    @Test func whoMayOnlyDescribeAGroupFindsItsCoordinatorButCannotJoin() throws {
+    @Test("A caller with only Describe finds the coordinator but cannot join")
+    func aCallerWithOnlyDescribeFindsTheCoordinatorButCannotJoin() throws {
         let guarded = try GuardedNode(seed: 20)
         defer { guarded.close() }
         try guarded.node.permit(.describe, on: .group, "reports", from: GuardedNode.stranger)
@@ -190,7 +199,8 @@ final class GuardedNode {
         #expect(try guarded.node.ask(request, through: guarded.client).errorCode == .groupAuthorizationFailed)
     }
 
-    @Test func offsetsAreCommittedForTopicsThatTheCallerMayRead() throws {
+    @Test("Offsets are committed for topics that the caller may read")
+    func offsetsAreCommittedForTopicsThatTheCallerMayRead() throws {
         let guarded = try GuardedNode(seed: 17)
         defer { guarded.close() }
         let request = AccessCase.offsetCommit(try AccessCase.topicID(guarded.node))
@@ -208,7 +218,8 @@ final class GuardedNode {
             })
     }
 
-    @Test func authorizedOperationsAreThoseOfTheCaller() throws {
+    @Test("Authorized operations are those of the caller")
+    func authorizedOperationsAreThoseOfTheCaller() throws {
         let guarded = try GuardedNode(seed: 14)
         defer { guarded.close() }
         var request = AccessCase.metadata("events")
@@ -230,7 +241,8 @@ final class GuardedNode {
         #expect(try guarded.node.ask(cluster).clusterAuthorizedOperations == 0b1_1111_1010_0000)
     }
 
-    @Test func configsOfNewTopicsAreToldOnlyToThoseWhoMayDescribeThem() throws {
+    @Test("Configs of new topics are told only to those who may describe them")
+    func configsOfNewTopicsAreToldOnlyToThoseWhoMayDescribeThem() throws {
         let guarded = try GuardedNode(seed: 15)
         defer { guarded.close() }
         var topic = CreateTopicsRequest.CreatableTopic()
@@ -248,7 +260,8 @@ final class GuardedNode {
             })
     }
 
-    @Test func withoutAnAuthorizerEverythingIsAllowedAndThereAreNoACLs() throws {
+    @Test("Without an authorizer everything is allowed and there are no ACLs")
+    func withoutAnAuthorizerEverythingIsAllowedAndThereAreNoACLs() throws {
         let node = try TestNode(seed: 16)
         try node.start()
         try #require(node.runUntilServing())

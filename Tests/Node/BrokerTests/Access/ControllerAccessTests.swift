@@ -52,7 +52,8 @@ import Testing
         return try CreateTopicsResponse(from: &reader, version: 7).topics.first?.errorCode
     }
 
-    @Test func controllersServeOnlyThoseWhoMayActForTheCluster() throws {
+    @Test("Controllers serve only those who may act for the cluster")
+    func controllersServeOnlyThoseWhoMayActForTheCluster() throws {
         let guarded = try GuardedNode(seed: 21)
         defer { guarded.close() }
         let stranger = try ControllerClient(guarded.node, on: GuardedNode.stranger)
@@ -74,7 +75,8 @@ import Testing
         #expect(try guarded.settles { try stranger.ask(Self.describeControllers()).errorCode == .noError })
     }
 
-    @Test func aRequestInAnEnvelopeIsJudgedByTheClientThatSentIt() throws {
+    @Test("A request in an envelope is judged by the client that sent it")
+    func aRequestInAnEnvelopeIsJudgedByTheClientThatSentIt() throws {
         let guarded = try GuardedNode(seed: 22)
         defer { guarded.close() }
         let broker = try ControllerClient(guarded.node, on: "127.0.0.1")
@@ -85,7 +87,8 @@ import Testing
         #expect(try guarded.settles { try Self.innerError(try broker.ask(fromStranger)) != .topicAuthorizationFailed })
     }
 
-    @Test func anEnvelopeThatCannotBeOpenedIsRefusedWithTheReason() throws {
+    @Test("An envelope that cannot be opened is refused with the reason")
+    func anEnvelopeThatCannotBeOpenedIsRefusedWithTheReason() throws {
         let guarded = try GuardedNode(seed: 23)
         defer { guarded.close() }
         let broker = try ControllerClient(guarded.node, on: "127.0.0.1")

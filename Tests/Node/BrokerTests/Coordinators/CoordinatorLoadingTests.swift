@@ -57,7 +57,8 @@ import Testing
         return false
     }
 
-    @Test func `offsets are not served as long as they are not read as they were written, and then they are`() throws {
+    @Test("Offsets are served only after they were read without corruption")
+    func misreadOffsets() throws {
         let test = try self.start()
         #expect(try self.poll(test) { try self.commit(test) == .noError })
         #expect(test.shutDown() == true)
@@ -78,7 +79,8 @@ import Testing
         #expect(try self.poll(test) { try self.committed(test) == .offset(Self.offset) })
     }
 
-    @Test func `an epoch that is over does not end the coordinator of the next one`() throws {
+    @Test("An epoch that is over does not end the coordinator of the next one")
+    func staleEpoch() throws {
         let test = try self.start()
         #expect(try self.poll(test) { try self.commit(test) == .noError })
         let groups = try #require(test.node?.parts.broker?.coordinators.groups)

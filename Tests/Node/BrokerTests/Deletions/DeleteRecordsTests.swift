@@ -29,7 +29,8 @@ import Testing
         return test
     }
 
-    @Test func `records below an offset are gone, also after restarts`() throws {
+    @Test("Records below an offset are gone, also after restarts")
+    func deletionSurvivesRestarts() throws {
         let test = try self.start(1)
         #expect(try test.createTopic("events", [:]) == .noError)
         try test.put((0..<5).map { ("k", "\($0)") }, to: "events")
@@ -51,7 +52,8 @@ import Testing
         #expect(try test.storedRecords(of: "events").isEmpty)
     }
 
-    @Test func `a partition that a request repeats has one result`() throws {
+    @Test("A partition that a request repeats has one result")
+    func repeatedPartition() throws {
         let test = try self.start(3)
         #expect(try test.createTopic("events", [:]) == .noError)
         try test.put((0..<5).map { ("k", "\($0)") }, to: "events")
@@ -68,7 +70,8 @@ import Testing
         #expect(try test.ask(request).topics.flatMap { $0.partitions.map(\.lowWatermark) } == [2])
     }
 
-    @Test func `what cannot be deleted is refused with Kafka's codes`() throws {
+    @Test("Invalid deletions are refused with Kafka's codes")
+    func refusals() throws {
         let test = try self.start(2)
         #expect(try test.createTopic("events", [:]) == .noError)
         #expect(try test.createTopic("table", ["cleanup.policy": "compact"]) == .noError)

@@ -5,7 +5,8 @@ import Testing
 @testable import Broker
 
 @Suite struct ErrorCountsTests {
-    @Test func `error codes of newer versions are counted as unknown errors`() {
+    @Test("Error codes of newer versions are counted as unknown errors")
+    func unknownCodes() {
         let registry = MetricRegistry()
         let counts = ErrorCounts(registry: registry, listener: "PLAINTEXT", api: "CreateTopics")
         for code in [-2, 161, 999, .max, .min] as [Int16] { counts.add(ErrorCode(rawValue: code)) }

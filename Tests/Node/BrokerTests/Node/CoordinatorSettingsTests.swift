@@ -47,20 +47,23 @@ import Testing
         return try test.ask(request).errorCode
     }
 
-    @Test func `session timeouts outside of the limits are rejected`() throws {
+    @Test("Session timeouts outside of the limits are rejected")
+    func sessionTimeoutLimits() throws {
         let test = try self.serving(["group.min.session.timeout.ms": "5000", "group.max.session.timeout.ms": "7000"])
         #expect(try self.join(test, sessionTimeoutMs: 4999) == .invalidSessionTimeout)
         #expect(try self.join(test, sessionTimeoutMs: 7001) == .invalidSessionTimeout)
         #expect(try self.join(test, sessionTimeoutMs: 5000) == .noError)
     }
 
-    @Test func `a classic group has group.max.size members at most`() throws {
+    @Test("A classic group has group.max.size members at most")
+    func classicGroupSize() throws {
         let test = try self.serving(["group.max.size": "1"])
         #expect(try self.join(test) == .noError)
         #expect(try self.join(test) == .groupMaxSizeReached)
     }
 
-    @Test func `a new group waits for members for group.initial.rebalance.delay.ms`() throws {
+    @Test("A new group waits for members for group.initial.rebalance.delay.ms")
+    func initialRebalanceDelay() throws {
         for (delay, isLong) in [("0", false), ("4000", true)] {
             let test = try self.serving(["group.initial.rebalance.delay.ms": delay])
             let start = test.machine.now
@@ -69,7 +72,8 @@ import Testing
         }
     }
 
-    @Test func `committed offsets have a limit for their metadata and expire`() throws {
+    @Test("Committed offsets have a limit for their metadata and expire")
+    func offsetLimits() throws {
         let test = try self.serving([
             "offset.metadata.max.bytes": "10", "offsets.retention.minutes": "2",
             "offsets.retention.check.interval.ms": "1000",
@@ -108,7 +112,8 @@ import Testing
         return try test.ask(request)
     }
 
-    @Test func `consumer groups have their interval, size and assignors from the settings`() throws {
+    @Test("Consumer groups have their interval, size and assignors from the settings")
+    func consumerGroupSettings() throws {
         let test = try self.serving([
             "group.consumer.heartbeat.interval.ms": "6000", "group.consumer.max.size": "1",
             "group.consumer.assignors": "range",
@@ -119,7 +124,8 @@ import Testing
         #expect(try self.heartbeat(test, "b").errorCode == .groupMaxSizeReached)
     }
 
-    @Test func `a silent member of a consumer group leaves it after group.consumer.session.timeout.ms`() throws {
+    @Test("A silent member of a consumer group leaves it after group.consumer.session.timeout.ms")
+    func consumerSessionTimeout() throws {
         for (timeout, isGone) in [("45000", false), ("2000", true)] {
             let test = try self.serving([
                 "group.consumer.session.timeout.ms": timeout, "group.consumer.min.session.timeout.ms": "1000",
@@ -132,12 +138,14 @@ import Testing
         }
     }
 
-    @Test func `consumer groups can be turned off by group.coordinator.rebalance.protocols`() throws {
+    @Test("Consumer groups can be turned off by group.coordinator.rebalance.protocols")
+    func rebalanceProtocols() throws {
         let test = try self.serving(["group.coordinator.rebalance.protocols": "classic"])
         #expect(try self.heartbeat(test, "a").errorCode == .unsupportedVersion)
     }
 
-    @Test func `transactions have a maximum timeout, and their ids expire`() throws {
+    @Test("Transactions have a maximum timeout, and their ids expire")
+    func transactionLimits() throws {
         let test = try self.serving([
             "transaction.max.timeout.ms": "5000", "transactional.id.expiration.ms": "20000",
             "transaction.remove.expired.transaction.cleanup.interval.ms": "1000",
@@ -156,7 +164,8 @@ import Testing
         #expect(try test.ask(description).transactionStates.map(\.errorCode) == [.transactionalIDNotFound])
     }
 
-    @Test func `internal topics are created with the settings of their coordinators`() throws {
+    @Test("Internal topics are created with the settings of their coordinators")
+    func internalTopics() throws {
         let test = try self.serving([
             "offsets.topic.num.partitions": "2", "offsets.topic.segment.bytes": "2000000",
             "transaction.state.log.num.partitions": "3", "transaction.state.log.segment.bytes": "3000000",
@@ -166,5 +175,49 @@ import Testing
             #expect(try test.ask(AccessCase.metadata(name)).topics.first?.partitions.count == count)
             #expect(image.configuration(of: .topic(name))["segment.bytes"] == segment)
         }
+    }
+
+    @Test(
+        "The settings of a group must be within the limits of the broker",
+        arguments: [
+            ("max", "heartbeat.interval.ms", 7000), ("max", "session.timeout.ms", 50_000),
+            ("max", "assignment.interval.ms", 2000), ("min", "assignment.interval.ms", 500),
+        ])
+    func groupSettingLimits(bound: String, name: String, limit: Int) throws {
+        let test = try self.serving(["group.consumer.\(bound).\(name)": "\(limit)"])
+        let errors = try [limit, bound == "max" ? limit + 1 : limit - 1].flatMap { value -> [ErrorCode] in
+            var config = IncrementalAlterConfigsRequest.AlterableConfig()
+            config.name = "consumer.\(name)"
+            config.value = "\(value)"
+            var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
+            resource.resourceType = ConfigResource.Kind.group.rawValue
+            resource.resourceName = "readers"
+            resource.configs = [config]
+            var request = IncrementalAlterConfigsRequest()
+            request.resources = [resource]
+            return try test.ask(request).responses.map(\.errorCode)
+        }
+        #expect(errors == [.noError, .invalidConfig])
+    }
+
+    @Test(
+        "A transaction that has timed out is aborted at the next cleanup",
+        arguments: [("500", "CompleteAbort"), ("60000", "Ongoing")])
+    func abortInterval(interval: String, state: String) throws {
+        let test = try self.serving(["transaction.abort.timed.out.transaction.cleanup.interval.ms": interval])
+        var request = InitProducerIdRequest()
+        request.transactionalId = "reports"
+        request.transactionTimeoutMs = 1000
+        let producer = try test.ask(request)
+        var addition = AddOffsetsToTxnRequest()
+        addition.transactionalId = "reports"
+        addition.groupId = "reports"
+        addition.producerId = producer.producerId
+        addition.producerEpoch = producer.producerEpoch
+        #expect(try test.ask(addition).errorCode == .noError)
+        _ = test.machine.run(for: .seconds(3)) { false }
+        var description = DescribeTransactionsRequest()
+        description.transactionalIds = ["reports"]
+        #expect(try test.ask(description).transactionStates.map(\.transactionState) == [state])
     }
 }

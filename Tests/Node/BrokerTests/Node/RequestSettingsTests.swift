@@ -29,7 +29,8 @@ import Testing
         return peers
     }
 
-    @Test func `max.connections lets connections wait until others are closed`() throws {
+    @Test("max.connections lets connections wait until others are closed")
+    func connectionLimit() throws {
         let test = try self.serving([:])
         #expect(try test.alterBroker("max.connections", to: "10") == .noError)
         _ = test.machine.run(for: .seconds(1)) { false }
@@ -39,8 +40,10 @@ import Testing
         #expect(peers.last?.answer(within: .seconds(1)) != nil)
     }
 
-    @Test(arguments: [("max.connections.per.ip", "10"), ("max.connections.per.ip.overrides", "127.0.0.1:10")])
-    func `connections above the limit of an address are closed`(key: String, value: String) throws {
+    @Test(
+        "Connections above the limit of an address are closed",
+        arguments: [("max.connections.per.ip", "10"), ("max.connections.per.ip.overrides", "127.0.0.1:10")])
+    func addressLimit(key: String, value: String) throws {
         let test = try self.serving([:])
         #expect(try test.alterBroker(key, to: value) == .noError)
         _ = test.machine.run(for: .seconds(1)) { false }
@@ -48,7 +51,8 @@ import Testing
         #expect((5...11).contains(peers.count) && peers.last?.isClosed == true)
     }
 
-    @Test func `max.connection.creation.rate delays new connections`() throws {
+    @Test("max.connection.creation.rate delays new connections")
+    func connectionRate() throws {
         let test = try self.serving([:])
         #expect(try test.alterBroker("max.connection.creation.rate", to: "1") == .noError)
         _ = test.machine.run(for: .seconds(1)) { false }
@@ -61,7 +65,8 @@ import Testing
         #expect(test.machine.now - start > .seconds(10))
     }
 
-    @Test func `idle connections are closed after connections.max.idle.ms`() throws {
+    @Test("Idle connections are closed after connections.max.idle.ms")
+    func idleConnections() throws {
         let test = try self.serving(["connections.max.idle.ms": "5000"])
         let peer = RawPeer(test)
         #expect(self.isServed(peer))
@@ -71,7 +76,8 @@ import Testing
         #expect(peer.isClosed)
     }
 
-    @Test func `a request above socket.request.max.bytes closes its connection`() throws {
+    @Test("A request above socket.request.max.bytes closes its connection")
+    func requestSizeLimit() throws {
         let test = try self.serving(["socket.request.max.bytes": "20000"])
         for (size, isClosed) in [(19_900, false), (20_001, true)] {
             let peer = RawPeer(test)
@@ -85,7 +91,8 @@ import Testing
         }
     }
 
-    @Test func `a response to a fetch has fetch.max.bytes at most`() throws {
+    @Test("A response to a fetch has fetch.max.bytes at most")
+    func fetchSizeLimit() throws {
         for (limit, count) in [("1024", 1), ("57671680", 3)] {
             let test = try self.serving(["fetch.max.bytes": limit])
             let value = String(repeating: "x", count: 600)
@@ -98,14 +105,16 @@ import Testing
         }
     }
 
-    @Test func `max.request.partition.size.limit ends a page of partitions`() throws {
+    @Test("max.request.partition.size.limit ends a page of partitions")
+    func partitionPageLimit() throws {
         let test = try self.serving(["max.request.partition.size.limit": "2"])
         for name in ["a", "b", "c"] { #expect(try test.createTopic(name) == .noError) }
         let response = try test.ask(DescribeTopicPartitionsRequest())
         #expect(response.topics.map(\.name) == ["a", "b"] && response.nextCursor?.topicName == "c")
     }
 
-    @Test func `auto.create.topics.enable lets clients create topics by asking for them`() throws {
+    @Test("auto.create.topics.enable lets clients create topics by asking for them")
+    func automaticTopicCreation() throws {
         for (value, error) in [("false", ErrorCode.unknownTopicOrPartition), ("true", .noError)] {
             let test = try self.serving(["auto.create.topics.enable": value, "num.partitions": "3"])
             var request = AccessCase.metadata("new")

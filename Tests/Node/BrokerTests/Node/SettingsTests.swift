@@ -16,7 +16,8 @@ import Testing
         return test
     }
 
-    @Test func `without delete.topic.enable a topic stays`() throws {
+    @Test("Without delete.topic.enable a topic stays")
+    func topicDeletionDisabled() throws {
         let test = try self.serving(20, ["delete.topic.enable": "false"])
         var target = DeleteTopicsRequest.DeleteTopicState()
         target.name = "events"
@@ -27,7 +28,8 @@ import Testing
         #expect(test.node?.metadata.image.topic(named: "events") != nil)
     }
 
-    @Test func `no more fetch sessions are kept than max.incremental.fetch.session.cache.slots says`() throws {
+    @Test("No more fetch sessions are kept than max.incremental.fetch.session.cache.slots says")
+    func fetchSessionSlots() throws {
         for (slots, count) in [("0", 0), ("2", 2), ("1000", 3)] {
             let test = try self.serving(21, ["max.incremental.fetch.session.cache.slots": slots])
             var partition = FetchRequest.FetchPartition()
@@ -44,7 +46,8 @@ import Testing
         }
     }
 
-    @Test func `an idle producer is forgotten after producer.id.expiration.ms, also where that is changed later`()
+    @Test("An idle producer is forgotten after producer.id.expiration.ms, also where that is changed later")
+    func producerExpiration()
         throws
     {
         let test = try self.serving(22, ["producer.id.expiration.check.interval.ms": "100"])
@@ -59,7 +62,8 @@ import Testing
         #expect(test.machine.run(for: .seconds(2)) { partition.producerCount == 0 })
     }
 
-    @Test func `a broker that finds no controller ends after initial.broker.registration.timeout.ms`() throws {
+    @Test("A broker that finds no controller ends after initial.broker.registration.timeout.ms")
+    func registrationTimeout() throws {
         let test = try TestNode(
             seed: 23,
             properties: [
@@ -72,7 +76,8 @@ import Testing
         #expect(test.machine.run(for: .seconds(1)) { test.hasEndedCleanly == false })
     }
 
-    @Test func `the recovery point is written as often as log.flush.offset.checkpoint.interval.ms says`() throws {
+    @Test("The recovery point is written as often as log.flush.offset.checkpoint.interval.ms says")
+    func recoveryCheckpointInterval() throws {
         let file = "/data/recovery-point-offset-checkpoint"
         for (interval, isWritten) in [("200", true), ("60000", false)] {
             let test = try self.serving(
@@ -85,7 +90,8 @@ import Testing
         }
     }
 
-    @Test func `a cordoned directory takes no new replicas, and a broker without another one gets none`() throws {
+    @Test("A cordoned directory takes no new replicas, and a broker without another one gets none")
+    func cordonedDirectories() throws {
         let test = try self.serving(25, ["log.dirs": "/data,/data-2", "cordoned.log.dirs": "/data"])
         for name in ["a", "b", "c"] { #expect(try test.createTopic(name) == .noError) }
         _ = test.machine.run(for: .seconds(3)) { false }
@@ -97,5 +103,19 @@ import Testing
         #expect(try test.alterBroker("cordoned.log.dirs", to: "", broker: "1") == .noError)
         #expect(test.machine.run(for: .seconds(5)) { test.node?.metadata.image.brokers[1]?.isCordoned == false })
         #expect(try test.createTopic("d") == .noError)
+    }
+
+    @Test(
+        "The log start offsets are written every log.flush.start.offset.checkpoint.interval.ms",
+        arguments: [("200", true), ("60000", false)])
+    func startOffsetCheckpointInterval(interval: String, isWritten: Bool) throws {
+        let test = try self.serving(26, ["log.flush.start.offset.checkpoint.interval.ms": interval])
+        let file = "/data/log-start-offset-checkpoint"
+        #expect(test.machine.run(for: .seconds(1)) { test.disk.content(of: file) != nil } == isWritten)
+    }
+
+    @Test("A node without controlled.shutdown.enable still ends cleanly")
+    func immediateShutdown() throws {
+        #expect(try self.serving(27, ["controlled.shutdown.enable": "false"]).shutDown() == true)
     }
 }

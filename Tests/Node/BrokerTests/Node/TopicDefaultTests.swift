@@ -47,13 +47,14 @@ import Testing
     }
 
     @Test(
+        "Records are rejected as soon as the setting changes",
         arguments: [
             ("message.max.bytes", "100", 200, 0, ErrorCode.messageTooLarge),
             ("log.message.timestamp.before.max.ms", "1000", 1, 5000, .invalidTimestamp),
             ("log.message.timestamp.after.max.ms", "1000", 1, -5000, .invalidTimestamp),
             ("log.cleanup.policy", "compact", 1, 0, .invalidRecord),
         ] as [(String, String, Int, Int64, ErrorCode)])
-    func `records are rejected as soon as the setting changes`(
+    func recordLimits(
         key: String, value: String, size: Int, age: Int64, error: ErrorCode
     ) throws {
         let test = try self.serving()
@@ -63,15 +64,18 @@ import Testing
         #expect(try self.produce(test, record, age: age).errorCode == error)
     }
 
-    @Test func `log.message.timestamp.type makes the broker set the time`() throws {
+    @Test("log.message.timestamp.type makes the broker set the time")
+    func timestampType() throws {
         let test = try self.serving()
         #expect(try self.produce(test).logAppendTimeMs == -1)
         try self.change(test, "log.message.timestamp.type", to: "LogAppendTime")
         #expect(try self.produce(test, age: 60_000).logAppendTimeMs > test.machine.wallClock.rawValue - 1000)
     }
 
-    @Test(arguments: [("gzip", CompressionCodec.gzip, "1", "9"), ("lz4", .lz4, "1", "17"), ("zstd", .zstd, "1", "19")])
-    func `batches are compressed with the type and the level that are set`(
+    @Test(
+        "Batches are compressed with the type and the level that are set",
+        arguments: [("gzip", CompressionCodec.gzip, "1", "9"), ("lz4", .lz4, "1", "17"), ("zstd", .zstd, "1", "19")])
+    func compressionLevels(
         name: String, codec: CompressionCodec, low: String, high: String
     ) throws {
         let test = try self.serving()
@@ -90,11 +94,12 @@ import Testing
     }
 
     @Test(
+        "Segments are rolled by age and by the size of their index",
         arguments: [
             ["log.roll.ms": "1000"],
             ["log.index.interval.bytes": "0", "log.index.size.max.bytes": "16"],
         ])
-    func `segments are rolled by age and by the size of their index`(settings: [String: String]) throws {
+    func segmentRolling(settings: [String: String]) throws {
         let test = try self.serving()
         func write() throws {
             for _ in 0..<6 {
@@ -109,8 +114,10 @@ import Testing
         #expect(self.segmentCount(test) > 1)
     }
 
-    @Test(arguments: [("log.retention.ms", "1000"), ("log.retention.bytes", "0")])
-    func `old segments are deleted as soon as the limit allows it`(key: String, value: String) throws {
+    @Test(
+        "Old segments are deleted as soon as the limit allows it",
+        arguments: [("log.retention.ms", "1000"), ("log.retention.bytes", "0")])
+    func retentionLimits(key: String, value: String) throws {
         let test = try self.serving([
             "log.retention.check.interval.ms": "1000", "log.initial.task.delay.ms": "0", "log.roll.ms": "1000",
         ])
@@ -127,8 +134,10 @@ import Testing
         #expect(!test.disk.files(under: "/data/events-0").filter { $0.hasSuffix(".deleted") }.isEmpty)
     }
 
-    @Test(arguments: [("log.flush.interval.messages", "1"), ("log.flush.interval.ms", "1000")])
-    func `records are flushed as soon as it is demanded`(key: String, value: String) throws {
+    @Test(
+        "Records are flushed as soon as it is demanded",
+        arguments: [("log.flush.interval.messages", "1"), ("log.flush.interval.ms", "1000")])
+    func flushIntervals(key: String, value: String) throws {
         let test = try self.serving()
         let partition = try self.partition(test)
         #expect(try self.produce(test).errorCode == .noError)
@@ -138,7 +147,8 @@ import Testing
         #expect(test.machine.run(for: .seconds(3)) { partition.figures.recoveryPoint == 2 })
     }
 
-    @Test func `compaction begins as soon as its settings allow it`() throws {
+    @Test("Compaction begins as soon as its settings allow it")
+    func compactionSettings() throws {
         for (key, before, after) in [
             ("log.cleaner.threads", "0", "1"), ("log.cleaner.min.compaction.lag.ms", "100000000", "0"),
         ] {
@@ -153,5 +163,33 @@ import Testing
             try self.change(test, key, to: after)
             #expect(test.run(for: .seconds(30), until: "table", hasAtMost: 6))
         }
+    }
+
+    @Test(
+        "Retention can be set in minutes and in hours",
+        arguments: [
+            ("log.retention.minutes", "89", true), ("log.retention.minutes", "91", false),
+            ("log.retention.hours", "1", true), ("log.retention.hours", "2", false),
+        ])
+    func retentionUnits(key: String, value: String, isDeleted: Bool) throws {
+        let test = try self.serving([
+            "log.retention.check.interval.ms": "1000", "log.initial.task.delay.ms": "0", key: value,
+        ])
+        #expect(try self.produce(test, age: 90 * 60_000).errorCode == .noError)
+        let partition = try self.partition(test)
+        #expect(test.machine.run(for: .seconds(3)) { partition.figures.logStartOffset == 1 } == isDeleted)
+    }
+
+    @Test(
+        "Segments are rolled after log.roll.hours, and earlier with jitter",
+        arguments: [
+            ("log.roll.hours", "2", 1), ("log.roll.hours", "1", 2), ("log.roll.jitter.hours", "1", 2),
+            ("log.roll.jitter.ms", "3600000", 2),
+        ])
+    func rollHoursAndJitter(key: String, value: String, count: Int) throws {
+        let test = try self.serving(["log.roll.hours": "2"].merging([key: value]) { $1 })
+        #expect(try self.produce(test, age: 7_199_000).errorCode == .noError)
+        #expect(try self.produce(test).errorCode == .noError)
+        #expect(self.segmentCount(test) == count)
     }
 }

@@ -83,7 +83,8 @@ import Testing
         return test.machine.turns
     }
 
-    @Test func `a node serves and leaves in virtual time, and one seed is one sequence of turns`() throws {
+    @Test("A node serves and leaves in virtual time, and one seed is one sequence of turns")
+    func deterministicLifecycle() throws {
         let first = try self.history(seed: 1)
         let second = try self.history(seed: 1)
         #expect(first.count > 50)
@@ -91,7 +92,8 @@ import Testing
         #expect(try self.history(seed: 2) != first)
     }
 
-    @Test func `what was acknowledged is there after a clean end, and after a kill`() throws {
+    @Test("Acknowledged records survive a clean shutdown and a kill")
+    func recordsSurviveRestarts() throws {
         let test = try TestNode(seed: 3)
         try test.start()
         #expect(test.runUntilServing())
@@ -107,7 +109,8 @@ import Testing
         #expect(self.fetch(3, from: test) == [0, 1, 2])
     }
 
-    @Test func `records too large for a copy leave a disk without descriptors`() throws {
+    @Test("Records that are too large to copy are sent from a disk without descriptors")
+    func largeRecords() throws {
         let test = try TestNode(seed: 4)
         try test.start()
         #expect(test.runUntilServing())
@@ -117,7 +120,8 @@ import Testing
         #expect(self.fetch(2, from: test) == [0, 1])
     }
 
-    @Test func `records that are not in memory are found by a thread that may wait`() throws {
+    @Test("Records that are not in memory are found by a thread that may wait")
+    func coldReads() throws {
         let test = try TestNode(seed: 8)
         try test.start()
         #expect(test.runUntilServing())
@@ -133,7 +137,8 @@ import Testing
         #expect(test.machine.jobCount > jobs)
     }
 
-    @Test func `an offset for a time is looked up by a thread that may wait`() throws {
+    @Test("An offset for a time is looked up by a thread that may wait")
+    func timeLookup() throws {
         let test = try TestNode(seed: 9)
         try test.start()
         #expect(test.runUntilServing())
@@ -152,7 +157,8 @@ import Testing
         #expect(test.machine.jobCount > jobs)
     }
 
-    @Test func `a checkpoint that finds no free file descriptor is written later`() throws {
+    @Test("A checkpoint that finds no free file descriptor is written later")
+    func checkpointWithoutDescriptors() throws {
         let test = try TestNode(
             seed: 10,
             properties: [
@@ -177,7 +183,8 @@ import Testing
         #expect(test.hasEndedCleanly == nil && !test.hasHalted)
     }
 
-    @Test func `a node that cannot know its controllers does not start`() throws {
+    @Test("A node that cannot know its controllers does not start")
+    func unknownControllers() throws {
         let test = try TestNode(
             seed: 11,
             properties: [
@@ -187,7 +194,8 @@ import Testing
         #expect(throws: StartError.self) { try test.start() }
     }
 
-    @Test func `the figures of a node say what it leads and what is committed`() throws {
+    @Test("The figures of a node say what it leads and what is committed")
+    func nodeFigures() throws {
         let test = try TestNode(seed: 5)
         try test.start()
         #expect(test.runUntilServing())
@@ -209,7 +217,8 @@ import Testing
         #expect(try node.storedMetadata(from: 0, to: node.quorum.logEndOffset, bytesMax: 1 << 20).count > 61)
     }
 
-    @Test func `a start that is refused leaves nothing locked or bound`() throws {
+    @Test("A start that is refused leaves nothing locked or bound")
+    func refusedStart() throws {
         let test = try TestNode(seed: 7)
         let other = try test.streams.listen(host: "127.0.0.1", port: 9093)
         #expect(throws: StartError.self) { try test.start() }
@@ -218,7 +227,8 @@ import Testing
         #expect(test.runUntilServing())
     }
 
-    @Test func `a node that was abandoned leaves nothing behind`() throws {
+    @Test("A node that was abandoned leaves nothing behind")
+    func abandonedNode() throws {
         let test = try TestNode(seed: 6)
         try test.start()
         #expect(test.runUntilServing())

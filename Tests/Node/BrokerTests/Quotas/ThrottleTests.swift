@@ -8,7 +8,11 @@ import Testing
     private let node: TestNode
 
     init() throws {
-        self.node = try TestNode(seed: 11)
+        try self.init(properties: [:])
+    }
+
+    private init(properties: [String: String]) throws {
+        self.node = try TestNode(seed: 11, properties: properties)
         try self.node.start()
         try #require(self.node.runUntilServing())
         try #require(try self.node.createTopic("events") == .noError)
@@ -42,7 +46,8 @@ import Testing
         return try self.node.ask(request).throttleTimeMs
     }
 
-    @Test func aProducerAboveItsQuotaIsToldAndThenNotRead() throws {
+    @Test("A producer above its quota is told and then not read")
+    func aProducerAboveItsQuotaIsToldAndThenNotRead() throws {
         #expect(try self.produce(15_000) == 0)
         try self.set("producer_byte_rate", 1000)
         #expect(try self.produce(5_000) == 0)
@@ -54,7 +59,8 @@ import Testing
         #expect(waited >= .milliseconds(Int64(throttle) - 100) && waited < .milliseconds(Int64(throttle) + 500))
     }
 
-    @Test func aConsumerAboveItsQuotaGetsNothingUntilItHasWaited() throws {
+    @Test("A consumer above its quota gets nothing until it has waited")
+    func aConsumerAboveItsQuotaGetsNothingUntilItHasWaited() throws {
         try self.node.produce(String(repeating: "x", count: 6_000), to: "events")
         try self.set("consumer_byte_rate", 1000)
         var request = AccessCase.fetch(try AccessCase.topicID(self.node))
@@ -72,7 +78,8 @@ import Testing
         #expect((1_500...2_500).contains(third.throttleTimeMs) && third.responses.isEmpty)
     }
 
-    @Test func theControllersThrottleReachesTheClient() throws {
+    @Test("The controller's throttle reaches the client")
+    func theControllersThrottleReachesTheClient() throws {
         try self.set("controller_mutation_rate", 0.1)
         #expect(try self.node.createTopic("a") == .noError)
         #expect(try self.node.createTopic("b") == .noError)
@@ -84,7 +91,8 @@ import Testing
         #expect(self.node.machine.now - askedAt > .seconds(8))
     }
 
-    @Test func filtersThatMakeNoSenseAreRefused() throws {
+    @Test("Filters that make no sense are refused")
+    func filtersThatMakeNoSenseAreRefused() throws {
         func error(_ components: [(type: String, match: Int8, name: String?)]) throws -> ErrorCode {
             var request = DescribeClientQuotasRequest()
             request.components = components.map { type, match, name in
@@ -104,5 +112,19 @@ import Testing
         #expect(try error([("user", 3, nil)]) == .invalidRequest)
         #expect(try error([("user", 2, nil), ("ip", 2, nil)]) == .invalidRequest)
         #expect(try error([("group", 2, nil)]) == .unsupportedVersion)
+    }
+
+    @Test(
+        "More or longer quota windows allow a larger burst",
+        arguments: [("window.num", "11", true), ("window.num", "41", false), ("window.size.seconds", "4", false)])
+    func windows(name: String, value: String, isThrottled: Bool) throws {
+        let producing = try Self(properties: ["quota.\(name)": value])
+        try producing.set("producer_byte_rate", 1000)
+        #expect((try producing.produce(15_000) > 0) == isThrottled)
+
+        let creating = try Self(properties: ["controller.quota.\(name)": value])
+        try creating.set("controller_mutation_rate", 0.1)
+        let errors = try ["a", "b", "c"].map { try creating.node.createTopic($0) }
+        #expect(errors == [.noError, .noError, isThrottled ? .throttlingQuotaExceeded : .noError])
     }
 }

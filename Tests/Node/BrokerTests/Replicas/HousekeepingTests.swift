@@ -12,7 +12,8 @@ import Testing
         return test
     }
 
-    @Test func `intervals of zero do not keep the storage loop busy`() throws {
+    @Test("Intervals of zero do not keep the storage loop busy")
+    func zeroIntervals() throws {
         let names = [
             "replica.lag.time.max.ms", "replica.fetch.wait.max.ms", "log.flush.scheduler.interval.ms",
             "replica.high.watermark.checkpoint.interval.ms",
@@ -40,7 +41,8 @@ import Testing
         return longest
     }
 
-    @Test func `log.flush.scheduler.interval.ms determines how often logs are checked for a flush`() throws {
+    @Test("log.flush.scheduler.interval.ms determines how often logs are checked for a flush")
+    func flushSchedulerInterval() throws {
         let rare = try self.flushDelay(["log.flush.interval.ms": "100"])
         let frequent = try self.flushDelay(["log.flush.interval.ms": "100", "log.flush.scheduler.interval.ms": "20"])
         #expect(frequent <= .milliseconds(130))

@@ -18,7 +18,8 @@ import Testing
         (0..<count).flatMap { round in ["a", "b", "c"].map { ($0, "\(round)") } }
     }
 
-    @Test func `a compacted topic keeps the newest value of each key, through restarts`() throws {
+    @Test("A compacted topic keeps the newest value of each key, through restarts")
+    func keepsNewestValues() throws {
         let test = try self.start(1)
         #expect(try test.createTopic("table", Self.settings) == .noError)
         try test.put(self.rounds(10), to: "table")
@@ -42,7 +43,8 @@ import Testing
         #expect(!test.disk.files(under: "/data/table-0").contains { $0.hasSuffix(".cleaned") || $0.hasSuffix(".swap") })
     }
 
-    @Test func `nothing is compacted where that is turned off`() throws {
+    @Test("Nothing is compacted where that is turned off")
+    func compactionDisabled() throws {
         for off in [["log.cleaner.enable": "false"], ["log.cleaner.threads": "0"]] {
             let test = try self.start(2, off)
             #expect(try test.createTopic("table", Self.settings) == .noError)
@@ -52,7 +54,8 @@ import Testing
         }
     }
 
-    @Test func `a damaged log is tried again, and others are compacted meanwhile`() throws {
+    @Test("A damaged log is tried again, and others are compacted meanwhile")
+    func damagedLog() throws {
         let test = try self.start(3)
         #expect(try test.createTopic("damaged", Self.settings) == .noError)
         #expect(try test.createTopic("sound", Self.settings) == .noError)
@@ -66,7 +69,8 @@ import Testing
         #expect(test.run(for: .seconds(600), until: "damaged", hasAtMost: 6))
     }
 
-    @Test func `a topic is deleted while its log is compacted`() throws {
+    @Test("A topic is deleted while its log is compacted")
+    func deletionDuringCompaction() throws {
         // A step of 64 KiB, followed by a long pause.
         let slow = ["log.cleaner.io.max.bytes.per.second": "100", "log.cleaner.io.buffer.size": "65536"]
         let test = try self.start(4, slow)
@@ -80,5 +84,40 @@ import Testing
         #expect(test.machine.run(for: .seconds(10)) { test.disk.files(under: "/data/table").isEmpty })
         _ = test.machine.run(for: .seconds(200)) { false }
         #expect(test.disk.files(under: "/data/table").isEmpty)
+    }
+
+    @Test("compaction keeps to its byte rate", arguments: [2000, 20_000])
+    func byteRate(bytesPerSecond: Int) throws {
+        let test = try self.start(
+            5,
+            [
+                "log.cleaner.io.max.bytes.per.second": "\(bytesPerSecond)", "log.cleaner.io.buffer.size": "65536",
+                "log.initial.task.delay.ms": "0",
+            ])
+        let settings: KeyValuePairs = ["cleanup.policy": "compact", "internal.segment.bytes": "410000"]
+        #expect(try test.createTopic("table", settings) == .noError)
+        let value = String(repeating: "x", count: 10_000)
+        try test.put((0..<41).map { _ in ("key", value) }, to: "table")
+        // The cleaner reads the closed segment of 400 kB twice: for the offset map, and to copy it.
+        _ = test.machine.run(for: .seconds(Int64(600_000 / bytesPerSecond))) { false }
+        #expect(try test.storedRecords(of: "table").count == 41)
+        _ = test.machine.run(for: .seconds(Int64(400_000 / bytesPerSecond))) { false }
+        #expect(try test.storedRecords(of: "table").count == 2)
+    }
+
+    @Test("a topic with an empty cleanup policy keeps all records")
+    func emptyPolicy() throws {
+        let test = try self.start(6, ["log.retention.check.interval.ms": "1000"])
+        for (topic, policy) in [("kept", ""), ("deleted", "delete")] {
+            let settings: KeyValuePairs = [
+                "cleanup.policy": policy, "internal.segment.bytes": "300", "retention.ms": "1000",
+                "retention.bytes": "1",
+            ]
+            #expect(try test.createTopic(topic, settings) == .noError)
+            try test.put(self.rounds(10), to: topic)
+        }
+        _ = test.machine.run(for: .seconds(60)) { false }
+        #expect(try test.storedRecords(of: "deleted").isEmpty)
+        #expect(try test.storedRecords(of: "kept").count == 30)
     }
 }

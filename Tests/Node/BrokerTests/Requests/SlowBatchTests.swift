@@ -49,7 +49,8 @@ import Testing
         return (responses, self.node.machine.jobCount - middle - (middle - start))
     }
 
-    @Test func `large batches are compressed again by another thread, in the order of the requests`() throws {
+    @Test("Large batches are compressed again by another thread, in the order of the requests")
+    func recompression() throws {
         #expect(try self.node.createTopic("events", ["compression.type": "zstd"]) == .noError)
         let (small, large) = (try self.batch([1], .none), try self.batch(Array(repeating: 1, count: 100_000), .none))
         let (responses, jobs) = try self.outcomes([large, small, large, small], small: small)
@@ -57,7 +58,8 @@ import Testing
         #expect(jobs == 2)
     }
 
-    @Test func `batches with a large content are decompressed by another thread, up to a limit`() throws {
+    @Test("Batches with a large content are decompressed by another thread, up to a limit")
+    func decompression() throws {
         #expect(try self.node.createTopic("events") == .noError)
         let small = try self.batch([1], .gzip)
         let large = try self.batch(Array(repeating: 0, count: 9 << 20), .gzip)
@@ -71,7 +73,8 @@ import Testing
         #expect(jobs == 2)
     }
 
-    @Test func `a search by time reads a large batch on another thread`() throws {
+    @Test("A search by time reads a large batch on another thread")
+    func timeSearch() throws {
         #expect(try self.node.createTopic("events") == .noError)
         _ = try self.produce([try self.batch(Array(repeating: 0, count: 9 << 20), .gzip)])
         /// The offset in the response, and the number of jobs for other threads.

@@ -64,7 +64,8 @@ import Testing
         _ = self.node.machine.run(for: .seconds(60 * minutes)) { false }
     }
 
-    @Test func `a transaction that no coordinator knows is aborted after two checks`() throws {
+    @Test("A transaction that no coordinator knows is aborted after two checks")
+    func unknownTransaction() throws {
         #expect(try self.node.alterBroker("transaction.partition.verification.enable", to: "false") == .noError)
         #expect(try self.produce(77, transactionalID: "gone") == .noError)
         #expect(try self.lastStableOffset() == 0)
@@ -76,7 +77,8 @@ import Testing
         self.node.kill()
     }
 
-    @Test func `a transaction in progress stays, however old its records are`() throws {
+    @Test("A transaction in progress stays, however old its records are")
+    func ongoingTransaction() throws {
         var search = FindCoordinatorRequest()
         search.keyType = 1
         search.coordinatorKeys = ["live"]

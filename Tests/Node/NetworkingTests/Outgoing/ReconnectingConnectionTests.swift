@@ -26,7 +26,7 @@ struct ReconnectingConnectionTests {
                 .opened, .frame([1]), .closed(.peerClosed), .opened, .frame([1]), .closed(.peerClosed),
             ])
         first.stop()
-        poll(until: "nobody listens") { handler.journal.entries.last == .closed(.connectionRefused) }
+        poll(until: "the connection was refused") { handler.journal.entries.last == .closed(.connectionRefused) }
         let seen = handler.journal.frames.count
         _ = try test.listen(server) { $0.port = port }
         poll(until: "it was open again") { handler.journal.frames.count > seen }

@@ -21,7 +21,8 @@ import Testing
             OutgoingConfiguration(host: "10.0.0.1", port: 9092), network: self.machine.network, handler: handler)
     }
 
-    @Test func `a peer waits until the listener starts, and is answered then`() throws {
+    @Test("A peer waits until the listener starts, and is answered then")
+    func earlyPeer() throws {
         let handler = TestHandler.echo()
         let listener = try self.listen(handler)
         let peer = FarEnd()
@@ -40,13 +41,15 @@ import Testing
         #expect(!peer.isClosed)
     }
 
-    @Test func `a port that is taken is refused`() throws {
+    @Test("A port that is taken is refused")
+    func portInUse() throws {
         let first = try self.listen(TestHandler.echo())
         #expect(throws: ListenError.self) { try self.listen(TestHandler.echo()) }
         withExtendedLifetime(first) {}
     }
 
-    @Test func `what a stream does not take is sent when it takes more`() throws {
+    @Test("Bytes that a full stream rejects are sent later")
+    func backpressure() throws {
         let listener = try self.listen(TestHandler.echo())
         listener.start()
         let peer = FarEnd(room: 3)
@@ -62,7 +65,8 @@ import Testing
         #expect(peer.sent == [0, 0, 0, 3, 1, 2, 3])
     }
 
-    @Test func `a paused connection reads on where it stopped`() throws {
+    @Test("A paused connection reads on where it stopped")
+    func pausedConnection() throws {
         let handler = TestHandler { _, _, connection in connection.mute() }
         let listener = try self.listen(handler)
         listener.start()
@@ -82,7 +86,8 @@ import Testing
         #expect(peer.isClosed)
     }
 
-    @Test func `a throttled connection is read again after the longest wait`() throws {
+    @Test("A throttled connection is read again after the longest wait")
+    func throttledConnection() throws {
         let handler = TestHandler { _, _, connection in
             connection.mute(for: .seconds(10))
             connection.mute(for: .seconds(2))
@@ -100,7 +105,8 @@ import Testing
         withExtendedLifetime(listener) {}
     }
 
-    @Test func `a closed connection is released although its client is throttled`() throws {
+    @Test("A closed connection is released although its client is throttled")
+    func closedWhileThrottled() throws {
         let handler = ThrottlingHandler()
         let listener = try Listener(
             ListenerConfiguration(name: "TEST", host: "10.0.0.1", port: 9092), network: self.machine.network,
@@ -117,7 +123,8 @@ import Testing
         withExtendedLifetime(listener) {}
     }
 
-    @Test func `an address that is denied while its connection waits is not served`() throws {
+    @Test("An address that is denied while its connection waits is not served")
+    func deniedWhileWaiting() throws {
         var limits = ConnectionBudget.Limits()
         limits.rates.byListener = ["TEST": 1]
         let budget = ConnectionBudget(limits)
@@ -145,7 +152,8 @@ import Testing
         withExtendedLifetime(listener) {}
     }
 
-    @Test func `the lists of the anonymous account apply to clients without authentication`() throws {
+    @Test("The lists of the anonymous account apply to clients without authentication")
+    func anonymousAccount() throws {
         let (handler, observer) = (TestHandler.echo(), TestObserver())
         var configuration = ListenerConfiguration(name: "TEST", host: "10.0.0.1", port: 9092)
         configuration.denial = { _, user in user == "ANONYMOUS" ? .addressDenied("10.0.0.1") : nil }
@@ -161,7 +169,8 @@ import Testing
         withExtendedLifetime(listener) {}
     }
 
-    @Test func `a reset ends the connection with its reason`() {
+    @Test("A reset ends the connection with its reason")
+    func connectionReset() {
         let (peer, handler) = (FarEnd(), TestOutgoingHandler())
         self.machine.answer = .success(peer)
         let connection = self.connect(handler)
@@ -174,7 +183,8 @@ import Testing
         withExtendedLifetime(connection) {}
     }
 
-    @Test func `an attempt is refused, or given up after its time`() {
+    @Test("An attempt is refused, or given up after its time")
+    func failedAttempts() {
         let refused = TestOutgoingHandler()
         self.machine.answer = .failure(.connectionRefused)
         _ = self.connect(refused)
@@ -190,7 +200,8 @@ import Testing
         #expect(self.machine.cancelled == 1)
     }
 
-    @Test func `an abandoned network closes its streams and tells nobody`() throws {
+    @Test("An abandoned network closes its streams without calling handlers")
+    func abandonedNetwork() throws {
         let handler = TestHandler.echo()
         let listener = try self.listen(handler)
         listener.start()

@@ -22,21 +22,25 @@ import Testing
         return verdict
     }
 
-    @Test func whatWasAcknowledgedMustBeThereAndTheRestMay() {
+    @Test("What was acknowledged must be there and the rest may")
+    func whatWasAcknowledgedMustBeThereAndTheRestMay() {
         #expect(self.ledger(reading: [0, 1, 2, 5]) == self.verdict(found: 4))
         #expect(self.ledger(reading: [0, 1, 2, 3, 4, 5]) == self.verdict(found: 6))
     }
 
-    @Test func aMissingAcknowledgedRecordIsLost() {
+    @Test("A missing acknowledged record is lost")
+    func aMissingAcknowledgedRecordIsLost() {
         #expect(self.ledger(reading: [0, 2, 3]) == self.verdict(found: 3, lost: 2))
         #expect(self.ledger(reading: []) == self.verdict(found: 0, lost: 4))
     }
 
-    @Test func aRecordReadTwiceIsADuplicate() {
+    @Test("A record read twice is a duplicate")
+    func aRecordReadTwiceIsADuplicate() {
         #expect(self.ledger(reading: [0, 1, 1, 2, 0, 5]) == self.verdict(found: 4, duplicated: 2))
     }
 
-    @Test func aRecordOutOfItsPlaceIsNoticed() {
+    @Test("A record out of its place is noticed")
+    func aRecordOutOfItsPlaceIsNoticed() {
         #expect(self.ledger(reading: [0, 2, 1, 5]) == self.verdict(found: 4, misplaced: 1))
         #expect(self.ledger(reading: [0, 1, 2, 5, 6, -1]) == self.verdict(found: 4, misplaced: 2))
     }

@@ -3,7 +3,8 @@ import Commands
 import Testing
 
 @Suite struct LatencyHistogramTests {
-    @Test func percentilesAreWithinAThirtySecond() {
+    @Test("Percentiles are within a thirty-second")
+    func percentilesAreWithinAThirtySecond() {
         var histogram = LatencyHistogram()
         for milliseconds in 1...1000 { histogram.record(.milliseconds(Int64(milliseconds))) }
         for (fraction, expected) in [(0.5, 500.0), (0.95, 950.0), (0.999, 999.0)] {
@@ -15,7 +16,8 @@ import Testing
         #expect(histogram.mean == .microseconds(500_500))
     }
 
-    @Test func smallValuesAreExactAndWeightsCount() {
+    @Test("Small values are exact and weights count")
+    func smallValuesAreExactAndWeightsCount() {
         var histogram = LatencyHistogram()
         histogram.record(Interval(nanoseconds: 3), times: 99)
         histogram.record(Interval(nanoseconds: 31))
@@ -24,7 +26,8 @@ import Testing
         #expect(histogram.count == 100)
     }
 
-    @Test func theLongestPauseIsThatOfAPartitionWithWork() {
+    @Test("The longest pause is that of a partition with work")
+    func theLongestPauseIsThatOfAPartitionWithWork() {
         var watch = PauseWatch()
         let start = Instant(nanoseconds: 0)
         watch.succeeded(0, began: start, now: start + .milliseconds(10))

@@ -17,7 +17,7 @@ struct ZoneSurveyTests {
         TopicMetadata(
             name: name, id: .zero,
             partitions: partitions.map { leader, replicas, isr in
-                PartitionMetadata(leader: leader, leaderEpoch: 1, replicas: replicas, isr: isr)
+                DescribedPartition(leader: leader, leaderEpoch: 1, replicas: replicas, isr: isr)
             })
     }
 

@@ -9,7 +9,8 @@ import Testing
         "\(world.trace.last.suffix(60).map(\.line).joined(separator: "\n"))"
     }
 
-    @Test func `a reader whose follower came to lead does not go back to the former leader`() throws {
+    @Test("A reader whose follower became leader does not return to the former leader")
+    func followerBecomesLeader() throws {
         let world = World(seed: 1)
         var shape = ClusterShape.combined(3)
         shape.properties["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector"

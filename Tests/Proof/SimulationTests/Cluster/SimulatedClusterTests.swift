@@ -11,7 +11,8 @@ import Testing
         "\(world.trace.last.suffix(60).map(\.line).joined(separator: "\n"))"
     }
 
-    @Test func `three nodes elect a controller, register and serve`() throws {
+    @Test("Three nodes elect a controller, register and serve")
+    func combinedNodes() throws {
         let world = World(seed: 1)
         let cluster = SimulatedCluster(.combined(3), in: world)
         cluster.start()
@@ -20,7 +21,8 @@ import Testing
         cluster.close()
     }
 
-    @Test func `separate controllers and brokers serve, too`() throws {
+    @Test("Separate controllers and brokers serve, too")
+    func separateRoles() throws {
         let world = World(seed: 2)
         let nodes = (1...6).map { number in
             NodeShape(
@@ -33,7 +35,8 @@ import Testing
         cluster.close()
     }
 
-    @Test func `a follower has num.replica.fetchers connections to a leader, also where that is changed later`() {
+    @Test("A follower has num.replica.fetchers connections to a leader, also where that is changed later")
+    func fetcherCount() {
         let world = World(seed: 3)
         let cluster = SimulatedCluster(.combined(2), in: world)
         cluster.start()
@@ -76,13 +79,15 @@ import Testing
         return result
     }
 
-    @Test func `what is written while every node is killed in turn is read once and in order`() throws {
+    @Test("What is written while every node is killed in turn is read once and in order")
+    func recordsSurviveKills() throws {
         let run = self.rollingKills(seed: 3, count: 2000)
         #expect(run.failed == 0)
         #expect(run.read == (0..<2000).map { "record \($0)" })
     }
 
-    @Test func `the same seed gives the same trace, another seed another`() throws {
+    @Test("The same seed gives the same trace, another seed another")
+    func deterministicTrace() throws {
         let one = self.rollingKills(seed: 4, count: 200)
         let two = self.rollingKills(seed: 4, count: 200)
         #expect(one.world.trace.hash == two.world.trace.hash)
@@ -118,13 +123,13 @@ import Testing
         cluster.close()
     }
 
-    @Test(arguments: [UInt64(1), 2, 3])
-    func `a zone that is cut off with the active controller is fenced in time`(seed: UInt64) throws {
+    @Test("A zone that is cut off with the active controller is fenced in time", arguments: [UInt64(1), 2, 3])
+    func activeZoneCut(seed: UInt64) throws {
         try self.cutActiveZone(.combined(3), seed: seed)
     }
 
-    @Test(arguments: [UInt64(1), 2, 3])
-    func `brokers that are cut off with the active controller are fenced in time`(seed: UInt64) throws {
+    @Test("Brokers that are cut off with the active controller are fenced in time", arguments: [UInt64(1), 2, 3])
+    func activeBrokersCut(seed: UInt64) throws {
         let nodes = (1...6).map { number in
             NodeShape(
                 id: NodeID(Int32(number)), isBroker: number > 3, isController: number <= 3,
@@ -133,7 +138,8 @@ import Testing
         try self.cutActiveZone(ClusterShape(nodes: nodes), seed: seed)
     }
 
-    @Test func `a node that leaves before it opened its logs does not say that they are clean after a crash`() throws {
+    @Test("A node that leaves before it opened its logs does not say that they are clean after a crash")
+    func earlyShutdown() throws {
         let world = World(seed: 8)
         let cluster = SimulatedCluster(.combined(3), in: world)
         cluster.start()

@@ -15,7 +15,8 @@ struct StoredBitTests {
         return bytes
     }
 
-    @Test func `a bit is chosen where the checksum of a whole batch covers it`() {
+    @Test("A bit is chosen where the checksum of a whole batch covers it")
+    func coveredByChecksum() {
         let segment = self.segment([70, 300, 61])
         var batches: Set<Int> = []
         for seed in UInt64(1)...200 {
@@ -32,7 +33,8 @@ struct StoredBitTests {
         #expect(batches == [0, 70, 370])
     }
 
-    @Test func `a bit that is read wrongly lies in the records of a batch and in what is read`() {
+    @Test("A bit that is read wrongly lies in the records of a batch and in what is read")
+    func misreadBit() {
         let segment = self.segment([70, 300, 61])
         var random = SeededRandom(seed: 1)
         for _ in 0..<100 {
@@ -43,7 +45,8 @@ struct StoredBitTests {
         #expect(StoredBit.choose(in: segment, within: 370..<500, &random) == nil)
     }
 
-    @Test func `there is no bit to choose where there is no whole batch`() {
+    @Test("There is no bit to choose where there is no whole batch")
+    func noWholeBatch() {
         var random = SeededRandom(seed: 1)
         #expect(StoredBit.choose(in: [], &random) == nil)
         #expect(StoredBit.choose(in: [UInt8](self.segment([90]).prefix(89)), &random) == nil)

@@ -47,7 +47,8 @@ import Testing
         }
     }
 
-    @Test func `nothing acknowledged is lost where processes die, also within a write`() {
+    @Test("Nothing acknowledged is lost where processes die, also within a write")
+    func processCrashes() {
         self.survive(
             1,
             [
@@ -56,7 +57,8 @@ import Testing
             ], lasting: .milliseconds(300))
     }
 
-    @Test func `nothing acknowledged is lost where the bits of a node turn, and its disk is replaced`() {
+    @Test("Acknowledged records survive a corrupt disk that is replaced")
+    func diskCorruption() {
         let (world, cluster, client) = self.serving(11)
         client.write(1_000_000, to: "numbers")
         world.run(for: .milliseconds(500))
@@ -76,7 +78,8 @@ import Testing
         cluster.close()
     }
 
-    @Test func `nothing acknowledged is lost, and nothing wrong is read, where reads return bits that turned`() {
+    @Test("Reads with flipped bits lose no acknowledged record and return no wrong one")
+    func corruptReads() {
         let (world, cluster, client) = self.serving(12)
         client.write(1_000_000, to: "numbers")
         var steps = cluster.nodes.map {
@@ -97,18 +100,21 @@ import Testing
         cluster.close()
     }
 
-    @Test func `nothing acknowledged is lost where one machine after the other loses its power`() {
+    @Test("Nothing acknowledged is lost where one machine after the other loses its power")
+    func rollingPowerLoss() {
         self.survive(2, [.losePower(1), .losePowerWithinWrite(1, operations: 20)], lasting: .milliseconds(300))
     }
 
-    @Test func `nothing acknowledged is lost where all lose their power and each record is flushed`() {
+    @Test("Nothing acknowledged is lost where all lose their power and each record is flushed")
+    func totalPowerLoss() {
         var shape = ClusterShape.combined(3)
         shape.properties["log.flush.interval.messages"] = "1"
         self.survive(
             3, [.losePowerEverywhere, .losePower(2), .losePowerEverywhere], on: shape, lasting: .milliseconds(200))
     }
 
-    @Test func `nothing acknowledged is lost where the network is cut, slow or breaks`() {
+    @Test("Nothing acknowledged is lost where the network is cut, slow or breaks")
+    func networkFaults() {
         self.survive(
             4,
             [
@@ -118,7 +124,8 @@ import Testing
             ], lasting: .milliseconds(700))
     }
 
-    @Test func `nothing acknowledged is lost where machines are slow, their clocks jump, or a disk is new`() {
+    @Test("Nothing acknowledged is lost where machines are slow, their clocks jump, or a disk is new")
+    func machineFaults() {
         self.survive(
             5,
             [
@@ -127,15 +134,16 @@ import Testing
             ], lasting: .milliseconds(500))
     }
 
-    @Test func `nothing acknowledged is lost where one of several disks is new, or all of a broker that was forgotten`()
-    {
+    @Test("Nothing acknowledged is lost where one of several disks is new, or all of a broker that was forgotten")
+    func replacedDisks() {
         var shape = ClusterShape.combined(3)
         for index in shape.nodes.indices { shape.nodes[index].logDirectoryCount = 2 }
         self.survive(8, [.exchangeDisk(1)], on: shape, lasting: .milliseconds(1500))
         self.survive(9, [.reinstall(3)], on: shape, lasting: .milliseconds(500))
     }
 
-    @Test func `what is slowed down twice is as slow as the worse, until the last ends`() {
+    @Test("The worse of two slowdowns applies until the last one ends")
+    func overlappingSlowdowns() {
         let (world, cluster, client) = self.serving(7)
         func steps(_ fault: (Int64) -> Fault, from start: Int64) -> [FaultStep] {
             [
@@ -161,7 +169,8 @@ import Testing
         cluster.close()
     }
 
-    @Test func `a second copy may not be lost before the first is there again`() {
+    @Test("A second copy may not be lost before the first is there again")
+    func oneLostCopy() {
         let (world, cluster, client) = self.serving(6)
         let plan = FaultSchedule(steps: [
             FaultStep(time: .milliseconds(10), fault: .losePower(1), lasting: .seconds(5)),
@@ -178,7 +187,8 @@ import Testing
         cluster.close()
     }
 
-    @Test func `a plan follows from its seed, and fewer steps make a smaller plan`() {
+    @Test("A plan follows from its seed, and fewer steps make a smaller plan")
+    func seededPlan() {
         let shape = ClusterShape.combined(3)
         let plan = FaultSchedule.draw(RandomTree(seed: 9), shape: shape, duration: .seconds(60))
         #expect(plan == FaultSchedule.draw(RandomTree(seed: 9), shape: shape, duration: .seconds(60)))

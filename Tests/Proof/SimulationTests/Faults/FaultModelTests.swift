@@ -3,7 +3,8 @@ import Simulation
 import Testing
 
 struct FaultModelTests {
-    @Test func `where each record is flushed a broker may lose its power until a topic is flushed less often`() {
+    @Test("Where each record is flushed a broker may lose its power until a topic is flushed less often")
+    func powerLossWithFlushes() {
         let world = World(seed: 1)
         var shape = ClusterShape.combined(1)
         shape.properties["log.flush.interval.messages"] = "1"

@@ -58,7 +58,8 @@ extension VirtualStream {
 }
 
 @Suite struct SimulatedNetworkTests {
-    @Test func `bytes arrive in order, and the end behind them`() throws {
+    @Test("Bytes arrive in order, and the end behind them")
+    func orderedDelivery() throws {
         let hosts = try TwoHosts(seed: 1)
         let (near, far) = try hosts.connected()
         for word in ["one ", "two ", "three"] { #expect(near.send(word) == word.utf8.count) }
@@ -70,7 +71,8 @@ extension VirtualStream {
         #expect(far.text() == "")
     }
 
-    @Test func `a machine without a process refuses, one without power does not answer`() throws {
+    @Test("A machine without a process refuses, one without power does not answer")
+    func unreachableMachines() throws {
         let hosts = try TwoHosts(seed: 2)
         let wrongPort = hosts.connect(port: 1)
         hosts.world.run(for: .seconds(1))
@@ -92,7 +94,8 @@ extension VirtualStream {
         #expect(silent.result == nil)
     }
 
-    @Test func `what is sent over a cut link arrives once the link is mended`() throws {
+    @Test("What is sent over a cut link arrives once the link is mended")
+    func cutLink() throws {
         let hosts = try TwoHosts(seed: 4)
         let (near, far) = try hosts.connected()
         let (one, two) = (hosts.one.machine, hosts.two.machine)
@@ -107,7 +110,8 @@ extension VirtualStream {
         #expect(far.text() == "late")
     }
 
-    @Test func `a sender's patience ends, and the receiver learns of it much later`() throws {
+    @Test("A sender times out, and the receiver notices it much later")
+    func senderTimeout() throws {
         let hosts = try TwoHosts(seed: 5)
         let (near, far) = try hosts.connected()
         hosts.world.network.cut(from: hosts.one.machine, to: hosts.two.machine)
@@ -120,7 +124,8 @@ extension VirtualStream {
         #expect(far.failure == ECONNRESET)
     }
 
-    @Test func `a killed process closes its connections, one without power falls silent`() throws {
+    @Test("A killed process closes its connections, one without power falls silent")
+    func killAndPowerLoss() throws {
         let killed = try TwoHosts(seed: 6)
         let (near, _) = try killed.connected()
         killed.two.end()
@@ -134,7 +139,8 @@ extension VirtualStream {
         #expect(other.failure == 0 && !other.readiness.contains(.peerClosed))
     }
 
-    @Test func `a late break resets the sender and delivers what it had sent`() throws {
+    @Test("A late break resets the sender and delivers what it had sent")
+    func lateBreak() throws {
         let hosts = try TwoHosts(seed: 8)
         let (near, far) = try hosts.connected()
         #expect(near.send("ghost") == 5)
@@ -147,7 +153,8 @@ extension VirtualStream {
         #expect(far.failure == ECONNRESET)
     }
 
-    @Test func `a full window holds the sender back until the receiver has read`() throws {
+    @Test("A full window holds the sender back until the receiver has read")
+    func fullWindow() throws {
         let hosts = try TwoHosts(seed: 9)
         hosts.world.network.window = 8
         let (near, far) = try hosts.connected()

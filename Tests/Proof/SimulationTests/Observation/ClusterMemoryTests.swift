@@ -28,7 +28,8 @@ struct ClusterMemoryTests {
 
     private var claimed: Offset? { self.memory.claimed[self.partition] }
 
-    @Test func `the word of a leader counts, that of a follower does not`() {
+    @Test("A leader's state counts, a follower's does not")
+    func onlyLeadersCount() {
         self.name(1, in: 7)
         self.memory.claim(self.figures(.follower(of: 1), epoch: 7, highWatermark: 9), of: 2, after: nil)
         #expect(self.claimed == nil)
@@ -37,7 +38,8 @@ struct ClusterMemoryTests {
         #expect(self.claimed == 5)
     }
 
-    @Test func `a replica that came to lead and failed within one event has led`() {
+    @Test("A replica that came to lead and failed within one event has led")
+    func leaderFailsAtOnce() {
         self.name(1, in: 7)
         let failed = self.figures(.offline, epoch: 7, highWatermark: 9, isLogFailed: true)
         self.memory.claim(failed, of: 2, after: nil)
@@ -48,7 +50,8 @@ struct ClusterMemoryTests {
         #expect(self.claimed == 9)
     }
 
-    @Test func `a leader that lost its leadership within one event has led in it`() {
+    @Test("A leader that lost its leadership within one event has led in it")
+    func leadershipLost() {
         self.name(1, in: 6)
         self.name(2, in: 7)
         let follows = self.figures(.follower(of: 2), epoch: 7, highWatermark: 9)
@@ -58,7 +61,8 @@ struct ClusterMemoryTests {
         #expect(self.claimed == 9)
     }
 
-    @Test func `a follower that came to lead and follows again within one event has led in it`() {
+    @Test("A follower that came to lead and follows again within one event has led in it")
+    func briefLeadership() {
         self.name(2, in: 5)
         self.name(1, in: 6)
         let was = self.figures(.follower(of: 2), epoch: 5, highWatermark: 2)

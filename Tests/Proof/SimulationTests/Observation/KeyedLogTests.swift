@@ -38,7 +38,8 @@ struct KeyedLogTests {
         return try #require(try builder.finish(scratch: CompressionScratch()))
     }
 
-    @Test func `a log may lack superseded records but not the newest of a key`() throws {
+    @Test("A log may lack superseded records but not the newest of a key")
+    func supersededRecords() throws {
         let first = try self.batch(at: 0, [1: 10, 2: 20])
         let second = try self.batch(at: 2, [1: 11])
         var log = KeyedLog()
@@ -58,7 +59,8 @@ struct KeyedLogTests {
         #expect(difference([wrong, all[2]])?.hasPrefix("has") == true)
     }
 
-    @Test func `a replica may have compacted later records than the log contains`() throws {
+    @Test("A replica may have compacted later records than the log contains")
+    func laterCompaction() throws {
         let first = try self.batch(at: 0, [1: 10, 2: 20])
         var log = KeyedLog()
         try log.append(first)
@@ -68,7 +70,8 @@ struct KeyedLogTests {
         #expect(log.difference(of: [known[0]] + later, from: 0, to: 3, mayLackTombstones: false) != nil)
     }
 
-    @Test func `a tombstone may be missing only after its retention time`() throws {
+    @Test("A tombstone may be missing only after its retention time")
+    func tombstoneRetention() throws {
         var log = KeyedLog()
         let batch = try self.batch(at: 0, [1: 10, 1: nil])
         try log.append(batch)
@@ -76,7 +79,8 @@ struct KeyedLogTests {
         #expect(log.difference(of: [], from: 0, to: 2, mayLackTombstones: false) != nil)
     }
 
-    @Test func `records of a transaction count when it is committed`() throws {
+    @Test("Records of a transaction count when it is committed")
+    func transactionalRecords() throws {
         var log = KeyedLog()
         let old = try self.batch(at: 0, [1: 10])
         try log.append(old)

@@ -16,11 +16,13 @@ struct LeadingZonesTests {
             wanted: wanted, among: running)
     }
 
-    @Test func `where nothing is configured any leader is right`() {
+    @Test("Where nothing is configured any leader is right")
+    func noPreference() {
         for leader in [1, 2, 3] as [NodeID] { #expect(self.better(than: leader) == nil) }
     }
 
-    @Test func `a leader is wrong while a replica in sync is in a zone that is wanted more`() {
+    @Test("A leader is wrong while a replica in sync is in a zone that is wanted more")
+    func preferredZone() {
         #expect(self.better(than: 1, wanted: ["c", "b"]) == 2)
         #expect(self.better(than: 2, wanted: ["c", "b"]) == 3)
         #expect(self.better(than: 3, wanted: ["c", "b"]) == nil)
@@ -28,7 +30,8 @@ struct LeadingZonesTests {
         #expect(self.better(than: 2, wanted: ["c", "b"], running: [1, 2]) == nil)
     }
 
-    @Test func `a leader in a drained zone is wrong while a replica in sync is in another`() {
+    @Test("A leader in a drained zone is wrong while a replica in sync is in another")
+    func drainedZone() {
         #expect(self.better(than: 1, drained: ["a"]) == 2)
         #expect(self.better(than: 1, drained: ["a", "b"]) == 3)
         #expect(self.better(than: 1, wanted: ["a"], drained: ["a"]) == 2)

@@ -3,7 +3,8 @@ import Simulation
 import Testing
 
 struct ScenarioTests {
-    @Test func `no seed has a configuration that a node warns of`() throws {
+    @Test("No seed has a configuration that a node warns of")
+    func noWarnings() throws {
         for seed in UInt64(1)...60 {
             let scenario = SeedPlan(seed: seed)
             let world = World(seed: seed)

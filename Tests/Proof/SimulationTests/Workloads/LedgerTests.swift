@@ -16,7 +16,8 @@ struct LedgerTests {
         }
     }
 
-    @Test func `a partition has one owner in a generation, and may have another in the next`() {
+    @Test("A partition has one owner in a generation, and may have another in the next")
+    func oneOwner() {
         var ledger = GroupLedger(group: "g")
         #expect(self.invariant { () throws(Violation) in try ledger.assigned([self.one], to: "a", in: 1) } == nil)
         #expect(self.invariant { () throws(Violation) in try ledger.assigned([self.one], to: "a", in: 1) } == nil)
@@ -24,7 +25,8 @@ struct LedgerTests {
         #expect(self.invariant { () throws(Violation) in try ledger.assigned([self.one], to: "a", in: 2) } == .oneOwner)
     }
 
-    @Test func `an acknowledged commit is read until another may have taken its place`() {
+    @Test("An acknowledged commit is read until another may have taken its place")
+    func acknowledgedCommit() {
         var ledger = GroupLedger(group: "g")
         func read(_ offset: Offset) -> Invariant? {
             self.invariant { () throws(Violation) in
@@ -44,7 +46,8 @@ struct LedgerTests {
         #expect(read(5) == nil && read(7) == .keptCommits)
     }
 
-    @Test func `what a new owner was told stays, and an older one commits no more`() {
+    @Test("What a new owner was told stays, and an older one commits no more")
+    func ownerChange() {
         var ledger = GroupLedger(group: "g")
         #expect(self.invariant { () throws(Violation) in try ledger.assigned([self.one], to: "a", in: 1) } == nil)
         _ = ledger.commit(5, of: self.one, in: 1)
@@ -55,7 +58,8 @@ struct LedgerTests {
         #expect(self.invariant { () throws(Violation) in try ledger.ended(late, .acknowledged) } == .keptCommits)
     }
 
-    @Test func `a transaction is seen whole once a commit was asked for, and never before`() {
+    @Test("A transaction is seen whole once a commit was asked for, and never before")
+    func atomicTransactions() {
         var ledger = TransactionLedger()
         let number = ledger.begin()
         ledger.write(1, in: number)

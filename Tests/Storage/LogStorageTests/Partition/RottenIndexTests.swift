@@ -9,7 +9,8 @@ import Testing
 struct RottenIndexTests {
     private static let batchCount = 24
 
-    @Test func `no turned bit of an index lets a read pass over records`() throws {
+    @Test("A flipped bit in an index never makes a read skip records")
+    func corruptIndex() throws {
         let fileSystem = SimulatedFileSystem()
         var fixture = try LogFixture(fileSystem)
         fixture.configuration.segmentBytes = 2000

@@ -66,7 +66,8 @@ struct MisreadTests {
         }
     }
 
-    @Test func `a recovery that misreads a batch once cuts nothing off`() throws {
+    @Test("A recovery that misreads a batch once cuts nothing off")
+    func misreadBatch() throws {
         for position in try self.covered {
             let (log, appended, misreads) = try self.reopened(misreading: position, times: 1)
             #expect(misreads == 1, "byte \(position)")
@@ -74,7 +75,8 @@ struct MisreadTests {
         }
     }
 
-    @Test func `a recovery that misreads a marker once neither cuts it off nor turns it`() throws {
+    @Test("A recovery that misreads a marker once neither cuts it off nor turns it")
+    func misreadMarker() throws {
         let producer = (id: ProducerID(7), epoch: ProducerEpoch(0))
         let batch = BatchMaker.batch(
             producerID: producer.id, producerEpoch: producer.epoch, baseSequence: 0, isTransactional: true)
@@ -102,7 +104,8 @@ struct MisreadTests {
         #expect(misreads > 2 * (marker.header.sizeInBytes - RecordBatchHeader.size))
     }
 
-    @Test func `a batch that is damaged whenever it is read is cut off`() throws {
+    @Test("A batch that is damaged whenever it is read is cut off")
+    func damagedBatch() throws {
         for position in try self.covered {
             let (log, appended, _) = try self.reopened(misreading: position, times: .max)
             #expect(log.logEndOffset < appended[appended.count - 1].last, "byte \(position)")

@@ -48,7 +48,8 @@ import Testing
 
     private func makeLoop() -> EventLoop { EventLoop(name: "loop", host: self.host) }
 
-    @Test func `a turn runs what is ready, timers, work and the end of the iteration, in this order`() {
+    @Test("A turn runs what is ready, timers, work and the end of the iteration, in this order")
+    func turnOrder() {
         let (loop, source) = (self.makeLoop(), Source())
         source.report = { self.journal.lines.append("ready") }
         loop.execute {
@@ -70,7 +71,8 @@ import Testing
         #expect(self.journal.lines == ["ready", "timer", "work from outside", "work from within", "end"])
     }
 
-    @Test func `the loop is current during its turn only, and its clock is the host's`() {
+    @Test("The loop is current during its turn only, and its clock is the host's")
+    func currentLoop() {
         let loop = self.makeLoop()
         var seen: Instant?
         loop.execute { self.journal.lines.append("\(loop.isInEventLoop) \(loop.now.nanoseconds)") }
@@ -83,7 +85,8 @@ import Testing
         #expect(loop.clock.wall == 42)
     }
 
-    @Test func `work from outside wakes the host once until the next turn`() {
+    @Test("Work from outside wakes the host once until the next turn")
+    func singleWakeUp() {
         let loop = self.makeLoop()
         loop.execute {}
         loop.execute {}
@@ -93,7 +96,8 @@ import Testing
         #expect(self.host.wakes == ["loop", "loop"])
     }
 
-    @Test func `a turn says when the next is wanted`() {
+    @Test("A turn says when the next is wanted")
+    func nextTurn() {
         let loop = self.makeLoop()
         #expect(loop.turn() == nil)
         loop.execute {
@@ -107,7 +111,8 @@ import Testing
         #expect(loop.turn() == nil)
     }
 
-    @Test func `a turn runs so much work at most, and the next ones the rest in order`() {
+    @Test("A turn runs so much work at most, and the next ones the rest in order")
+    func workLimit() {
         final class Order: @unchecked Sendable {
             // Unchecked: one test's thread uses it.
             var numbers: [Int] = []
@@ -124,7 +129,8 @@ import Testing
         #expect(order.numbers == Array(0..<2 * limit) + [-1, -2])
     }
 
-    @Test func `a source is reported while it is ready for what is of interest`() {
+    @Test("A source is reported while it is ready for what is of interest")
+    func readySources() {
         let (loop, source) = (self.makeLoop(), Source())
         loop.execute { source.registration = loop.register(source, for: .readable, handler: source) }
         #expect(loop.turn() == self.host.now)
@@ -150,7 +156,8 @@ import Testing
         #expect(source.reports.count == count)
     }
 
-    @Test func `a stopped loop drops what it had, in the middle of a turn even`() {
+    @Test("A stopped loop drops what it had, in the middle of a turn even")
+    func stopDuringTurn() {
         let loop = self.makeLoop()
         loop.execute {
             _ = loop.schedule(after: .zero) { self.journal.lines.append("timer") }
@@ -166,7 +173,8 @@ import Testing
         #expect(!loop.execute {})
     }
 
-    @Test func `a stopped loop lets go of what its work held`() {
+    @Test("A stopped loop lets go of what its work held")
+    func stopReleasesWork() {
         final class Held: Sendable {}
         let loop = self.makeLoop()
         weak var held: Held?
@@ -180,7 +188,8 @@ import Testing
         #expect(held == nil)
     }
 
-    @Test func `a pool without threads hands its work to the host`() {
+    @Test("A pool without threads hands its work to the host")
+    func poolWithoutThreads() {
         let pool = BlockingPool(host: self.host)
         #expect(pool.submit { self.journal.lines.append("job") })
         #expect(self.journal.lines.isEmpty)
