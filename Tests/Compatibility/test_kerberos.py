@@ -32,6 +32,7 @@ def realm(request):
     realm.keytab(SERVICE, "kafka/localhost")
     realm.keytab("alice")
     realm.keytab("bob")
+    realm.keytab("carol")
     before = dict(os.environ)
     os.environ.update(realm.environment | {"KRB5_CLIENT_KTNAME": f"{realm.folder}/alice.keytab"})
     yield realm
@@ -51,6 +52,7 @@ def kerberized(apus, realm, request):
         f"listener.name.sasl_plaintext.gssapi.sasl.jaas.config={realm.entry('*', owner=SERVICE)}",
         "listener.name.sasl_plaintext.sasl.kerberos.principal.to.local.rules=RULE:[1:$1@$0](alice@.*)s/@.*//U,DEFAULT",
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "apus.account.carol.deny.addresses=127.0.0.0/8",
         "super.users=User:admin;User:kafka;User:ALICE", f"connections.max.reauth.ms={SESSION * 1000}"])
     cluster.start()
     yield cluster
@@ -80,6 +82,11 @@ def test_commands_log_in_with_a_keytab_or_a_ticket(kerberized, realm, apus):
     ticket = client_file(kerberized, "ticket", f'{kerberos.MODULE} required useTicketCache=true serviceName="kafka";')
     listed = topics(kerberized, apus, ticket, "list")
     assert "kerberized" in listed.stdout, listed.stderr
+
+
+def test_the_addresses_of_an_account_apply_to_kerberos(kerberized, realm, apus):
+    out = topics(kerberized, apus, client_file(kerberized, "carol", realm.entry("carol")), "list", timeout=2)
+    assert out.returncode != 0 and "must not connect from this address" in out.stderr, out.stderr
 
 
 def test_a_client_without_a_valid_ticket_is_told_why(kerberized, realm, apus):

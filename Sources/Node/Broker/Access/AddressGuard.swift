@@ -101,8 +101,9 @@ final class AddressCheck: Sendable {
     fileprivate func closeDenied() {
         self.place.network.closeAccepted { connection in
             guard connection.listenerName == self.place.listener else { return nil }
-            return self.refusal(of: connection.peer, user: nil)
-                ?? self.refusal(of: connection.peer, user: connection.principal.name)
+            if let refusal = self.refusal(of: connection.peer, user: nil) { return refusal }
+            // The user of any other connection is checked at the end of its handshake or login.
+            return connection.isOpen ? self.refusal(of: connection.peer, user: connection.principal.name) : nil
         }
     }
 

@@ -68,7 +68,13 @@ final class LoginHandler: FrameHandler {
             connection.loop.execute { [login] in
                 // A closed connection has no state any more.
                 guard !connection.isClosed, let state = connection.login as? ConnectionLogin else { return }
-                self.take(step, frame, login, state, slot, connection)
+                // The address lists may have changed since the other thread checked them. Such a change does not close
+                // this connection, because it has no user yet.
+                if case .success(let success) = step, let reason = self.denial(of: connection)(success.login.name) {
+                    self.refuse(nil, reason, slot, connection)
+                } else {
+                    self.take(step, frame, login, state, slot, connection)
+                }
                 connection.releaseRequests()
             }
         }

@@ -118,6 +118,9 @@ package final class Connection: @unchecked Sendable {
 
     /// Whether the connection is closed or closing. Only on the loop.
     package var isClosed: Bool { self.socket.isClosed }
+
+    /// Whether the TLS handshake and the login are complete, so that `principal` is known. Only on the loop.
+    package var isOpen: Bool { self.stage.stage == .open }
 }
 
 // MARK: Responses

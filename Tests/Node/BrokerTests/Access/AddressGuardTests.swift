@@ -47,4 +47,25 @@ struct AddressGuardTests {
             try invalid.start()
         }
     }
+
+    @Test("a connection that has not logged in yet is not treated as the anonymous user")
+    func duringLogin() throws {
+        let listeners = "PLAINTEXT://127.0.0.1:9092,USERS://127.0.0.1:9094"
+        let node = try TestNode(
+            seed: 34,
+            properties: [
+                "listeners": "\(listeners),CONTROLLER://127.0.0.1:9093", "advertised.listeners": listeners,
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+            ])
+        try node.start()
+        try #require(node.runUntilServing())
+        defer { node.kill() }
+        let peer = RawPeer(node, port: 9094, from: "11.0.0.1")
+        #expect(self.serves(peer))
+        #expect(try node.alterBroker("apus.account.ANONYMOUS.deny.addresses", to: "11.0.0.0/8") == .noError)
+        #expect(peer.answer(within: .seconds(1)) == nil && !peer.isClosed)
+        #expect(try node.alterBroker(self.key, to: "11.0.0.0/8") == .noError)
+        #expect(peer.answer(within: .seconds(1)) == nil && peer.isClosed)
+    }
 }
