@@ -26,6 +26,15 @@ package enum GroupConfigValidator {
         return "\(session) must be greater than \(heartbeat)"
     }
 
+    /// Returns an error message if dynamic broker configs set the default assignment interval outside its limits.
+    package static func refusal(ofBrokerConfigs values: [String: String], layers: ConfigLayers) -> String? {
+        let name = "consumer.assignment.interval.ms"
+        guard let text = values["group.\(name)"], let value = Int64(text.filter { !$0.isWhitespace }) else {
+            return nil
+        }
+        return self.limitProblem(name, value, layers).map { "group.\($0)" }
+    }
+
     private static func limitProblem(_ name: String, _ value: Int64, _ layers: ConfigLayers) -> String? {
         let suffix = name.dropFirst("consumer.".count)
         let (least, most) = ("group.consumer.min.\(suffix)", "group.consumer.max.\(suffix)")

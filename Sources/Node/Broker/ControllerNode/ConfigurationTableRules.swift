@@ -28,9 +28,12 @@ package struct ConfigurationTableRules: ConfigurationRules {
             return TopicConfigValidator.refusal(of: configuration.mapValues { Optional($0) })
                 .map { ControllerError(.invalidConfig, $0) }
         case .broker:
+            // A stored value that is outside of newer limits must not prevent other changes.
+            let changed = configuration.filter { previous[$0.key] != $0.value }
             let refusal =
                 BrokerConfigValidator.refusal(of: configuration, perBroker: !resource.name.isEmpty)
                 ?? AddressRules.refusal(of: configuration)
+                ?? GroupConfigValidator.refusal(ofBrokerConfigs: changed, layers: self.layers)
             // Kafka's error codes differ between topics and brokers.
             return refusal.map { ControllerError(.invalidRequest, $0) }
         case .group:
