@@ -15,6 +15,7 @@ from confluent_kafka.admin import (
     AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType)
 
 from cluster import Cluster, create_topic, free_port, wait_until
+from wire import ApiVersionsRequest, Wire
 
 
 @pytest.fixture(scope="module")
@@ -191,6 +192,61 @@ def stores(apus, request):
 def test_every_kind_of_store_serves(stores):
     assert [shown_certificate(stores, node) for node in range(3)] == ["localhost"] * 3
     assert len(AdminClient(settings(stores)).list_topics(timeout=10).brokers) == 3
+
+
+def handshake(cluster, node, context, session=None):
+    """Connects with a server name (SNI). Returns the version, the cipher, the session, and whether it was resumed."""
+    with Wire(cluster.port + 50 + node) as wire:
+        wire.socket = secured = context.wrap_socket(wire.socket, server_hostname="localhost", session=session)
+        # With TLS 1.3 the ticket arrives after the handshake.
+        assert wire.ask(ApiVersionsRequest, 0).error_code == 0
+        return secured.version(), secured.cipher()[0], secured.session, secured.session_reused
+
+
+def test_only_the_configured_protocols_and_ciphers_are_negotiated(stores):
+    usual, newest, other = (ssl.create_default_context(cafile=stores.authority) for _ in range(3))
+    assert handshake(stores, 1, usual)[:2] == ("TLSv1.2", "ECDHE-RSA-AES128-GCM-SHA256")
+    newest.minimum_version = ssl.TLSVersion.TLSv1_3
+    other.maximum_version = ssl.TLSVersion.TLSv1_2
+    other.set_ciphers("ECDHE-RSA-AES256-GCM-SHA384")
+    for context in (newest, other):
+        handshake(stores, 2, context)
+        with pytest.raises((ssl.SSLError, ConnectionResetError)):
+            handshake(stores, 1, context)
+
+
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=lambda version: version.name)
+def test_sessions_are_resumed(cluster, version):
+    context = ssl.create_default_context(cafile=cluster.authority)
+    context.load_cert_chain(cluster.folder / "Alice.pem")
+    context.minimum_version = context.maximum_version = version
+    # A reload of the certificate invalidates sessions, and other tests of this cluster cause reloads.
+    wait_until(lambda: handshake(cluster, 2, context, handshake(cluster, 2, context)[2])[3], 2, "a session is resumed")
+
+
+@pytest.mark.parametrize("host, name", [("localhost", "localhost"), ("127.0.0.1", None)])
+def test_outgoing_connections_send_host_names_but_no_addresses(stores, apus, host, name):
+    names = []
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(stores.folder / "node.pem")
+    context.sni_callback = lambda connection, sent, context: names.append(sent)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(30)
+        with subprocess.Popen([apus, "topics", "list", "--bootstrap-server", f"{host}:{server.getsockname()[1]}",
+                               "--tls-ca", stores.authority]) as client:
+            try:
+                context.wrap_socket(server.accept()[0], server_side=True).close()
+            finally:
+                client.kill()
+    assert names == [name]
+
+
+def test_a_changed_file_is_read_without_a_signal(stores):
+    before = shown_certificate(stores, 2, "serialNumber")
+    certificate(stores.folder, "next", "/CN=localhost")
+    (stores.folder / "next.pem").replace(stores.folder / "node.pem")
+    wait_until(lambda: shown_certificate(stores, 2, "serialNumber") != before, 10, "the new certificate is shown", pause=0.2)
+    assert ["reloaded keys" in log(stores, node) for node in range(2)] == [False, False]
 
 
 def test_a_certificate_that_expires_soon_is_told(stores):

@@ -9,8 +9,8 @@ import Telemetry
 /// The TLS and SASL configuration and the connection limits of a node's listeners, and the security of its connections
 /// to other nodes.
 ///
-/// Keys and certificates are read at startup, by `reload`, and after changes of the node's dynamic configuration.
-/// Existing connections are not affected.
+/// Keys and certificates are read at startup, by `reload`, and after changes of their files or of the node's dynamic
+/// configuration. Existing connections are not affected.
 final class ListenerSecurity: Sendable {
     /// The static configuration.
     let configuration: BrokerConfiguration
@@ -26,10 +26,19 @@ final class ListenerSecurity: Sendable {
         var given: [Given] = []
     }
 
-    private struct Given {
+    private final class Given: Sendable {
         let listener: ListenerEndpoint
         let side: TLSContextSource.Side
         let source: TLSContextSource
+        /// Locked during a reload, so that an older reload cannot replace a newer one. Event loops never lock it.
+        let files: Mutex<StoreFiles>
+
+        init(listener: ListenerEndpoint, side: TLSContextSource.Side, source: TLSContextSource, files: StoreFiles) {
+            self.listener = listener
+            self.side = side
+            self.source = source
+            self.files = Mutex(files)
+        }
     }
 
     /// - Parameter audit: the log of denied connections.
@@ -59,8 +68,9 @@ final class ListenerSecurity: Sendable {
         guard listener.securityProtocol.usesTLS else { return nil }
         let tls = try TLSSettings(configuration: self.configuration, listener: listener).tls()
         do throws(TLSError) {
+            let files = StoreFiles(tls)
             let source = try TLSContextSource(tls, side: side)
-            self.state.withLock { $0.given.append(Given(listener: listener, side: side, source: source)) }
+            self.state.withLock { $0.given.append(Given(listener: listener, side: side, source: source, files: files)) }
             return source
         } catch {
             throw StartError(.listener, "listener \(listener.name): \(error)")
@@ -85,7 +95,7 @@ extension ListenerSecurity {
     /// Reads the files of all TLS contexts again, for new connections. If they are invalid, the current ones remain in
     /// use. Blocks on the disk.
     func reload() {
-        self.readAnew { _, _, _ in true }
+        for given in self.contexts { self.readAnew(given, checksIdentity: false) }
     }
 
     /// Logs that the reload was rejected because the queue for blocking work is full.
@@ -113,34 +123,56 @@ extension ListenerSecurity {
             self.log.error("invalid dynamic configuration of this node", ["error": LogValue(error.message)])
             return
         }
-        let subjectMayChange = self.configuration.settings.boolean("ssl.allow.dn.changes")
-        let namesMayGo = self.configuration.settings.boolean("ssl.allow.san.changes")
-        self.readAnew { listener, old, new in
-            guard let old, let new,
-                !old.isReplaceable(by: new, subjectMayChange: subjectMayChange, namesMayGo: namesMayGo)
-            else { return true }
-            self.log.error(
-                "certificate not replaced, because the new one has another subject or lacks alternative names",
-                ["listener": LogValue(listener), "old": LogValue(old.subject), "new": LogValue(new.subject)])
-            return false
+        for given in self.contexts { self.readAnew(given, checksIdentity: true) }
+    }
+
+    private static let fileCheckInterval = Interval.seconds(2)
+
+    /// Reloads changed files on `pool` from now on, with the same checks as `take`. Called on the loop.
+    func watchFiles(on loop: EventLoop, pool: BlockingPool) {
+        guard !self.contexts.isEmpty else { return }
+        _ = loop.schedule(after: Self.fileCheckInterval) { [weak self] in
+            guard let self else { return }
+            let isAccepted = pool.submit {
+                for given in self.contexts where given.files.withLock({ $0.takeChange() }) {
+                    self.readAnew(given, checksIdentity: true)
+                }
+                // The next check is scheduled only now, so that a stuck disk occupies at most one thread.
+                loop.execute { self.watchFiles(on: loop, pool: pool) }
+            }
+            if !isAccepted { self.watchFiles(on: loop, pool: pool) }
         }
     }
 
-    private func readAnew(_ isAccepted: (String, CertificateFacts?, CertificateFacts?) -> Bool) {
-        let (configuration, all) = self.state.withLock { ($0.configuration, $0.given) }
-        for given in all {
-            let name = given.listener.name
-            let side = given.side == .server ? "server" : "client"
-            do {
+    private var contexts: [Given] { self.state.withLock { $0.given } }
+
+    private func mayReplace(_ old: CertificateFacts?, by new: CertificateFacts?, on listener: String) -> Bool {
+        let subjectMayChange = self.configuration.settings.boolean("ssl.allow.dn.changes")
+        let namesMayGo = self.configuration.settings.boolean("ssl.allow.san.changes")
+        guard let old, let new, !old.isReplaceable(by: new, subjectMayChange: subjectMayChange, namesMayGo: namesMayGo)
+        else { return true }
+        self.log.error(
+            "certificate not replaced, because the new one has another subject or lacks alternative names",
+            ["listener": LogValue(listener), "old": LogValue(old.subject), "new": LogValue(new.subject)])
+        return false
+    }
+
+    private func readAnew(_ given: Given, checksIdentity: Bool) {
+        let name = given.listener.name
+        let side = given.side == .server ? "server" : "client"
+        do {
+            let isReplaced = try given.files.withLock { files throws -> Bool in
+                let configuration = self.state.withLock { $0.configuration }
                 let tls = try TLSSettings(configuration: configuration, listener: given.listener).tls()
-                guard try given.source.reload(tls, where: { isAccepted(name, $0, $1) }) else { continue }
-                self.log.info(
-                    "reloaded keys and certificates", ["listener": LogValue(name), "side": LogValue(side)])
-            } catch {
-                self.log.error(
-                    "cannot reload keys and certificates; the current ones remain in use",
-                    ["listener": LogValue(name), "side": LogValue(side), "error": LogValue("\(error)")])
+                files = StoreFiles(tls)
+                return try given.source.reload(tls) { !checksIdentity || self.mayReplace($0, by: $1, on: name) }
             }
+            guard isReplaced else { return }
+            self.log.info("reloaded keys and certificates", ["listener": LogValue(name), "side": LogValue(side)])
+        } catch {
+            self.log.error(
+                "cannot reload keys and certificates; the current ones remain in use",
+                ["listener": LogValue(name), "side": LogValue(side), "error": LogValue("\(error)")])
         }
     }
 }

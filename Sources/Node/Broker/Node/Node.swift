@@ -64,6 +64,7 @@ package final class Node: @unchecked Sendable {
                 broker.watchRegistration()
             }
             self.parts.security.watchExpiry(on: self.platform.control)
+            self.parts.security.watchFiles(on: self.platform.control, pool: self.platform.pool)
             self.parts.quorum.start()
         }
     }

@@ -1,0 +1,53 @@
+import Glibc
+import Networking
+
+/// Notices changes of the files of a key store and a trust store without reading them. Blocks on the disk.
+struct StoreFiles: Sendable {
+    /// Changes if a file is written or replaced, if its permissions change, or if a link points to another file.
+    private struct Stamp: Equatable {
+        let inode: UInt64
+        let size: Int
+        let changedSeconds: Int
+        let changedNanoseconds: Int
+
+        /// Nil if the file is missing or inaccessible.
+        init?(_ path: String) {
+            var status = stat()
+            guard stat(path, &status) == 0 else { return nil }
+            self.inode = UInt64(status.st_ino)
+            self.size = status.st_size
+            self.changedSeconds = status.st_ctim.tv_sec
+            self.changedNanoseconds = status.st_ctim.tv_nsec
+        }
+    }
+
+    private let paths: [String]
+    private var read: [Stamp?]
+    private var lastSeen: [Stamp?]
+
+    /// Call it before the files are read, so that no later change is missed.
+    init(_ tls: TLSConfiguration) {
+        var paths: [String] = []
+        switch tls.identity {
+        case .pemFile(let path, _)?, .pkcs12File(let path, _)?: paths.append(path)
+        case .pem?, nil: break
+        }
+        switch tls.trust {
+        case .pemFile(let path), .pkcs12File(let path, _): paths.append(path)
+        case .pem, .system: break
+        }
+        self.paths = paths
+        self.read = paths.map { Stamp($0) }
+        self.lastSeen = self.read
+    }
+
+    /// Returns true once for each change, when two calls in a row see the same files. A file that is still being written
+    /// is not reported.
+    mutating func takeChange() -> Bool {
+        let current = self.paths.map { Stamp($0) }
+        defer { self.lastSeen = current }
+        guard current != self.read, current == self.lastSeen else { return false }
+        self.read = current
+        return true
+    }
+}
