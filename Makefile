@@ -4,7 +4,7 @@ SWIFT ?= swift
 
 BENCH_PYTHON = .local/bench/bin/python
 
-.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure demo-zones chaos format lint check mutants clean unit
+.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure demo-zones chaos chaos-secured format lint check mutants clean unit
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
@@ -60,9 +60,11 @@ demo: setup release
 	.build/release/apus demo
 
 ## make chaos    run all scenarios in chaos/ and write reports to .local/chaos; takes ten minutes
-chaos: setup release
+## make chaos-secured  the same with TLS, SASL and ACLs on all listeners
+chaos-secured: CHAOS_OPTIONS = --secured
+chaos chaos-secured: setup release
 	@for scenario in chaos/*.yaml; do \
-		.build/release/apus chaos run $$scenario --report .local/chaos || failed=1; \
+		.build/release/apus chaos run $$scenario $(CHAOS_OPTIONS) --report .local/chaos || failed=1; \
 	done; test -z "$$failed"
 
 ## make demo-zones  start three zones of two nodes, and kill a zone

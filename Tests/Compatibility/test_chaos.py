@@ -49,16 +49,19 @@ def scenario(tmp_path):
     return file
 
 
-def test_what_was_acknowledged_survives(program, scenario, tmp_path):
-    done = subprocess.run([program, "chaos", "run", scenario, "--json", "--report", tmp_path / "report"],
+@pytest.mark.parametrize("name, options", [
+    pytest.param("kill-and-cut", [], id="plain"),
+    pytest.param("kill-and-cut-secured", ["--secured"], id="secured", marks=pytest.mark.long)])
+def test_what_was_acknowledged_survives(program, scenario, tmp_path, name, options):
+    done = subprocess.run([program, "chaos", "run", scenario, *options, "--json", "--report", tmp_path / "report"],
                           capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
     result = json.loads(done.stdout)
     assert [fault["kind"] for fault in result["faults"]] == ["kill", "cut"]
     assert result["anomalies"] == []
     assert result["workload"]["found"] == result["workload"]["acknowledged"]
-    assert result == json.loads((tmp_path / "report" / "kill-and-cut-ours.json").read_text())
-    assert "<html" in (tmp_path / "report" / "kill-and-cut.html").read_text()
+    assert result == json.loads((tmp_path / "report" / f"{name}-ours.json").read_text())
+    assert "<html" in (tmp_path / "report" / f"{name}.html").read_text()
 
 
 def children(pid):
