@@ -99,6 +99,22 @@ def test_a_release_reads_what_all_releases_write(cluster, java_clients, written,
         assert by_partition.get((topic, str(partition))) == list(expected(topic, partition)), (topic, partition)
 
 
+@needs_java_clients
+@pytest.mark.parametrize("release", [
+    release if release == "0.9.0.1" else pytest.param(release, marks=pytest.mark.long) for release in GENERATIONS])
+def test_a_release_joins_a_classic_group_commits_and_resumes(cluster, java_clients, release):
+    client, topic = java_clients[release], create(cluster, 2)
+    observer = Consumer({"bootstrap.servers": cluster.plain, "group.id": topic, "enable.auto.commit": False})
+    # The second member gets only the new records if it begins at the committed offsets.
+    for codecs, offsets in ((["none", "gzip"], [COUNT, COUNT]), (["none"], [2 * COUNT, COUNT])):
+        client.run(cluster.plain, "produce", topic, *codecs)
+        count = len(codecs) * COUNT
+        assert client.run(cluster.plain, "group", topic, topic, "classic", count) == [str(count)]
+        committed = observer.committed([TopicPartition(topic, partition) for partition in range(2)], 30)
+        assert [partition.offset for partition in committed] == offsets
+    observer.close()
+
+
 @pytest.mark.parametrize("codec", OLD_CODECS)
 @pytest.mark.parametrize("release", ["0.8.2", "0.9.0", "0.10.0", "0.10.2", "0.11.0"])
 def test_librdkafka_speaks_to_an_old_broker(cluster, release, codec):

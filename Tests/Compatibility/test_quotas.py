@@ -9,6 +9,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import KAFKA, create_topic, kafka_tool, wait_until
+from wire import MetadataRequest, Wire
 
 # The quota applies to the last ten seconds, so ten times the rate can be used at once.
 RATE = 20_000
@@ -64,6 +65,26 @@ def test_clients_above_their_quotas_are_throttled_and_lose_nothing(cluster, clie
     consumer.close()
     assert values == [VALUE] * (count + 1)
     assert throttled, "the consumer is not throttled"
+
+
+def test_a_client_above_its_request_percentage_has_to_wait(cluster, apus):
+    def quotas(*arguments):
+        subprocess.run([apus, "quotas", *arguments, "--bootstrap-server", cluster.plain], check=True, capture_output=True)
+
+    def throttle_time(wire):
+        return wire.ask(MetadataRequest, 9, topics=[], allow_auto_topic_creation=False).throttle_time_ms
+
+    quotas("set", "--client", "busy", "request_percentage=0.001")
+    try:
+        with Wire(cluster.port, client="busy") as busy, Wire(cluster.port) as other:
+            # The longest throttle time is one quota window.
+            wait_until(lambda: throttle_time(busy) == 1000, 10, "the client is throttled", pause=0)
+            began = time.monotonic()
+            assert throttle_time(other) == 0
+            throttle_time(busy)
+            assert time.monotonic() - began > 0.5, "the broker reads on"
+    finally:
+        quotas("remove", "--client", "busy", "request_percentage")
 
 
 @pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")

@@ -16,7 +16,8 @@ __all__ = ["DescribeTopicPartitionsRequest", "FetchRequest", "InitProducerIdRequ
 class Wire:
     """A connection to a port that handles one request after the other."""
 
-    def __init__(self, port):
+    def __init__(self, port, client="wire"):
+        self.client = client
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=30)
         self.correlation = 0
 
@@ -39,7 +40,7 @@ class Wire:
         """Sends a request of type `kind` in `version`. Returns it with its header."""
         self.correlation += 1
         request = kind(**fields, version=version)
-        request.with_header(correlation_id=self.correlation, client_id="wire")
+        request.with_header(correlation_id=self.correlation, client_id=self.client)
         self.socket.sendall(request.encode(header=True, framed=True))
         return request
 

@@ -1,0 +1,18 @@
+"""`apus demo` kills a node and finds every record."""
+
+import re
+import subprocess
+
+import pytest
+
+from cluster import free_port, is_listening
+
+
+@pytest.mark.long
+def test_the_demo_succeeds_and_stops_its_cluster(apus, tmp_path):
+    port = free_port()
+    out = subprocess.run([apus, "demo", "--records", "3000", "--rate", "1000", "--dir", tmp_path / "demo", "--port", str(port),
+                          "--stop"], capture_output=True, text=True, timeout=180)
+    assert out.returncode == 0, out.stdout + out.stderr
+    assert "killed node" in out.stdout and re.search(r"records skipped +0\n", out.stdout), out.stdout
+    assert not any(is_listening(port + node) for node in range(3))
