@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -39,7 +40,9 @@ int main(int count, char **arguments) {
     if (count != 3) return 2;
     signal(SIGPIPE, SIG_IGN);
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
-    if (SSL_CTX_use_certificate_chain_file(context, arguments[1]) != 1 ||
+    // The configuration of the system may prefer a slower key exchange than the broker does.
+    if (SSL_CTX_set1_groups_list(context, "X25519") != 1 ||
+        SSL_CTX_use_certificate_chain_file(context, arguments[1]) != 1 ||
         SSL_CTX_use_PrivateKey_file(context, arguments[1], SSL_FILETYPE_PEM) != 1)
         return 1;
     int file = open(arguments[2], O_RDONLY);
@@ -58,6 +61,8 @@ int main(int count, char **arguments) {
         int connection = accept(listener, NULL, NULL);
         // The client may have closed the connection already.
         if (connection < 0) continue;
+        // Otherwise the last bytes of each response wait 40 ms for an acknowledgement.
+        setsockopt(connection, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
         SSL *tls = SSL_new(context);
         SSL_set_fd(tls, connection);
         if (SSL_accept(tls) == 1) serve(tls, file, answer);

@@ -40,6 +40,7 @@ class Connection:
                 Connection.context = ssl.create_default_context()
                 Connection.context.check_hostname = False
                 Connection.context.verify_mode = ssl.CERT_NONE
+                Connection.context.set_ecdh_curve("X25519")
             self.socket = Connection.context.wrap_socket(self.socket)
 
     def __enter__(self):
