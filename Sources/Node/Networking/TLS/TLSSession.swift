@@ -9,9 +9,9 @@ final class TLSSession: @unchecked Sendable {
     // Unchecked: created on the connection's loop or passed to it once, and used only there.
 
     /// The size of the buffer for encrypted output.
-    static let outputBytes = 64 * 1024
-    /// The maximum number of bytes encrypted at once. Three full TLS records always fit into the buffer.
-    static let plainBytesMax = 3 * 16 * 1024
+    static let outputBytes = 128 * 1024
+    /// The maximum number of bytes encrypted at once. They always fit into the buffer, even in the smallest records.
+    static let plainBytesMax = 6 * 16 * 1024
 
     enum Progress {
         /// The number of processed plaintext bytes; 0 for a completed handshake.
@@ -77,9 +77,6 @@ final class TLSSession: @unchecked Sendable {
         self.pipe.pointee.output = storage.base.assumingMemoryBound(to: UInt8.self)
         self.pipe.pointee.capacity = Self.outputBytes
     }
-
-    /// The number of encrypted bytes to be sent.
-    var pendingOutput: Int { self.pipe.pointee.end - self.pipe.pointee.start }
 
     /// Sends the encrypted bytes, and returns the buffer if all were sent.
     func flush(to pool: BufferPool) -> Progress {
