@@ -41,9 +41,9 @@ package enum Base64 {
     /// Returns nil if `text` is not valid Base64.
     package static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
         guard text.count % 4 == 0 else { return nil }
-        let letters = text.reversed().drop { $0 == self.padding }.reversed()
-        let paddingCount = text.count - letters.count
-        guard paddingCount <= 2 else { return nil }
+        let letters = text.prefix { $0 != self.padding }
+        let padding = text[letters.endIndex...]
+        guard padding.count <= 2, padding.allSatisfy({ $0 == self.padding }) else { return nil }
         return self.decode(unpadded: letters)
     }
 

@@ -21,12 +21,20 @@ package enum ScramFunction: Int8, Hashable, Sendable, CaseIterable {
         }
     }
 
+    // Unsafe: OpenSSL's algorithms are immutable, and these are never freed.
+    private nonisolated(unsafe) static let digests = (
+        sha256: EVP_MD_fetch(nil, "SHA256", nil), sha512: EVP_MD_fetch(nil, "SHA512", nil)
+    )
+
     private var digest: OpaquePointer? {
         switch self {
-        case .sha256: EVP_sha256()
-        case .sha512: EVP_sha512()
+        case .sha256: Self.digests.sha256
+        case .sha512: Self.digests.sha512
         }
     }
+
+    /// The size of the blocks that the hash function reads.
+    private var blockBytes: Int { 2 * self.byteCount }
 
     func hash(_ bytes: [UInt8]) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: self.byteCount) { result, count in
@@ -36,13 +44,16 @@ package enum ScramFunction: Int8, Hashable, Sendable, CaseIterable {
         }
     }
 
+    /// HMAC (RFC 2104). OpenSSL's function looks up its algorithms by name in each call, which takes longer than hashing.
     func authenticationCode(key: [UInt8], _ message: [UInt8]) -> [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: self.byteCount) { result, count in
-            let made = HMAC(
-                self.digest, key, Int32(clamping: key.count), message, message.count, result.baseAddress, nil)
-            precondition(made != nil, "OpenSSL does not support \(self)")
-            count = self.byteCount
+        let key = key.count > self.blockBytes ? self.hash(key) : key
+        func hash(padding: UInt8, _ text: [UInt8]) -> [UInt8] {
+            var input = [UInt8](repeating: padding, count: self.blockBytes + text.count)
+            for index in key.indices { input[index] ^= key[index] }
+            input.replaceSubrange(self.blockBytes..., with: text)
+            return self.hash(input)
         }
+        return hash(padding: 0x5C, hash(padding: 0x36, message))
     }
 
     /// Takes about a millisecond for 4096 iterations.

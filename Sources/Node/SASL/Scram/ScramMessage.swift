@@ -86,15 +86,22 @@ enum ScramMessage {
         }
 
         var bytes: [UInt8] {
-            Array("r=".utf8) + self.nonce + Array(",s=".utf8) + Base64.encode(self.salt)
-                + Array(",i=\(self.iterations)".utf8)
+            var bytes: [UInt8] = []
+            bytes.reserveCapacity(self.nonce.count + 2 * self.salt.count + 24)
+            bytes += "r=".utf8
+            bytes += self.nonce
+            bytes += ",s=".utf8
+            bytes += Base64.encode(self.salt)
+            bytes += ",i=\(self.iterations)".utf8
+            return bytes
         }
     }
 
     // MARK: Parts
 
-    static func value(_ attribute: Character, _ part: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
-        guard part.count > 2, part.first == attribute.asciiValue, part[part.startIndex + 1] == UInt8(ascii: "=") else {
+    static func value(_ attribute: Unicode.Scalar, _ part: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
+        guard part.count > 2, part.first == UInt8(ascii: attribute), part[part.startIndex + 1] == UInt8(ascii: "=")
+        else {
             return nil
         }
         return part[(part.startIndex + 2)...]

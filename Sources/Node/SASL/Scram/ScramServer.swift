@@ -1,3 +1,5 @@
+import Glibc
+
 /// The server side of SCRAM (RFC 5802, RFC 7677), without channel binding.
 ///
 /// Transitions: waiting for the first message -> waiting for the proof -> ended.
@@ -104,8 +106,11 @@ package struct ScramServer: Sendable {
         guard final.binding == first.header || final.binding == Array("n,,".utf8) else {
             return .failure(LoginFailure("the SCRAM messages have different channel bindings"))
         }
-        let comma = [UInt8(ascii: ",")]
-        let message = first.bare + comma + asked.bytes + comma + final.withoutProof
+        var message = first.bare
+        for part in [asked.bytes, final.withoutProof] {
+            message.append(UInt8(ascii: ","))
+            message += part
+        }
         let wrong = LoginFailure("the user is unknown or the password is wrong")
         let (keys, login): (ScramKeys, LoggedIn)
         switch credential {
@@ -129,8 +134,10 @@ package enum ScramNonce {
     /// 192 random bits as text. They come from the system's generator, not from the node's seed, because they must be
     /// unpredictable.
     package static func random() -> [UInt8] {
-        var random = SystemRandomNumberGenerator()
-        return Base64.encode((0..<3).flatMap { _ in withUnsafeBytes(of: random.next()) { Array($0) } })
+        var bytes = [UInt8](repeating: 0, count: 24)
+        let result = getentropy(&bytes, bytes.count)
+        precondition(result == 0, "the system has no random numbers")
+        return Base64.encode(bytes)
     }
 
     /// Known only to this process.
