@@ -6,8 +6,8 @@ import Transactions
 extension Partition {
     /// Applies the state of the partition in the metadata.
     ///
-    /// When this returns `newEpoch` for a leader, the start offset of the epoch is in the leader-epoch cache and its
-    /// file is in the page cache. No records of that epoch are appended before.
+    /// When this returns `newEpoch` for a leader, the start offset of the epoch is in the leader-epoch cache.
+    /// No records of that epoch are appended before.
     package func apply(
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant
     ) -> AssignmentOutcome {

@@ -231,6 +231,7 @@ extension PartitionLog {
         _ header: RecordBatchHeader, records: ByteSlice, after endOffset: Offset, now: Timestamp
     ) throws(LogError) {
         if self.epochs.noteBatch(of: header.leaderEpoch, after: endOffset) { try self.writeEpochs() }
+        if self.isLatestEpochUnwritten { try self.writeEpochs() }
         try self.producers.append(header, records: records, to: self.active)
         try LogError.storage { () throws(FileSystemError) in
             try self.active.appended(header, configuration: self.configuration)
@@ -259,15 +260,17 @@ extension PartitionLog {
 
     /// Records that `epoch` begins at the log end offset. Called when a replica becomes leader.
     ///
-    /// When it returns, the epoch file is in the page cache. It survives a power loss after the next flush.
+    /// The epoch file is written before the next batch, so that thousands of partitions can change their leader without
+    /// file operations. Until then the epoch survives no restart, which drops epochs without records in any case.
     package func assignEpochAtEnd(_ epoch: LeaderEpoch) throws(LogError) {
         try self.changing { () throws(LogError) in
-            if self.epochs.assign(epoch, at: self.logEndOffset) { try self.writeEpochs() }
+            if self.epochs.assign(epoch, at: self.logEndOffset) { self.isLatestEpochUnwritten = true }
         }
     }
 
     /// Replaces the epoch file in the page cache.
     func writeEpochs() throws(LogError) {
+        self.isLatestEpochUnwritten = false
         self.areEpochsChanged = true
         self.isFolderChanged = true
         try LogError.storage { () throws(FileSystemError) in

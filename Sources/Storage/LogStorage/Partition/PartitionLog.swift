@@ -43,6 +43,8 @@ package final class PartitionLog {
     var isFolderNew: Bool
     /// Whether the leader epochs have changed since their file was last synchronized.
     var areEpochsChanged = true
+    /// Whether an epoch without records is missing from that file.
+    var isLatestEpochUnwritten = false
     /// The number of truncations, to ignore flushes that began before one.
     var truncations = 0
     /// The number of changes to closed segments other than by compaction, to cancel a concurrent compaction.

@@ -142,6 +142,22 @@ struct PartitionLogTests {
         #expect(try fixture.open(isClean: true).epochs.entries == [.init(epoch: 1, startOffset: 0)])
     }
 
+    @Test("the epoch of a new leader is written with its first batch", arguments: [true, false])
+    func epochOfNewLeader(isClean: Bool) throws {
+        let fixture = try LogFixture(SimulatedFileSystem())
+        let log = try fixture.open()
+        try log.append(10, epoch: 1)
+        try log.flush()
+        try log.assignEpochAtEnd(3)
+        #expect(try log.prepareFlush() == nil)
+        try log.append(5, epoch: 3)
+        if isClean { try log.close() }
+        #expect(
+            try fixture.open(isClean: isClean).epochs.entries == [
+                .init(epoch: 1, startOffset: 0), .init(epoch: 3, startOffset: 10),
+            ])
+    }
+
     @Test("a log that restarts at another offset has no earlier records")
     func truncateFully() throws {
         let log = try LogFixture(SimulatedFileSystem()).open()
