@@ -11,6 +11,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -97,6 +98,17 @@ uint32_t apus_epoll_events(const struct epoll_event *event) { return event->even
 // MARK: Threads and signals
 
 uintptr_t apus_thread_current(void) { return (uintptr_t)pthread_self(); }
+
+int apus_processor_count(void) {
+    cpu_set_t allowed;
+    return sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : (int)sysconf(_SC_NPROCESSORS_ONLN);
+}
+
+void apus_thread_background(void) {
+    // Both are only hints, so errors can be ignored. On Linux they apply to the calling thread.
+    sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 10);
+}
 
 void apus_thread_name(const char *name) { pthread_setname_np(pthread_self(), name); }
 

@@ -1,3 +1,4 @@
+import CSystem
 import Synchronization
 
 /// A small thread pool for work that may block on the disk or on DNS.
@@ -32,12 +33,18 @@ package final class BlockingPool: Sendable {
     private let queue = Mutex(Queue())
     private let available = ThreadSignal()
 
-    package init(threadCount: Int, capacity: Int = 65_536, name: String = "blocking") throws(SystemError) {
+    /// - Parameter isBackground: whether the threads give way to all others.
+    package init(threadCount: Int, capacity: Int = 65_536, name: String = "blocking", isBackground: Bool = false)
+        throws(SystemError)
+    {
         precondition(threadCount > 0 && capacity > 0)
         self.capacity = capacity
         self.host = nil
         for index in 0..<threadCount {
-            let thread = try WorkerThread(name: "\(name)-\(index)") { self.run() }
+            let thread = try WorkerThread(name: "\(name)-\(index)") {
+                if isBackground { apus_thread_background() }
+                self.run()
+            }
             self.queue.withLock { $0.threads.append(thread) }
         }
     }

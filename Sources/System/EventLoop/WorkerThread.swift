@@ -16,6 +16,9 @@ package final class WorkerThread: Sendable {
         }
     }
 
+    /// The number of processors that this process may use.
+    package static var processorCount: Int { max(1, Int(apus_processor_count())) }
+
     /// - Parameter name: shown by tools such as `top`, truncated to 15 bytes.
     package init(name: String, _ run: @escaping @Sendable () -> Void) throws(SystemError) {
         let body = Unmanaged.passRetained(Body(name: String(decoding: name.utf8.prefix(15), as: UTF8.self), run: run))

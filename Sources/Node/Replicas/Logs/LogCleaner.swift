@@ -281,7 +281,7 @@ final class LogCleaner: Sendable {
         if let host = self.loop.clock.host {
             pool = BlockingPool(host: host)
         } else {
-            pool = try BlockingPool(threadCount: threadCount, name: "cleaner")
+            pool = try BlockingPool(threadCount: threadCount, name: "cleaner", isBackground: true)
         }
         self.state.pool = pool
         self.state.poolThreadCount = threadCount

@@ -17,15 +17,23 @@ package struct CompactionMemory: Hashable, Sendable {
     }
 }
 
-/// Maps the hash of each key to its latest offset, in memory of a fixed size with 24 bytes per slot, as in Kafka.
+/// Maps the hash of each key to its latest offset, in memory of a fixed size.
+///
+/// It has as many slots as Kafka's map of the same configuration, but they are smaller, which leaves memory for buffers.
 ///
 /// Uses open addressing with linear probing. The last word of a free slot is zero, so that new memory from the system
 /// needs no initialization and is allocated only when it is used.
 final class KeyOffsetMap {
+    /// Consists of 32-bit words, so that it has no padding.
     private struct Slot {
-        var hash: KeyHash.Value
-        /// The offset after the latest record of the key; 0 in a free slot.
-        var nextOffset: Int64
+        private var words: (UInt32, UInt32, UInt32, UInt32)
+        /// The offset after the latest record of the key, relative to `baseOffset`; 0 in a free slot.
+        var nextOffset: UInt32
+
+        var hash: KeyHash.Value {
+            get { unsafeBitCast(self.words, to: KeyHash.Value.self) }
+            set { self.words = unsafeBitCast(newValue, to: (UInt32, UInt32, UInt32, UInt32).self) }
+        }
     }
 
     private let slots: UnsafeMutablePointer<Slot>
@@ -33,20 +41,23 @@ final class KeyOffsetMap {
     /// The maximum number of keys.
     let capacity: Int
     private(set) var count = 0
+    /// The first offset that was inserted.
+    private var baseOffset: Offset = 0
     private let hash: KeyHash
     /// Unused; prevents the compiler from removing `touch`.
     private var touched: UInt64 = 0
 
-    static let slotSize = 24
+    private static let slotSize = MemoryLayout<Slot>.stride
+    /// The configured memory for each slot, as in Kafka.
+    private static let bytesPerKey = 24
     /// Kafka's maximum for one thread.
     private static let bytesMax = Int(Int32.max)
 
     /// Creates a map for the keys of at most `recordCount` records, limited by `memory`.
     init(recordCount: Int64, memory: CompactionMemory, secret: (UInt64, UInt64)) {
-        precondition(MemoryLayout<Slot>.stride == Self.slotSize)
         // Also handles NaN.
         let loadFactor = memory.loadFactor > 0.01 ? min(memory.loadFactor, 0.95) : 0.01
-        let most = max(2, min(memory.keyBytes, Self.bytesMax) / Self.slotSize)
+        let most = max(2, min(memory.keyBytes, Self.bytesMax) / Self.bytesPerKey)
         let wanted = (Double(max(recordCount, 0)) / loadFactor).rounded(.up) + 2
         var slotCount = wanted < Double(most) ? Int(wanted) : most
         var bytes = Self.map(slotCount)
@@ -88,26 +99,34 @@ final class KeyOffsetMap {
         var sum: UInt64 = 0
         for hash in hashes {
             let slot = self.slots + self.start(of: hash)
-            sum |= slot.pointee.hash.low | UInt64(bitPattern: slot.pointee.nextOffset)
+            sum |= slot.pointee.hash.low | UInt64(slot.pointee.nextOffset)
         }
         self.touched = sum
     }
 
-    /// Stores the offset of a key, which must be greater than all previous ones. Returns false if the map is full.
+    /// Stores the offset of a key, which must be greater than all previous ones. Returns false if the map is full
+    /// or the offset is too far from the first one.
     func insert(_ hash: KeyHash.Value, at offset: Offset) -> Bool {
         precondition(offset >= 0)
-        guard self.count < self.capacity else { return false }
+        if self.count == 0 { self.baseOffset = offset }
+        let distance = offset - self.baseOffset
+        guard self.count < self.capacity, distance < Int64(UInt32.max) else { return false }
+        // The records of a damaged batch may be out of order. Without an entry, all records of the key are kept.
+        guard distance >= 0 else { return true }
         let index = self.index(of: hash)
         if self.slots[index].nextOffset == 0 {
             self.count += 1
             self.slots[index].hash = hash
         }
-        self.slots[index].nextOffset = offset.rawValue + 1
+        self.slots[index].nextOffset = UInt32(distance + 1)
         return true
     }
 
     /// The latest offset of a key, or `unknown`.
-    func offset(of hash: KeyHash.Value) -> Offset { Offset(self.slots[self.index(of: hash)].nextOffset - 1) }
+    func offset(of hash: KeyHash.Value) -> Offset {
+        let next = self.slots[self.index(of: hash)].nextOffset
+        return next == 0 ? .unknown : self.baseOffset + Int64(next - 1)
+    }
 
     private func start(of hash: KeyHash.Value) -> Int {
         Int(hash.low.multipliedFullWidth(by: UInt64(self.slotCount)).high)

@@ -48,6 +48,12 @@ uint32_t apus_epoll_events(const struct epoll_event *event);
 
 uintptr_t apus_thread_current(void);
 
+/// The number of processors that the calling thread may use.
+int apus_processor_count(void);
+
+/// Gives the calling thread a tenth of the share of other threads, and keeps it from interrupting them.
+void apus_thread_background(void);
+
 void apus_thread_name(const char *name);
 
 /// Blocks the signals in the calling thread and in threads that it starts later.

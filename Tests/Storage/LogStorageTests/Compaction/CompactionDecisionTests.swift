@@ -100,6 +100,18 @@ struct CompactionDecisionTests {
         }
     }
 
+    @Test("the map is full when an offset is too far from the first one")
+    func distantOffsets() {
+        let map = KeyOffsetMap(recordCount: 10, memory: CompactionMemory(), secret: (1, 2))
+        let hashes = (UInt64(1)...3).map { KeyHash.Value(low: $0, high: $0) }
+        let first = Offset(1 << 40)
+        let last = first + Int64(UInt32.max - 1)
+        #expect(map.insert(hashes[0], at: first))
+        #expect(map.insert(hashes[1], at: last))
+        #expect(!map.insert(hashes[2], at: last + 1))
+        #expect(hashes.map(map.offset(of:)) == [first, last, .unknown])
+    }
+
     @Test("the map has the same capacity as Kafka's")
     func map() {
         let whole = KeyOffsetMap(recordCount: .max, memory: CompactionMemory(), secret: (1, 2))
