@@ -16,7 +16,8 @@ public struct ExactText: Hashable, Comparable, Sendable {
 
     @inlinable
     public static func == (lhs: ExactText, rhs: ExactText) -> Bool {
-        lhs.text == rhs.text && lhs.text.utf8.elementsEqual(rhs.text.utf8)
+        var (left, right) = (lhs.text, rhs.text)
+        return left.withUTF8 { left in right.withUTF8 { left.elementsEqual($0) } }
     }
 
     @inlinable

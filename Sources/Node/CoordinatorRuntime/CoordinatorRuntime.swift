@@ -2,6 +2,24 @@ package import ApusCore
 package import EventLoop
 package import StateMachine
 
+/// The result of a command.
+package enum CommandConclusion: Equatable, Sendable {
+    /// All records up to those of the command are committed. If `isLate` is true, the caller has already received a
+    /// timeout.
+    case committed(isLate: Bool)
+    /// The records could not be appended, were not committed in time, or this node is no longer leader. In the last
+    /// two cases they may still be committed.
+    case refused(ErrorCode)
+}
+
+/// A command whose records are not committed yet. It is outside of the runtime, so that its arrays are not generic.
+private struct Waiter {
+    /// The offset of the last record that the response depends on.
+    let offset: Offset
+    let deadline: Instant
+    let conclude: (CommandConclusion) -> Void
+}
+
 /// Runs a state machine on its log while this node is leader: executes commands, appends their records, and sends the
 /// responses when the records are committed. Runs on one event loop.
 ///
@@ -9,21 +27,15 @@ package import StateMachine
 /// because the log reports that leadership is lost). Commands are completed in the order of their execution.
 package final class CoordinatorRuntime<Machine: ReplicatedStateMachine, Log: Journal>
 where Log.Record == Machine.Record {
-    /// The result of a command.
-    package enum Conclusion: Equatable, Sendable {
-        /// All records up to those of the command are committed. If `isLate` is true, the caller has already received a
-        /// timeout.
-        case committed(isLate: Bool)
-        /// The records could not be appended, were not committed in time, or this node is no longer leader. In the last
-        /// two cases they may still be committed.
-        case refused(ErrorCode)
-    }
+    package typealias Conclusion = CommandConclusion
 
-    private struct Waiter {
-        /// The offset of the last record that the response depends on.
-        let offset: Offset
-        let deadline: Instant
-        let conclude: (Conclusion) -> Void
+    /// Keeps the state machine in one place. In generic code, each use of an optional struct would copy it.
+    private final class Active {
+        var machine: Machine
+
+        init(_ machine: consuming Machine) {
+            self.machine = machine
+        }
     }
 
     package let loop: EventLoop
@@ -31,7 +43,7 @@ where Log.Record == Machine.Record {
     private let commitTimeout: Interval?
     private let concludeTick: (Machine.Effect, Conclusion) -> Void
     private let resigned: () -> Void
-    private var machine: Machine?
+    private var active: Active?
     /// In ascending order of offsets and deadlines.
     private var waiters: [Waiter] = []
     /// The number of commands at the start of `waiters` that already timed out.
@@ -57,12 +69,12 @@ where Log.Record == Machine.Record {
         self.resigned = resigned
     }
 
-    package var isActive: Bool { self.machine != nil }
+    package var isActive: Bool { self.active != nil }
 
     /// Reads the state machine, including uncommitted records; nil if this node is not leader. Call it on the loop, or
     /// while a simulated loop is not running.
     package func read<Result>(_ body: (borrowing Machine) -> Result) -> Result? {
-        guard let machine = self.machine else { return nil }
+        guard let machine = self.active?.machine else { return nil }
         return body(machine)
     }
 
@@ -75,8 +87,8 @@ where Log.Record == Machine.Record {
     ///   are committed.
     package func activate(_ machine: consuming Machine, uncommittedUpTo endOffset: Offset? = nil) {
         self.loop.assertInEventLoop()
-        precondition(self.machine == nil && self.waiters.isEmpty, "the previous state machine is still active")
-        self.machine = machine
+        precondition(self.active == nil && self.waiters.isEmpty, "the previous state machine is still active")
+        self.active = Active(machine)
         if let endOffset, endOffset > 0 { self.wait(for: endOffset - 1, self.context) { _ in } }
         self.schedule()
     }
@@ -84,8 +96,8 @@ where Log.Record == Machine.Record {
     /// This node is no longer leader. Drops the state machine, and all pending commands fail with NOT_COORDINATOR.
     package func resign() {
         self.loop.assertInEventLoop()
-        guard self.machine != nil else { return }
-        self.machine = nil
+        guard self.active != nil else { return }
+        self.active = nil
         self.schedule()
         let waiters = self.waiters.dropFirst(self.lateCount)
         self.waiters = []
@@ -96,7 +108,7 @@ where Log.Record == Machine.Record {
 
     /// The loop was stopped. Releases the state machine and all pending commands.
     package func abandon() {
-        self.machine = nil
+        self.active = nil
         self.waiters = []
         self.lateCount = 0
     }
@@ -120,7 +132,7 @@ where Log.Record == Machine.Record {
     /// leader.
     package func update(_ change: (inout Machine) -> Void) {
         self.loop.assertInEventLoop()
-        guard self.machine != nil else { return }
+        guard self.active != nil else { return }
         self.changing(change)
         self.schedule()
     }
@@ -135,10 +147,10 @@ where Log.Record == Machine.Record {
         conclude: @escaping (Response, Conclusion) -> Void
     ) -> Bool {
         self.loop.assertInEventLoop()
-        guard self.machine != nil else { return false }
+        guard self.active != nil else { return false }
         let context = self.context
         let result = self.changing { command(&$0, context) }
-        self.append(result, context) { conclude(result.response, $0) }
+        self.append(result, context) { [response = result.response] in conclude(response, $0) }
         self.schedule()
         return true
     }
@@ -149,13 +161,13 @@ where Log.Record == Machine.Record {
             leaderEpoch: self.journal.leaderEpoch)
     }
 
-    /// Calls `body` with the state machine moved out of the optional, so that it is mutated in place.
+    /// Calls `body` with the state machine, which is mutated in place.
     private func changing<Result>(_ body: (inout Machine) -> Result) -> Result {
-        guard var machine = self.machine.take() else {
+        guard let active = self.active.take() else {
             preconditionFailure("this node is not leader, or another command is running")
         }
-        let result = body(&machine)
-        self.machine = machine
+        let result = body(&active.machine)
+        self.active = active
         return result
     }
 
@@ -175,7 +187,7 @@ where Log.Record == Machine.Record {
         let outcome = self.journal.append(result.records, isAtomic: result.isAtomic)
         // During the append, the log may have detected that this node is no longer leader. `resign` has then dropped
         // the state machine.
-        guard self.machine != nil else {
+        guard self.active != nil else {
             conclude(.refused(.notCoordinator))
             return
         }
@@ -196,7 +208,8 @@ where Log.Record == Machine.Record {
     private func apply(_ records: [Machine.Record], from first: Offset) {
         let epoch = self.journal.leaderEpoch
         self.changing { machine in
-            for (index, record) in records.enumerated() {
+            for index in 0..<records.count {
+                let record = records[index]
                 do {
                     try machine.apply(record, at: first + Int64(index), epoch: epoch)
                 } catch {
@@ -219,8 +232,9 @@ extension CoordinatorRuntime {
     /// Sets the timer to the next deadline of the state machine or of a pending command.
     private func schedule() {
         let waiting = self.lateCount < self.waiters.count ? self.waiters[self.lateCount].deadline : .distantFuture
-        let deadline = self.machine.map { min($0.nextDeadline, waiting) } ?? .distantFuture
-        guard deadline != self.timerDeadline else { return }
+        let deadline = self.active.map { min($0.machine.nextDeadline, waiting) } ?? .distantFuture
+        // A timer that fires too early is set again, which costs less than moving it for every command.
+        guard deadline < self.timerDeadline || self.active == nil else { return }
         if let timer = self.timer { self.loop.cancel(timer) }
         self.timer = nil
         self.timerDeadline = deadline
@@ -240,7 +254,7 @@ extension CoordinatorRuntime {
             self.lateCount += 1
             waiter.conclude(.refused(.requestTimedOut))
         }
-        guard let due = self.machine?.nextDeadline else { return }
+        guard let due = self.active?.machine.nextDeadline else { return }
         guard due <= now else {
             self.schedule()
             return

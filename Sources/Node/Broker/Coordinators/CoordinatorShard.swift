@@ -16,7 +16,7 @@ final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
     typealias Reply = @Sendable (CoordinatorReply<Machine.Effect.Answer>) -> Void
     typealias Command =
         @Sendable (inout Machine, CallID, MachineContext) -> CommandResult<Machine.Record, [Machine.Effect]>
-    typealias Conclusion = CoordinatorRuntime<Machine, PartitionJournal<Machine.Record>>.Conclusion
+    typealias Conclusion = CommandConclusion
 
     let partition: Partition
     let home: ServingLoop
@@ -106,7 +106,7 @@ final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
         self.loadingEpoch = nil
         self.failedLoads = 0
         self.journal.begin(epoch, endOffset: loaded.endOffset)
-        let runtime = CoordinatorRuntime(
+        let runtime = CoordinatorRuntime<Machine, _>(
             loop: self.home.loop, journal: self.journal, commitTimeout: self.commitTimeout,
             concludeTick: { [weak self] in self?.conclude([$0], $1) },
             resigned: { [weak self] in self?.logLost(in: epoch) })
