@@ -12,6 +12,9 @@ let settings: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     // Specializes generic functions for callers in other modules, which saves 6 % of the processor time of a broker.
     .unsafeFlags(["-cross-module-optimization"], .when(configuration: .release)),
+    // Overlapping accesses are found by the compiler, and at run time by the tests, the fuzzer and the simulator in debug
+    // builds. Checks of bounds and overflows remain in every build.
+    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
 ]
 
 func target(_ name: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {

@@ -38,6 +38,9 @@ package final class EventLoop: Sendable {
         /// What an iteration has left of its work for the next one.
         var postponed: ArraySlice<Work> = []
         var iterationEndHandlers: [any IterationEndHandler] = []
+        /// Empty arrays, kept for their capacity, so that an iteration allocates nothing.
+        var spareWork: [Work] = []
+        var spareHandlers: [any IterationEndHandler] = []
         /// The virtual loop was stopped and runs nothing more.
         var hasHalted = false
 
@@ -241,22 +244,35 @@ extension EventLoop {
 
     /// Runs the work that is queued when it begins, up to the limit of an iteration. Returns whether the loop must end.
     private func runWork() -> Bool {
-        var batch: ArraySlice<Work> = []
-        swap(&batch, &self.confined.postponed)
+        let confined = self.confined
         var queued: [Work] = []
+        swap(&queued, &confined.spareWork)
         let isStopping = self.inbox.withLock { inbox in
             inbox.isWakeNeeded = false
-            swap(&queued, &inbox.work)
+            if !inbox.work.isEmpty { swap(&queued, &inbox.work) }
             return inbox.isStopRequested
         }
-        if batch.isEmpty { batch = queued[...] } else { batch += queued }
-        self.run(batch)
-        guard !self.confined.work.isEmpty else { return isStopping }
-        batch = []
-        queued = []
-        swap(&queued, &self.confined.work)
-        if self.confined.postponed.isEmpty { self.run(queued[...]) } else { self.confined.postponed += queued }
+        if !confined.postponed.isEmpty {
+            var batch: ArraySlice<Work> = []
+            swap(&batch, &confined.postponed)
+            batch += queued
+            self.run(batch)
+        } else if !queued.isEmpty {
+            self.run(queued[...])
+        }
+        Self.clear(&queued)
+        if !confined.work.isEmpty {
+            swap(&queued, &confined.work)
+            if confined.postponed.isEmpty { self.run(queued[...]) } else { confined.postponed += queued }
+            Self.clear(&queued)
+        }
+        swap(&queued, &confined.spareWork)
         return isStopping
+    }
+
+    /// Empties an array and keeps its memory, unless a burst has made it large.
+    private static func clear<Element>(_ array: inout [Element]) {
+        if !array.isEmpty { array.removeAll(keepingCapacity: array.count <= Self.workPerIterationMax) }
     }
 
     private func run(_ batch: ArraySlice<Work>) {
@@ -272,11 +288,14 @@ extension EventLoop {
     private func runIterationEnd() {
         guard !self.confined.iterationEndHandlers.isEmpty else { return }
         var handlers: [any IterationEndHandler] = []
+        swap(&handlers, &self.confined.spareHandlers)
         swap(&handlers, &self.confined.iterationEndHandlers)
         for handler in handlers {
             if self.confined.hasHalted { return }
             handler.iterationEnded()
         }
+        Self.clear(&handlers)
+        swap(&handlers, &self.confined.spareHandlers)
     }
 
     /// Runs the queued work and rejects new work.

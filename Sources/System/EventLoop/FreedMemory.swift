@@ -16,7 +16,7 @@ package enum FreedMemory {
 
 /// Decides when free pages of the heap are returned to the system: whenever the process has grown by `growthMin`.
 package struct HeapTrimming {
-    package static let growthMin = 32 << 20
+    package static let growthMin = 16 << 20
 
     /// The resident memory after the last time, or less.
     private var base: Int

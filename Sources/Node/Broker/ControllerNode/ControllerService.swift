@@ -110,13 +110,13 @@ package final class ControllerService {
     func heard(_ broker: NodeID, epoch: BrokerEpoch, on connection: Connection) {
         guard self.registration(of: broker)?.epoch == epoch else { return }
         guard self.connections.updateValue(connection.id, forKey: broker) != connection.id else { return }
-        (connection.userState as? ServedConnection)?.broker = broker
+        connection.served?.broker = broker
         self.runtime.update { $0.brokerConnectionRestored(broker) }
     }
 
     /// A connection was closed. If it was the last one used by a broker, the broker's process may have died.
     package func connectionClosed(_ connection: Connection) {
-        guard let id = (connection.userState as? ServedConnection)?.broker, self.connections[id] == connection.id
+        guard let id = connection.served?.broker, self.connections[id] == connection.id
         else { return }
         self.connections[id] = nil
         self.log.info("broker connection closed", ["broker": LogValue(id)])

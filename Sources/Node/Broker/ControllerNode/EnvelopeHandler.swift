@@ -66,12 +66,11 @@ package struct EnvelopeHandler: Sendable {
             let correlationID = try reader.readInt32()
             let clientID = try reader.readNullableString(compact: false)
             if APITable.requestHeaderVersion(for: api.key, version: version) >= 2 { try reader.skipTaggedFields() }
-            var inner = Request(
-                connection: request.connection, slot: request.slot, frame: message.requestData, apiKey: api.key,
-                apiVersion: version, correlationID: correlationID,
-                caller: Caller(identity: identity, clientID: clientID), body: reader.rest,
-                receivedAt: request.receivedAt, metrics: request.metrics)
-            inner.envelope = envelope
+            let head = Request.Head(
+                connection: request.connection, slot: request.slot, apiKey: api.key, apiVersion: version,
+                correlationID: correlationID, caller: Caller(identity: identity, clientID: clientID),
+                receivedAt: request.receivedAt, metrics: request.metrics, envelope: envelope)
+            let inner = Request(head, frame: message.requestData, body: reader.rest)
             self.serve(inner.limited(toElements: request.elementsMax), api, envelope)
         } catch {
             envelope.refuse(.unsupportedVersion)

@@ -113,7 +113,7 @@ struct FetchReader {
         guard !self.isFollower else {
             // Large requests are counted; followers send them only when they begin.
             guard request.largeRequestLoop == nil else { return }
-            (request.connection.userState as? ServedConnection)?.isServingFollower = true
+            request.connection.served?.isServingFollower = true
             return
         }
         guard let limit = request.fetchBytesMax else { return }

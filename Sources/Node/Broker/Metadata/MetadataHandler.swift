@@ -33,7 +33,7 @@ struct MetadataHandler: Sendable {
 
     func handle(_ request: Request) throws {
         let message = try request.decode(MetadataRequest.self)
-        guard request.largeRequestLoop == nil, let served = request.connection.userState as? ServedConnection,
+        guard request.largeRequestLoop == nil, let served = request.connection.served,
             request.receivedAt >= served.openedAt + Self.connectedMin
         else {
             self.answer(request, message)
@@ -64,7 +64,7 @@ struct MetadataHandler: Sendable {
         if !suspected.isEmpty, loop.now < request.receivedAt + Self.electionWaitMax,
             topics.contains(where: { $0.partitions.contains { $0.errorCode == .leaderNotAvailable } })
         {
-            _ = loop.schedule(after: Self.electionCheckInterval) { self.answer(request, message) }
+            self.answer(request, message, afterChangeOf: snapshot, suspected)
             return
         }
         if message.allowAutoTopicCreation || request.apiVersion < 4,
@@ -78,6 +78,20 @@ struct MetadataHandler: Sendable {
                 topics.filter { $0.errorCode == .unknownTopicOrPartition }.compactMap(\.name), for: request.caller)
         }
         self.respond(request, message, listing, topics)
+    }
+
+    /// Waits for an election. The response is built again only when it may be different, or when the wait is over.
+    private func answer(
+        _ request: Request, _ message: MetadataRequest, afterChangeOf snapshot: PublishedMetadata.Snapshot,
+        _ suspected: Set<NodeID>
+    ) {
+        _ = request.loop.schedule(after: Self.electionCheckInterval) {
+            let now = request.loop.now
+            guard now < request.receivedAt + Self.electionWaitMax, self.broker.metadata.current === snapshot,
+                self.broker.replication.suspicions.current(now: now) == suspected
+            else { return self.answer(request, message) }
+            self.answer(request, message, afterChangeOf: snapshot, suspected)
+        }
     }
 
     /// Lists topics, a limited number in each turn of the loop, and responds when all are listed.

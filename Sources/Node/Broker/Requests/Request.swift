@@ -10,26 +10,40 @@ package import Networking
 /// no response (acks=0), or by closing the connection. It may do so later and from any thread. Responses are always
 /// sent in the order of the requests.
 package struct Request: Sendable {
-    /// The connection that received the request. For a request in an envelope, this is the connection of the forwarding
-    /// broker.
-    package let connection: Connection
-    let slot: ResponseSlot
-    /// The whole frame including the header.
-    private(set) var frame: ByteSlice
-    package let apiKey: APIKey
-    package let apiVersion: Int16
-    package let correlationID: Int32
-    /// The client that sent the request. For a request in an envelope, this is the original client.
-    package let caller: Caller
-    /// The frame without the header.
-    package private(set) var body: ByteSlice
-    /// When the last byte of the frame was received.
-    package let receivedAt: Instant
-    let metrics: RequestMetrics
-    /// The envelope of a forwarded request. The response is sent within the envelope's response.
-    var envelope: Envelope?
-    /// Records the processing times; nil for a request in an envelope, because the envelope's times are recorded.
-    var times: RequestTimes?
+    /// The part that never changes. It is one object, because requests are copied often.
+    final class Head: Sendable {
+        let connection: Connection
+        let slot: ResponseSlot
+        let apiKey: APIKey
+        let apiVersion: Int16
+        let correlationID: Int32
+        let caller: Caller
+        let receivedAt: Instant
+        let metrics: RequestMetrics
+        let envelope: Envelope?
+        let times: RequestTimes?
+
+        init(
+            connection: Connection, slot: ResponseSlot, apiKey: APIKey, apiVersion: Int16, correlationID: Int32,
+            caller: Caller, receivedAt: Instant, metrics: RequestMetrics, envelope: Envelope? = nil,
+            times: RequestTimes? = nil
+        ) {
+            self.connection = connection
+            self.slot = slot
+            self.apiKey = apiKey
+            self.apiVersion = apiVersion
+            self.correlationID = correlationID
+            self.caller = caller
+            self.receivedAt = receivedAt
+            self.metrics = metrics
+            self.envelope = envelope
+            self.times = times
+        }
+    }
+
+    private let head: Head
+    /// The frame, and the position of the body in it; nil after `withoutBytes`.
+    private var bytes: (frame: ByteSlice, bodyStart: Int)?
     /// The client quotas; nil if there are none or if they do not apply to the request.
     var throttle: ClientThrottle?
     /// The loop for large requests, if it handles this one.
@@ -39,6 +53,32 @@ package struct Request: Sendable {
     /// The maximum number of array elements in the body: `decode` throws `tooManyElements` if there are more.
     var elementsMax = Int.max
 
+    /// - Parameter body: the end of `frame`.
+    init(_ head: Head, frame: ByteSlice, body: ByteSlice) {
+        self.head = head
+        self.bytes = (frame, frame.count - body.count)
+    }
+
+    /// The connection that received the request. For a request in an envelope, this is the connection of the forwarding
+    /// broker.
+    package var connection: Connection { self.head.connection }
+    var slot: ResponseSlot { self.head.slot }
+    package var apiKey: APIKey { self.head.apiKey }
+    package var apiVersion: Int16 { self.head.apiVersion }
+    package var correlationID: Int32 { self.head.correlationID }
+    /// The client that sent the request. For a request in an envelope, this is the original client.
+    package var caller: Caller { self.head.caller }
+    /// When the last byte of the frame was received.
+    package var receivedAt: Instant { self.head.receivedAt }
+    var metrics: RequestMetrics { self.head.metrics }
+    /// The envelope of a forwarded request. The response is sent within the envelope's response.
+    var envelope: Envelope? { self.head.envelope }
+    /// Records the processing times; nil for a request in an envelope, because the envelope's times are recorded.
+    var times: RequestTimes? { self.head.times }
+    /// The whole frame including the header.
+    var frame: ByteSlice { self.bytes?.frame ?? .empty }
+    /// The frame without the header.
+    package var body: ByteSlice { self.bytes.map { $0.frame[$0.bodyStart..<$0.frame.count] } ?? .empty }
     /// The loop that handles the request.
     var loop: EventLoop { self.largeRequestLoop ?? self.connection.loop }
 
@@ -76,8 +116,7 @@ package struct Request: Sendable {
     /// The request without its bytes, for delayed responses. This releases the receive buffer for other requests.
     func withoutBytes() -> Request {
         var request = self
-        request.frame = .empty
-        request.body = .empty
+        request.bytes = nil
         return request
     }
 

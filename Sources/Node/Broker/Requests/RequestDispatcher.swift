@@ -49,7 +49,7 @@ package final class RequestDispatcher: FrameHandler {
     }
 
     package func responseSent(_ slot: ResponseSlot, at instant: Instant, on connection: Connection) {
-        guard let served = connection.userState as? ServedConnection else { return }
+        guard let served = connection.served else { return }
         self.metrics.sent(slot, times: served.times, at: instant)
         if served.slotAnsweredAlone == slot {
             served.slotAnsweredAlone = nil
@@ -93,15 +93,15 @@ package final class RequestDispatcher: FrameHandler {
         if api.versions.contains(version), APITable.requestHeaderVersion(for: api.key, version: version) >= 2 {
             try reader.skipTaggedFields()
         }
-        let served = connection.userState as? ServedConnection
+        let served = connection.served
         let identity =
             served?.caller(of: connection, access: self.access) ?? CallerIdentity(connection, access: self.access)
-        var request = Request(
-            connection: connection, slot: slot, frame: frame, apiKey: api.key, apiVersion: version,
-            correlationID: correlationID, caller: Caller(identity: identity, clientID: clientID), body: reader.rest,
-            receivedAt: connection.loop.now, metrics: self.metrics)
         let times = served?.times
-        request.times = times
+        let head = Request.Head(
+            connection: connection, slot: slot, apiKey: api.key, apiVersion: version, correlationID: correlationID,
+            caller: Caller(identity: identity, clientID: clientID), receivedAt: connection.loop.now,
+            metrics: self.metrics, times: times)
+        var request = Request(head, frame: frame, body: reader.rest)
         let clock = connection.loop.clock
         let started = clock.monotonic
         times?.begin(slot, api.key, received: request.receivedAt, started: started)
@@ -143,7 +143,7 @@ package final class RequestDispatcher: FrameHandler {
         do {
             try api.handle(request)
         } catch let error as DecodeError where error.code == .tooManyElements {
-            (request.connection.userState as? ServedConnection)?.answerAlone(request.slot, on: request.connection)
+            request.connection.served?.answerAlone(request.slot, on: request.connection)
             let large = request.limited(toElements: Self.elementsMax).handled(on: loop)
             loop.execute { Self.handleAside(large, by: api) }
         }

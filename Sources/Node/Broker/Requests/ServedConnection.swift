@@ -15,6 +15,8 @@ final class ServedConnection: @unchecked Sendable {
     private var identity: CallerIdentity?
     /// Whether the current request comes from a follower, whose request time is not counted.
     var isServingFollower = false
+    /// When the last produce request was received.
+    var producedAt: Instant?
 
     init(openedAt: Instant) {
         self.openedAt = openedAt
@@ -41,5 +43,13 @@ final class ServedConnection: @unchecked Sendable {
     func worked(for time: Interval, until now: Instant, on request: Request) {
         defer { self.isServingFollower = false }
         if !self.isServingFollower { request.worked(for: time, until: now) }
+    }
+}
+
+extension Connection {
+    /// The broker's state for the connection; nil until it is authenticated. Only on the loop.
+    var served: ServedConnection? {
+        // Only `RequestDispatcher` sets the state. A checked cast would cost as much as decoding a small request.
+        self.userState.map { unsafeDowncast($0, to: ServedConnection.self) }
     }
 }

@@ -27,7 +27,7 @@ package final class Connection: @unchecked Sendable {
     private let socket: FramedSocket
 
     /// The handler's state for the connection. Only on the loop.
-    package var userState: (any AnyObject & Sendable)?
+    package var userState: AnyObject?
     /// The principal of the peer, from its certificate or from SASL. Only on the loop.
     package private(set) var principal = PeerPrincipal.anonymous
     /// The authenticator's state for the connection, which is kept after the authentication. Only on the loop.
@@ -112,9 +112,6 @@ package final class Connection: @unchecked Sendable {
 
     /// The size of frames written to the socket, without TLS overhead. Only on the loop.
     package var bytesOut: UInt64 { self.socket.bytesOut }
-
-    /// The number of requests without a response. Only on the loop.
-    package var outstandingRequests: Int { self.order.outstanding }
 
     /// Whether the connection is closed or closing. Only on the loop.
     package var isClosed: Bool { self.socket.isClosed }

@@ -31,9 +31,6 @@ final class Lane: @unchecked Sendable {
         self.buffers = BufferPool(loop: loop)
     }
 
-    /// The number of open sockets on the loop.
-    var socketCount: Int { self.sockets.count }
-
     func add(_ socket: FramedSocket) {
         socket.laneIndex = self.sockets.count
         self.sockets.append(socket)
