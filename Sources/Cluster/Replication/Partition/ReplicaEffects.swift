@@ -19,6 +19,8 @@ package struct ReplicaEffects: Equatable, Sendable {
     package var proposal: ISRProposal?
     /// An I/O error occurred in the log, so its log directory must be marked as failed. Set by the driver.
     package var hasLogFailed = false
+    /// Records were appended on the leader, with this urgency. Set by the driver.
+    package var urgency: AppendUrgency?
     /// Fetches wait for the last stable offset, which may have advanced. Pass it to `lastStableOffsetChecked`.
     package var mustCheckLastStableOffset = false
     /// Completed produce requests. The successful ones are in the order of their offsets.
@@ -46,7 +48,7 @@ package struct ReplicaEffects: Equatable, Sendable {
     package var isEmpty: Bool {
         self.epochStart == nil && self.highWatermark == nil && self.lowWatermark == nil && self.proposal == nil
             && !self.hasLogFailed && !self.mustCheckLastStableOffset && self.completedProduces.isEmpty
-            && self.wokenFetches.isEmpty && self.changedSessions.isEmpty
+            && self.wokenFetches.isEmpty && self.changedSessions.isEmpty && self.urgency == nil
     }
 
     /// Removes all actions and keeps the capacity of the arrays.
@@ -56,6 +58,7 @@ package struct ReplicaEffects: Equatable, Sendable {
         self.lowWatermark = nil
         self.proposal = nil
         self.hasLogFailed = false
+        self.urgency = nil
         self.mustCheckLastStableOffset = false
         self.completedProduces.removeAll(keepingCapacity: true)
         self.wokenFetches.removeAll(keepingCapacity: true)

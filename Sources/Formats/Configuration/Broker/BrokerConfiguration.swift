@@ -51,7 +51,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
             settings, directory: settings.string("metadata.log.dir") ?? directories[0])
         self.liveness = LivenessConfiguration(settings)
         self.replication = ReplicationConfiguration(settings)
-        self.network = NetworkConfiguration(settings)
+        self.network = NetworkConfiguration(settings, properties: layers.properties)
         self.log = BrokerLogConfiguration(settings, directories: directories)
         self.topicCreation = TopicCreationConfiguration(settings)
         self.topicDefaults = TopicConfiguration(layers: layers, overrides: [:])

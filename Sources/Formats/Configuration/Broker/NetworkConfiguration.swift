@@ -2,8 +2,8 @@ package import ApusCore
 
 /// Event loops, sockets, requests and connections.
 package struct NetworkConfiguration: Hashable, Sendable {
-    /// The number of event loops.
-    package var loopCount: Int
+    /// The number of event loops; nil for one per processor.
+    package var loopCount: Int?
     /// The number of threads for blocking I/O.
     package var ioThreadCount: Int
     /// Nil uses the default of the system.
@@ -26,8 +26,8 @@ package struct NetworkConfiguration: Hashable, Sendable {
     package var controllerRequestTimeout: Interval
     package var fetchSessionSlots: Int
 
-    init(_ settings: ConfigSettings) {
-        self.loopCount = settings.int("num.network.threads")
+    init(_ settings: ConfigSettings, properties: Properties) {
+        self.loopCount = properties["num.network.threads"] == nil ? nil : settings.int("num.network.threads")
         self.ioThreadCount = settings.int("num.io.threads")
         // A small buffer is best: with larger ones, the records leave the caches of the processor before they are sent.
         let sendBuffer = settings.int("socket.send.buffer.bytes")

@@ -10,6 +10,8 @@ package struct ReplicationConfiguration: Hashable, Sendable {
     package var fetchBytesMin: Int
     package var fetchWaitMax: Interval
     package var fetchBackoff: Interval
+    /// How long records of occasional producers may wait for others before they are replicated.
+    package var linger: Interval
     package var socketTimeout: Interval
     package var highWatermarkCheckpointInterval: Interval
     /// The receive buffer of fetcher connections; nil lets the system adapt it.
@@ -27,6 +29,7 @@ package struct ReplicationConfiguration: Hashable, Sendable {
         self.fetchBytesMin = settings.int("replica.fetch.min.bytes")
         self.fetchWaitMax = settings.interval("replica.fetch.wait.max.ms")
         self.fetchBackoff = settings.interval("replica.fetch.backoff.ms")
+        self.linger = settings.interval("apus.replica.linger.ms")
         self.socketTimeout = settings.interval("replica.socket.timeout.ms")
         self.highWatermarkCheckpointInterval = settings.interval("replica.high.watermark.checkpoint.interval.ms")
         self.receiveBufferBytes = settings.receiveBuffer("replica.socket.receive.buffer.bytes")

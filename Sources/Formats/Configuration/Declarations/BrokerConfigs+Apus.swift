@@ -12,6 +12,9 @@ extension BrokerConfigs {
             "apus.log.stray.delete.delay.ms", .long, "604800000", valid: .atLeast(-1), .low,
             "How long stray partition directories are kept; -1 keeps them forever."),
         ConfigKey(
+            "apus.replica.linger.ms", .int, "5", valid: .atLeast(0), .low,
+            "How long small requests of producers that pause ten times as long may wait to be replicated together."),
+        ConfigKey(
             "apus.transaction.hanging.abort.ms", .long, "-1", valid: .atLeast(-1), .low,
             "Aborts a transaction that no coordinator knows after this time without a write, but not before "
                 + "transaction.max.timeout.ms and five minutes; -1 never aborts it."),

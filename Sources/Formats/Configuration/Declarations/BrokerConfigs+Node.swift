@@ -33,7 +33,7 @@ extension BrokerConfigs {
             "The number of threads for background tasks."),
         ConfigKey(
             "num.network.threads", .int, "3", valid: .atLeast(1), .high, update: .clusterWide,
-            "The number of event loops for requests; at most one per processor."),
+            "The number of event loops for requests; at most one per processor, and that many if it is not set."),
         ConfigKey(
             "num.io.threads", .int, "8", valid: .atLeast(1), .high, update: .clusterWide,
             "The number of threads for blocking disk I/O; at most 256."),

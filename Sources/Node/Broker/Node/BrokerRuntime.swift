@@ -25,7 +25,7 @@ final class BrokerRuntime: ControllerChannel.Observer, @unchecked Sendable {
     private let control: EventLoop
     private let storage: EventLoop
     private let dataNetwork: Network
-    private let store: LogStore
+    let store: LogStore
     private let assigner: ReplicaAssigner
     private let fetchers: FetcherPool
     let coordinators: BrokerCoordinators
@@ -72,7 +72,8 @@ final class BrokerRuntime: ControllerChannel.Observer, @unchecked Sendable {
             configuration: configuration, clusterID: parts.clusterID, metadata: parts.metadata,
             loops: ServingLoops(
                 group: parts.platform.dataNetwork.loops, largeRequests: parts.platform.largeRequests,
-                fetchSessionsMax: configuration.network.fetchSessionSlots, seed: random.next()),
+                fetchSessionsMax: configuration.network.fetchSessionSlots, linger: configuration.replication.linger,
+                seed: random.next()),
             controller: parts.controllerChannel,
             storageWork: StorageWork(
                 pool: parts.platform.pool, log: parts.logs.logger("storage"), clock: parts.platform.clock),

@@ -17,6 +17,8 @@ package struct NodePlatform: Sendable {
     package let pool: BlockingPool
     /// Threads for work of requests that takes long and never waits for the disk.
     package var computing: BlockingPool
+    /// Flushes the metadata log, which must not wait behind the disk work for clients.
+    package var quorumFlushes: BlockingPool
     package let fileSystem: FileSystemPort
     /// The seed for all random numbers of the node. It must be different for each start, because the broker's
     /// incarnation id is derived from it.
@@ -42,6 +44,7 @@ package struct NodePlatform: Sendable {
         self.dataNetwork = data
         self.pool = pool
         self.computing = pool
+        self.quorumFlushes = pool
         self.fileSystem = fileSystem
         self.seed = seed
         self.halt = halt

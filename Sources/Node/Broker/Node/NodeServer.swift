@@ -17,6 +17,7 @@ package final class NodeServer: Sendable {
     private let largeRequests: EventLoop
     private let pool: BlockingPool
     private let computing: BlockingPool
+    private let quorumFlushes: BlockingPool
     private let node: Node
     private let ending: NodeEnding
 
@@ -34,12 +35,13 @@ package final class NodeServer: Sendable {
             try ProcessSignal.takeOver()
             self.controlLoops = try EventLoopGroup(count: 1, name: "control")
             self.dataLoops = try EventLoopGroup(
-                count: min(configuration.network.loopCount, Self.processorCount), name: "data")
+                count: min(configuration.network.loopCount ?? .max, WorkerThread.processorCount), name: "data")
             self.storage = try EventLoop(name: "storage")
             self.largeRequests = try EventLoop(name: "large")
             self.pool = try BlockingPool(
                 threadCount: min(configuration.network.ioThreadCount, Self.ioThreadsMax), name: "io")
-            self.computing = try BlockingPool(threadCount: Self.processorCount, name: "compute")
+            self.computing = try BlockingPool(threadCount: WorkerThread.processorCount, name: "compute")
+            self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
         } catch {
             throw StartError(.system, "cannot create the node's threads: \(error)")
         }
@@ -55,6 +57,7 @@ package final class NodeServer: Sendable {
             data: network(self.dataLoops), pool: self.pool, fileSystem: PosixFileSystem(), seed: random.next(),
             halt: { exit(1) })
         platform.computing = self.computing
+        platform.quorumFlushes = self.quorumFlushes
         platform.openFilesMax = descriptors.openFilesMax
         let ending = NodeEnding()
         self.ending = ending
@@ -65,8 +68,6 @@ package final class NodeServer: Sendable {
 
     /// More threads would not speed up disk access.
     private static let ioThreadsMax = 256
-
-    private static var processorCount: Int { max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN)))) }
 
     /// Starts serving requests and returns immediately.
     package func start() throws(StartError) {
@@ -144,6 +145,7 @@ package final class NodeServer: Sendable {
         }
         self.pool.stop()
         self.computing.stop()
+        self.quorumFlushes.stop()
         self.log.info("ended", ["clean": LogValue("\(clean)")])
         return clean ? 0 : 1
     }

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import Configuration
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
@@ -63,7 +64,7 @@ struct ProduceHandler: Sendable {
         let call = ProduceCall(
             services: self.services, gate: self.gate, loop: loop, version: request.apiVersion, acks: message.acks,
             deadline: loop.loop.now + .milliseconds(Int64(max(0, message.timeoutMs))),
-            transactionalID: message.transactionalId,
+            transactionalID: message.transactionalId, urgency: self.urgency(of: request, message),
             mayWriteInternalTopics: request.caller.clientID == Self.administratorID, legacy: legacy)
         let produce = WaitingProduce(
             request, services: self.services, loop: loop, response: Self.places(for: message))
@@ -71,6 +72,15 @@ struct ProduceHandler: Sendable {
             first: WaitingProduce.Place(topic: 0, partition: 0), denial: Self.transactionDenial(message, request),
             isHolding: isHolding)
         self.append(message, turn, call, for: produce, request)
+    }
+
+    private func urgency(of request: Request, _ message: ProduceRequest) -> AppendUrgency {
+        // A transaction continues with further requests.
+        guard message.transactionalId == nil, let served = request.connection.served else { return .immediate }
+        defer { served.producedAt = request.receivedAt }
+        return AppendUrgency(
+            requestBytes: request.frame.count, pause: served.producedAt.map { request.receivedAt - $0 },
+            linger: self.services.configuration.replication.linger)
     }
 
     /// The size of checked records, in decompressed bytes, after which other connections of the loop are served.
@@ -190,6 +200,7 @@ struct ProduceCall {
     let acks: Int16
     let deadline: Instant
     let transactionalID: String?
+    let urgency: AppendUrgency
     /// Records of other clients could prevent a coordinator from loading an internal topic.
     let mayWriteInternalTopics: Bool
     /// The converted batches, if the request has an old message format.
@@ -327,7 +338,8 @@ struct ProduceCall {
             self.acks == -1
             ? AppendWaiter(id: produce.expect(place), deadline: self.deadline) : nil
         let reply = partition.append(
-            batch, requiredAcks: self.acks, waiter: waiter, transaction: transaction, now: self.loop.loop.now,
+            batch, requiredAcks: self.acks, waiter: waiter, transaction: transaction, urgency: self.urgency,
+            now: self.loop.loop.now,
             time: self.services.clock.wall)
         if reply.error == .noError {
             let traffic = self.services.traffic

@@ -22,6 +22,7 @@ final class QuorumRuntime: Journal, QuorumPort, @unchecked Sendable {
     let loop: EventLoop
     let log: Logger
     private let pool: BlockingPool
+    private let flushes: BlockingPool
     /// Terminates the process immediately.
     private let halt: @Sendable () -> Void
     private let follower: MetadataFollower
@@ -46,6 +47,7 @@ final class QuorumRuntime: Journal, QuorumPort, @unchecked Sendable {
         let (loop, network) = (platform.control, platform.controlNetwork)
         self.loop = loop
         self.pool = platform.pool
+        self.flushes = platform.quorumFlushes
         self.halt = platform.halt
         self.follower = follower
         self.log = log
@@ -278,7 +280,7 @@ extension QuorumRuntime {
                 self.loop.execute { self.driver.flushed(flush, failure: error) }
             }
         }
-        if !self.pool.submit(work) { work() }
+        if !self.flushes.submit(work) { work() }
     }
 
     func remove(_ files: RemovableFiles) {

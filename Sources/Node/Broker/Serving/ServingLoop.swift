@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 package import EventLoop
 import KafkaRecords
 import LogStorage
@@ -134,12 +134,16 @@ package final class ServingLoops: DelayedRequests {
     let largeRequests: ServingLoop
     private let all: [ServingLoop]
     let fetchSessions: Mutex<FetchSessionCache>
+    private let linger: Mutex<ReplicationLinger>
 
     /// - Parameters:
     ///   - largeRequests: a loop without connections.
     ///   - fetchSessionsMax: the maximum number of fetch sessions.
+    ///   - linger: see `ReplicationLinger`.
     ///   - seed: for the ids of fetch sessions.
-    package init(group: EventLoopGroup, largeRequests: EventLoop, fetchSessionsMax: Int, seed: UInt64) {
+    package init(group: EventLoopGroup, largeRequests: EventLoop, fetchSessionsMax: Int, linger: Interval, seed: UInt64)
+    {
+        self.linger = Mutex(ReplicationLinger(interval: linger))
         self.group = group
         self.fetchSessions = Mutex(FetchSessionCache(capacity: fetchSessionsMax, seed: seed))
         self.loops = group.loops.enumerated().map { ServingLoop(index: $0.offset, loop: $0.element) }
@@ -163,9 +167,31 @@ package final class ServingLoops: DelayedRequests {
     }
 
     package func wake(_ effects: borrowing ReplicaEffects) {
-        self.wake(fetches: effects.wokenFetches, produces: effects.completedProduces)
-        guard !effects.changedSessions.isEmpty else { return }
-        let fetches = self.fetchSessions.withLock { $0.partitionsChanged(effects.changedSessions) }
+        var fetches = effects.wokenFetches
+        if !effects.changedSessions.isEmpty {
+            fetches += self.fetchSessions.withLock { $0.partitionsChanged(effects.changedSessions) }
+        }
+        switch effects.urgency {
+        case nil: break
+        case .immediate: self.endLinger()
+        case .mayLinger: if self.delays(fetches) { fetches = [] }
+        }
+        self.wake(fetches: fetches, produces: effects.completedProduces)
+    }
+
+    /// Returns true if the fetches will be woken later, by a timer of the calling loop.
+    private func delays(_ fetches: [FetchWaiterID]) -> Bool {
+        guard !fetches.isEmpty, let loop = self.loops.first(where: \.loop.isInEventLoop)?.loop else { return false }
+        switch self.linger.withLock({ $0.appended(waking: fetches, now: loop.now) }) {
+        case .wake: return false
+        case .wait: break
+        case .setTimer(let instant): _ = loop.schedule(at: instant) { self.endLinger() }
+        }
+        return true
+    }
+
+    private func endLinger() {
+        let fetches = self.linger.withLock { $0.release(now: self.largeRequests.loop.clock.monotonic) }
         self.wake(fetches: fetches, produces: [])
     }
 

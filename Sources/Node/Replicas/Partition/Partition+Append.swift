@@ -65,7 +65,7 @@ extension Partition {
     ///   that starts a transaction in this partition.
     package func append(
         _ batch: LeaderBatch, requiredAcks: Int16, waiter: AppendWaiter?, coordinator: CoordinatorAppend? = nil,
-        transaction: ConfirmedTransaction? = nil, now: Instant, time: Timestamp
+        transaction: ConfirmedTransaction? = nil, urgency: AppendUrgency = .immediate, now: Instant, time: Timestamp
     ) -> AppendReply {
         self.change { state, effects in
             var reply = state.reply()
@@ -95,6 +95,7 @@ extension Partition {
                 }
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
                 reply.mustPayFlushDebt = state.noteFlushDebt()
+                effects.urgency = urgency
                 reply.mustFlush = result.rolled
                 (reply.mustWriteOut, reply.cachedByteCount) = state.noteCachedBytes()
                 state.replica.appended(endOffset: result.logEndOffset, now: now, effects: &effects)
