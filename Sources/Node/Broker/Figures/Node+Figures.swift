@@ -18,6 +18,9 @@ extension Node {
     /// The replica of a partition; nil if this node has none. Thread-safe.
     package func replica(_ id: TopicIDPartition) -> Partition? { self.parts.broker?.services.replicas[id] }
 
+    /// Whether a log directory has failed. Thread-safe.
+    package var hasFailedDirectory: Bool { self.parts.broker?.store.failedDirectoryIDs.isEmpty == false }
+
     /// The number of incremental fetch sessions in this broker's cache. Thread-safe.
     package var fetchSessionCount: Int { self.parts.broker?.services.loops.fetchSessions.withLock { $0.count } ?? 0 }
 

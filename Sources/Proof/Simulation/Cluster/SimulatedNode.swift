@@ -230,8 +230,11 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         self.disk.crash(afterOperations: nil)
     }
 
-    /// Whether a log of the node has failed, so that the node must be restarted.
-    package var hasFailedLog: Bool { self.node?.replicas.contains { $0.figures.isLogFailed } ?? false }
+    /// Whether a log or a log directory of the node has failed, so that the node must be restarted.
+    package var hasFailedLog: Bool {
+        guard let node = self.node else { return false }
+        return node.hasFailedDirectory || node.replicas.contains { $0.figures.isLogFailed }
+    }
 
     /// Disk operations that can be made to fail.
     package enum DiskOperation: Hashable, Sendable {
