@@ -8,6 +8,8 @@ struct LogOpener {
     let now: Timestamp
     var segments: [LogSegment] = []
     var epochs = LeaderEpochCache()
+    /// The epochs in the file, which is replaced if recovery finds others.
+    var storedEpochs = LeaderEpochCache()
     var producers = ProducerStates(table: ProducerStateTable(), snapshots: [])
     /// Whether the producer state is complete up to its end offset.
     var isTableCurrent = false
@@ -45,7 +47,8 @@ struct LogOpener {
         let stored = try LogError.storage { () throws(FileSystemError) in
             try LeaderEpochCheckpoint.read(folder: self.folder, self.fileSystem)
         }
-        self.epochs = stored ?? LeaderEpochCache()
+        self.storedEpochs = stored ?? LeaderEpochCache()
+        self.epochs = self.storedEpochs
         self.producers = ProducerStates(
             table: ProducerStateTable(),
             snapshots: sizes.keys.compactMap { SegmentFileName.parse($0) }
@@ -84,7 +87,6 @@ struct LogOpener {
             _ = try LogError.storage { () throws(FileSystemError) in try segment.log.create() }
             self.segments = [segment]
         }
-        let before = self.epochs
         _ = self.epochs.truncate(to: endOffset)
         _ = self.epochs.truncate(before: startOffset)
         let log = PartitionLog(
@@ -92,7 +94,7 @@ struct LogOpener {
             segments: self.segments, logStartOffset: startOffset, logEndOffset: endOffset,
             recoveryPoint: self.origin.recoveryPoint, epochs: self.epochs, producers: self.producers,
             isFolderNew: !self.origin.isClean, random: self.random)
-        if before != self.epochs { try log.writeEpochs() }
+        if self.epochs != self.storedEpochs { try log.writeEpochs() }
         try log.settleProducers(isCurrent: self.isTableCurrent, now: self.now)
         return log
     }

@@ -158,6 +158,22 @@ struct PartitionLogTests {
             ])
     }
 
+    @Test("epochs that recovery has found in the batches are still known after a clean restart")
+    func recoveredEpochs() throws {
+        let disk = SimulatedFileSystem()
+        let fixture = try LogFixture(disk)
+        let log = try fixture.open()
+        try log.append(10, epoch: 4)
+        try log.append(10, epoch: 5)
+        // A power loss has kept the batches and undone the replacement of the file.
+        try disk.replaceContents(of: "\(log.folder)/leader-epoch-checkpoint", with: Array("0\n1\n4 0\n".utf8))
+        try fixture.open(isClean: false).close()
+        #expect(
+            try fixture.open(isClean: true).epochs.entries == [
+                .init(epoch: 4, startOffset: 0), .init(epoch: 5, startOffset: 10),
+            ])
+    }
+
     @Test("a log that restarts at another offset has no earlier records")
     func truncateFully() throws {
         let log = try LogFixture(SimulatedFileSystem()).open()
