@@ -33,12 +33,12 @@ import Testing
     }
 
     /// The user that a server sees, or the reason of the failure.
-    private func logIn(at seconds: Int64, rules: BearerRules = BearerRules(.none)) -> String {
+    private func logIn(at seconds: Int64, rules: BearerRules = BearerRules(.none), isRenewal: Bool = true) -> String {
         self.provider.seconds.withLock { $0 = seconds }
-        var client = self.login.begin(host: "node")
         var server = ServerExchange.bearer(BearerServer(rules))
         var (challenge, user) = ([UInt8](), "")
         do throws(LoginFailure) {
+            var client = try (isRenewal ? self.login.withCurrentToken() : self.login).begin(host: "node")
             while let message = try client.answer(challenge) {
                 switch server.receive(message, now: self.provider.now) {
                 case .challenge(let next): challenge = next
@@ -66,6 +66,11 @@ import Testing
         #expect(users == ["1", "1", "the issuer is down", "the issuer is down"])
         self.provider.isDown.withLock { $0 = false }
         #expect(self.logIn(at: 101) == "4")
+    }
+
+    @Test("a new connection asks the issuer only if the token has expired")
+    func newConnections() {
+        #expect([0, 99, 100].map { self.logIn(at: $0, isRenewal: false) } == ["1", "1", "2"])
     }
 
     @Test("a rejected token fails the login")

@@ -14,6 +14,8 @@ final class AccessAudit: Sendable {
     private let clock: NodeClock
     private let denials = LineLimit()
     private let changes = LineLimit()
+    /// Failures need no permission, so they must not use up the lines of successful changes.
+    private let failedChanges = LineLimit()
 
     init(log: Logger, clock: NodeClock) {
         self.log = log
@@ -53,10 +55,10 @@ final class AccessAudit: Sendable {
 
     /// Logs that a request to change the cluster succeeded or failed.
     func note(_ change: ClusterChangeSummary, errors: [ErrorCode], by caller: CallerIdentity, api: APIKey) {
-        guard let subjects = change.subjects, self.log.isEnabled(.info),
-            let suppressed = self.changes.admit(now: self.clock.monotonic)
-        else { return }
+        guard let subjects = change.subjects, self.log.isEnabled(.info) else { return }
         let failures = Set(errors).filter { $0 != .noError }.map { "\($0)" }.sorted()
+        let limit = failures.isEmpty ? self.changes : self.failedChanges
+        guard let suppressed = limit.admit(now: self.clock.monotonic) else { return }
         let outcome = failures.isEmpty ? "succeeded" : failures.joined(separator: ",")
         var fields: LogFields = [
             "principal": LogValue(caller.subject.principal), "address": LogValue(caller.subject.host),

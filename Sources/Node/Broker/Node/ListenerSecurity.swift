@@ -170,6 +170,7 @@ extension ListenerSecurity {
             guard isReplaced else { return }
             self.log.info("reloaded keys and certificates", ["listener": LogValue(name), "side": LogValue(side)])
         } catch {
+            given.files.withLock { $0.retryLater() }
             self.log.error(
                 "cannot reload keys and certificates; the current ones remain in use",
                 ["listener": LogValue(name), "side": LogValue(side), "error": LogValue("\(error)")])

@@ -24,6 +24,11 @@ struct StoreFiles: Sendable {
     private let paths: [String]
     private var read: [Stamp?]
     private var lastSeen: [Stamp?]
+    /// The number of calls of `takeChange` until the files are reported again; nil unless reading them has failed.
+    private var callsUntilRetry: Int?
+
+    /// Each failure is logged, so retries are rare.
+    private static let callsPerRetry = 15
 
     /// Call it before the files are read, so that no later change is missed.
     init(_ tls: TLSConfiguration) {
@@ -41,12 +46,17 @@ struct StoreFiles: Sendable {
         self.lastSeen = self.read
     }
 
+    /// The files could not be read. The cause may be temporary, such as a lack of file descriptors.
+    mutating func retryLater() { self.callsUntilRetry = Self.callsPerRetry }
+
     /// Returns true once for each change, when two calls in a row see the same files. A file that is still being written
     /// is not reported.
     mutating func takeChange() -> Bool {
         let current = self.paths.map { Stamp($0) }
         defer { self.lastSeen = current }
-        guard current != self.read, current == self.lastSeen else { return false }
+        self.callsUntilRetry = self.callsUntilRetry.map { max(0, $0 - 1) }
+        guard current != self.read || self.callsUntilRetry == 0, current == self.lastSeen else { return false }
+        self.callsUntilRetry = nil
         self.read = current
         return true
     }

@@ -3,7 +3,8 @@ import Synchronization
 
 /// The token with which this process authenticates with OAUTHBEARER. All connections share it.
 ///
-/// A token is replaced after 80 % of its lifetime. If that fails, it remains in use until it expires.
+/// A re-authentication replaces the token after 80 % of its lifetime. If that fails, it remains in use until it expires.
+/// New connections wait for the issuer only if there is no valid token.
 package final class BearerLogin: Sendable {
     /// Returns a JSON Web Token. It may block on the disk or the network.
     package typealias Retriever = @Sendable () throws(LoginFailure) -> [UInt8]
@@ -15,13 +16,14 @@ package final class BearerLogin: Sendable {
     }
 
     private struct State {
-        var token: Token?
         var failure = LoginFailure("the token has expired")
         var nextAttempt = Instant(nanoseconds: .min)
     }
 
     /// Locked during a retrieval, so that concurrent logins send only one request to the issuer.
     private let state = Mutex(State())
+    /// Can be read during a retrieval.
+    private let latest = Mutex<Token?>(nil)
     private let clock: @Sendable () -> (wall: Timestamp, monotonic: Instant)
     private let retrieve: Retriever
 
@@ -45,22 +47,30 @@ package final class BearerLogin: Sendable {
         return parts.flatMap { Base64.encode(url: Array($0.utf8)) + [UInt8(ascii: ".")] }
     }
 
-    /// The first message of the client (RFC 7628, section 3.1). May block, so do not call it on an event loop.
+    /// The first message of the client; nil if it needs a new token. Does not block.
+    var readyMessage: [UInt8]? {
+        guard let token = self.latest.withLock({ $0 }), self.clock().wall < token.expiry else { return nil }
+        // RFC 7628, section 3.1.
+        return Array("n,,\u{1}auth=Bearer ".utf8) + token.text + [1, 1]
+    }
+
+    /// The first message of the client, with a new token if one is due. May block, so do not call it on an event loop.
     func message() throws(LoginFailure) -> [UInt8] {
-        let text = try self.state.withLock { state throws(LoginFailure) -> [UInt8] in
+        try self.state.withLock { state throws(LoginFailure) -> [UInt8] in
             self.refreshIfDue(&state)
-            guard let token = state.token, self.clock().wall < token.expiry else { throw state.failure }
-            return token.text
+            guard let message = self.readyMessage else { throw state.failure }
+            return message
         }
-        return Array("n,,\u{1}auth=Bearer ".utf8) + text + [1, 1]
     }
 
     private func refreshIfDue(_ state: inout State) {
         let now = self.clock()
-        if let token = state.token, now.wall < token.refresh { return }
+        if let token = self.latest.withLock({ $0 }), now.wall < token.refresh { return }
         guard now.monotonic >= state.nextAttempt else { return }
         do throws(LoginFailure) {
-            state = State(token: try Self.token(try self.retrieve(), now: now.wall))
+            let token = try Self.token(try self.retrieve(), now: now.wall)
+            self.latest.withLock { $0 = token }
+            state = State()
         } catch {
             state.failure = error
             state.nextAttempt = self.clock().monotonic + Self.retryInterval

@@ -62,7 +62,7 @@ package final class ClientLogin: Sendable, CustomStringConvertible {
         case .kerberos(let login):
             return ClientExchange(state: .kerberos(KerberosClient(login, host: host)))
         case .bearer(let login):
-            return ClientExchange(state: .bearer(login))
+            return ClientExchange(state: login.readyMessage.map { .bearerMessage($0) } ?? .bearer(login))
         case .bearerMessage(let message):
             return ClientExchange(state: .bearerMessage(message))
         case .password(let password):
