@@ -14,12 +14,18 @@ package enum FreedMemory {
     package static func trim() { apus_trim_heap() }
 }
 
-/// Decides when free pages of the heap are returned to the system: whenever the process has grown by `growthMin`.
+/// Decides when free pages of the heap are returned to the system: whenever the process has grown by `growthMin`, and
+/// when a smaller growth has come to an end.
 package struct HeapTrimming {
-    package static let growthMin = 16 << 20
+    package static let growthMin = 32 << 20
+    /// The growth that is enough after `steadyChecksMin` checks without much change.
+    package static let steadyGrowthMin = 4 << 20
+    package static let steadyChecksMin = 5
 
     /// The resident memory after the last time, or less.
     private var base: Int
+    /// The memory when it last changed much, and the number of checks since.
+    private var steady = (bytes: 0, checks: 0)
 
     /// - Parameter residentBytes: the current memory of the process.
     package init(residentBytes: Int) {
@@ -28,7 +34,10 @@ package struct HeapTrimming {
 
     package mutating func isDue(residentBytes: Int) -> Bool {
         self.base = min(self.base, residentBytes)
-        return residentBytes - self.base >= Self.growthMin
+        let isSteady = abs(residentBytes - self.steady.bytes) < Self.steadyGrowthMin
+        self.steady = isSteady ? (self.steady.bytes, self.steady.checks + 1) : (residentBytes, 0)
+        let growthMin = self.steady.checks == Self.steadyChecksMin ? Self.steadyGrowthMin : Self.growthMin
+        return residentBytes - self.base >= growthMin
     }
 
     /// The pages were returned. Memory that is still in use does not count as growth any more.

@@ -63,8 +63,14 @@ public final class OpenFileCache: Sendable {
 /// Any thread may use it. Its path changes only through `rename(to:)`.
 public final class FileSlot: Sendable {
     private struct State {
-        var path: String
+        /// The path in two parts. The files of a segment share the memory of the first one.
+        var parts: (stem: String, ending: String)
         var file: OpenFile?
+
+        var path: String {
+            get { self.parts.ending.isEmpty ? self.parts.stem : self.parts.stem + self.parts.ending }
+            set { self.parts = (newValue, "") }
+        }
     }
 
     private let cache: OpenFileCache
@@ -75,9 +81,11 @@ public final class FileSlot: Sendable {
     let cacheIndex = Atomic(-1)
 
     /// Creates a slot for an existing file, or for one that `create` will create.
-    public init(path: String, cache: OpenFileCache) {
+    ///
+    /// - Parameter ending: appended to `path`.
+    public init(path: String, ending: String = "", cache: OpenFileCache) {
         self.cache = cache
-        self.state = Mutex(State(path: path, file: nil))
+        self.state = Mutex(State(parts: (path, ending), file: nil))
     }
 
     /// The open file, for reading and writing. Opened if needed, and open as long as it is referenced.

@@ -47,6 +47,13 @@ struct FreedMemoryTests {
         }
     }
 
+    @Test("The heap is trimmed once when a small growth has ended")
+    func steadyGrowth() {
+        var trimming = HeapTrimming(residentBytes: 0)
+        let due = (0..<20).filter { _ in trimming.isDue(residentBytes: HeapTrimming.steadyGrowthMin) }
+        #expect(due == [HeapTrimming.steadyChecksMin])
+    }
+
     @Test("The heap is trimmed whenever the process has grown, and memory in use counts once")
     func growth() {
         let growth = HeapTrimming.growthMin

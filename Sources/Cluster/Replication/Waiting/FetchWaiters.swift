@@ -51,11 +51,13 @@ package struct FetchWaiters: Equatable, Sendable {
     }
 
     private static var furthest: Offset { Offset(rawValue: .max) }
+    /// Shared by all partitions for which no fetch has waited yet.
+    private static let emptyQueues = [Queue(), Queue(), Queue()]
 
     private var slots: [Slot] = []
     private var free: [Int32] = []
     /// The queues by the raw value of `FetchIsolation`.
-    private var queues = [Queue(), Queue(), Queue()]
+    private var queues = FetchWaiters.emptyQueues
 
     package init() {}
 

@@ -31,17 +31,16 @@ final class TopicPolicies: Sendable {
         let values = TopicConfiguration(layers: layers, overrides: image.configuration(of: .topic(topic)))
         var log = Self.log(values)
         log.producerIDExpirationMilliseconds = DynamicBrokerConfiguration(layers).producerExpiration.milliseconds
-        var policy = TopicPolicy(
+        let broker = self.configuration.nodeID
+        return TopicPolicy(
             log: log,
             replica: ReplicaPolicy(
                 lagTimeMax: self.configuration.replication.lagTimeMax,
                 minInSyncReplicas: max(1, values.minInsyncReplicas)),
             validation: BatchValidator(rules: Self.rules(values)),
-            verifiesTransactions: self.verifiesTransactions(image))
-        let broker = self.configuration.nodeID
-        policy.throttledAsLeader = ThrottledPartitions(values.leaderThrottledReplicas, broker: broker)
-        policy.throttledAsFollower = ThrottledPartitions(values.followerThrottledReplicas, broker: broker)
-        return policy
+            verifiesTransactions: self.verifiesTransactions(image),
+            throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
+            throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker))
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

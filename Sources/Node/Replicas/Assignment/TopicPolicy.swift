@@ -4,26 +4,29 @@ package import LogStorage
 package import Quotas
 package import Replication
 
-/// The configuration of a topic as its partitions on this broker use it.
-package struct TopicPolicy: Sendable {
-    package var log: LogStorage.LogConfiguration
-    package var replica: ReplicaPolicy
+/// The configuration of a topic as its partitions on this broker use it. They share one object.
+package final class TopicPolicy: Sendable {
+    package let log: LogStorage.LogConfiguration
+    package let replica: ReplicaPolicy
     /// The validation rules for produced batches.
-    package var validation: BatchValidator
+    package let validation: BatchValidator
     /// `transaction.partition.verification.enable`
-    package var verifiesTransactions: Bool
+    package let verifiesTransactions: Bool
     /// `leader.replication.throttled.replicas`
-    package var throttledAsLeader = ThrottledPartitions()
+    package let throttledAsLeader: ThrottledPartitions
     /// `follower.replication.throttled.replicas`
-    package var throttledAsFollower = ThrottledPartitions()
+    package let throttledAsFollower: ThrottledPartitions
 
     package init(
         log: LogStorage.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
-        verifiesTransactions: Bool = true
+        verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
+        throttledAsFollower: ThrottledPartitions = ThrottledPartitions()
     ) {
         self.log = log
         self.replica = replica
         self.validation = validation
         self.verifiesTransactions = verifiesTransactions
+        self.throttledAsLeader = throttledAsLeader
+        self.throttledAsFollower = throttledAsFollower
     }
 }

@@ -42,8 +42,9 @@ final class LogSegment {
         folder: String, baseOffset: Offset, size: Int, created: Timestamp, rollJitter: Int64, cache: OpenFileCache,
         suffix: String = ""
     ) {
+        let stem = [folder, SegmentFileName.digits(baseOffset)].joined(separator: "/")
         func slot(_ kind: SegmentFileName.Kind) -> FileSlot {
-            FileSlot(path: "\(folder)/\(SegmentFileName.name(baseOffset, kind))\(suffix)", cache: cache)
+            FileSlot(path: stem, ending: ".\(kind.rawValue)\(suffix)", cache: cache)
         }
         self.baseOffset = baseOffset
         self.log = slot(.log)
