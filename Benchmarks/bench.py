@@ -25,7 +25,7 @@ from harness.cluster import Cluster, touch_memory  # noqa: E402
 
 ROOT = Path(__file__).resolve().parent.parent
 
-#: The measurements that run without `--only`.
+#: The basic measurements. Without `--only`, these and those of `SCALE` run.
 USUAL = ["start", "idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency", "neighbour", "failover"]
 #: Those with many partitions or many clients: `--only scale`.
 SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "gzip"]
@@ -90,7 +90,8 @@ def measure(kind, make, plan, wanted):
         with make() as cluster:
             cluster.format()
             cluster.start()
-            taken, rate = traffic.beside_a_neighbour(cluster, plan.neighbour_seconds)
+            taken, rate, found["neighbour-shrinks"] = traffic.beside_a_neighbour(cluster, plan.neighbour_seconds)
+            found["neighbour-time"] = 1000 / rate
             found["neighbour"] = taken[int(len(taken) * 0.99)]
             say(f"{kind}: beside {rate:.0f} MB/s: p50 {taken[len(taken) // 2]:.0f} ms, p99 {found['neighbour']:.0f} ms, "
                 f"longest {taken[-1]:.0f} ms")
@@ -215,7 +216,7 @@ def main():
     parser.add_argument("--kafka", default=ROOT.parent / "shared/kafka", help="a folder with bin/kafka")
     parser.add_argument("--no-kafka", action="store_true")
     parser.add_argument("--quick", action="store_true", help="use small loads to test the harness")
-    parser.add_argument("--only", default=",".join(USUAL), help=f"measurements, or groups of them: {', '.join(GROUPS)}")
+    parser.add_argument("--only", default=",".join(USUAL + SCALE), help=f"measurements, or groups of them: {', '.join(GROUPS)}")
     parser.add_argument("--alone", default=",".join(SLOW), help="measurements that are not repeated with Kafka")
     parser.add_argument("--output", help="also write the table to this file")
     options = parser.parse_args()

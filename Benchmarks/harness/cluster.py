@@ -23,13 +23,14 @@ def free_ports(count):
     return ports
 
 
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 
 
 class Cluster:
     """Formats, starts, kills and stops three nodes, and measures their processes.
 
-    In a secured cluster, all traffic uses TLS and SCRAM, and the nodes have ACLs."""
+    In a secured cluster, all traffic uses TLS and SASL, and the nodes have ACLs."""
 
     def __init__(self, name, program, directory, environment=None, secured=False, extra=""):
         self.name = name
@@ -77,10 +78,14 @@ class Cluster:
             f"listeners={advertised},CONTROLLER://127.0.0.1:{self.controller[node]}", f"advertised.listeners={advertised}",
             "listener.security.protocol.map=CLIENTS:SASL_SSL,INTERNAL:SASL_SSL,CONTROLLER:SASL_SSL,LOGINS:SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",
-            "sasl.mechanism.controller.protocol=SCRAM-SHA-512", "ssl.keystore.type=PEM",
+            "sasl.mechanism.controller.protocol=PLAIN", "ssl.keystore.type=PEM",
             f"ssl.keystore.location={self.identity}", "ssl.truststore.type=PEM", f"ssl.truststore.location={certificate}",
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:node;User:client"]
-        for listener in ("internal", "controller"):
+        # Kafka's controllers cannot use SCRAM with each other.
+        lines += ["listener.name.controller.sasl.enabled.mechanisms=PLAIN",
+                  f"listener.name.controller.plain.sasl.jaas.config={PLAIN} "
+                  'username="node" password="node-password" user_node="node-password";']
+        for listener in ("clients", "internal", "logins"):
             lines.append(f"listener.name.{listener}.scram-sha-512.sasl.jaas.config={SCRAM} "
                          'username="node" password="node-password";')
         return "\n".join(lines) + "\n"
@@ -137,16 +142,9 @@ transaction.state.log.min.isr=2
         self.processes[node].wait()
 
     def stop(self):
-        for process in self.processes.values():
-            if process.poll() is None:
-                process.terminate()
-        deadline = time.monotonic() + 20
-        for process in self.processes.values():
-            try:
-                process.wait(max(0.1, deadline - time.monotonic()))
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+        """The files will be deleted, so a clean shutdown would only take time."""
+        for node in self.processes:
+            self.kill(node)
         self.processes.clear()
 
     def __enter__(self):

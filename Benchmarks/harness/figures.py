@@ -20,7 +20,7 @@ class Figure:
 
     def bar(self):
         bars = [] if self.most is None else [f"{'<=' if self.inclusive else '<'} {self.most:g} {self.unit}".rstrip()]
-        return " and ".join(bars + ([] if self.share is None else [f"<= {self.share:.2g} of Kafka"]))
+        return " and ".join(bars + ([] if self.share is None else [f"<= {round(self.share, 2):g} of Kafka"]))
 
     def is_met(self, ours, kafka):
         met = self.most is None or (ours <= self.most if self.inclusive else ours < self.most)
@@ -37,6 +37,8 @@ FIGURES = [
     Figure("fetch-cpu", "fetch: CPU of all brokers", "s/GB", 2, 0.33, 0.8),
     Figure("latency", "produce p99, acks=all, 20 MB/s", "ms", 1, 8, 0.5, inclusive=False),
     Figure("neighbour", "p99 at 1 MB/s beside a producer at full speed", "ms", 0, 5000, 0.5),
+    Figure("neighbour-shrinks", "the same: checks that found a fenced broker or a shrunk ISR", "", 0, 0),
+    Figure("neighbour-time", "the same: the time that the producer at full speed needs", "s/GB", 1, None, 1.05),
     Figure("idle-memory", "resident memory of a node, idle", "MB", 0, 40),
     Figure("loaded-memory", "resident memory of a node, after 6 GB", "MB", 0, 120),
     Figure("start", "start to the first acknowledged record", "s", 2, 0.6, inclusive=False),

@@ -122,17 +122,28 @@ def produce_for(bootstrap, topic, partitions, seconds):
 
 
 def beside_a_neighbour(cluster, seconds):
-    """Latencies of a client at 1 MB/s while another process produces to another topic at full speed, and the MB/s of
-    that process.
+    """Latencies of a client at 1 MB/s while another process produces to another topic at full speed, the MB/s of that
+    process, and how often a replica was missing from an ISR. A fenced broker is missing from all of them.
     """
     create_topic(cluster, "light", 6)
     create_topic(cluster, "heavy", 6)
     program = (f"from harness import traffic; traffic.produce_for({cluster.bootstrap!r}, 'heavy', 6, {seconds + 10})")
     heavy = subprocess.Popen(
         [sys.executable, "-c", program], cwd=Path(__file__).parent.parent, stdout=subprocess.PIPE, text=True)
+    client, shrunk = admin(cluster), []
+
+    def watch():
+        while heavy.poll() is None:
+            topics = client.list_topics(timeout=30).topics.values()
+            shrunk.append(any(len(each.isrs) < 3 for topic in topics for each in topic.partitions.values()))
+            time.sleep(0.1)
+
+    watcher = threading.Thread(target=watch)
+    watcher.start()
     taken = latencies(cluster, "light", 6, seconds, rate=1000, warm_up=5)
     rates = [int(rate) for rate in heavy.communicate()[0].split()]
-    return taken, sum(rates) / len(rates)
+    watcher.join()
+    return taken, sum(rates) / len(rates), sum(shrunk)
 
 
 def latencies(cluster, topic, partitions, seconds, rate=20_000, warm_up=8):
