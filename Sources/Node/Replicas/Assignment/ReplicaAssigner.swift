@@ -57,11 +57,14 @@ package final class ReplicaAssigner: Sendable {
                 self.remove(partition)
             }
         }
-        self.openFound(delta.changedPartitions, image)
-        for id in delta.changedPartitions.sorted() { self.apply(id, image) }
+        let changed = delta.changedPartitions.sorted()
+        if self.store.hasUntouchedLogs { self.openFound(changed, image) }
+        var round = Round(image)
+        for id in changed { self.apply(id, &round) }
+        self.moveFetchers(round)
         self.applyConfigurations(delta.changedConfigurations, image)
-        self.applyBrokers(delta.changedBrokers.sorted(), image)
-        self.tellPlacements(of: delta.changedPartitions, image)
+        self.applyBrokers(delta.changedBrokers.sorted(), round)
+        self.tellPlacements(round)
         if !self.retired.isEmpty {
             // The replica of an existing topic may return, even to another log directory. Its old log must not.
             self.store.synchronize(self.retired.filter { image.topic(id: $0.topicID) != nil })
@@ -71,20 +74,27 @@ package final class ReplicaAssigner: Sendable {
     }
 
     /// Reports the log directories of replicas to the controller if the metadata contains others (KIP-858).
-    private func tellPlacements(of partitions: Set<TopicIDPartition>, _ image: MetadataImage) {
-        guard (image.metadataVersion ?? .oldest) >= .directoryAssignment else { return }
+    private func tellPlacements(_ round: Round) {
+        guard (round.image.metadataVersion ?? .oldest) >= .directoryAssignment else { return }
         var misplaced: [DirectoryAssignments.Assignment] = []
         var settled: [TopicIDPartition] = []
-        for id in partitions.sorted() {
+        for (id, expected) in round.directories {
             guard let directory = self.store.directoryID(of: id), !self.store.isFailed(id) else { continue }
-            if image.topic(id: id.topicID)?[id.partition]?.directory(of: self.localID) == directory {
-                settled.append(id)
-            } else {
-                misplaced.append(.init(id, directory))
-            }
+            if directory == expected { settled.append(id) } else { misplaced.append(.init(id, directory)) }
         }
         self.placements.settle(settled)
         self.placements.place(misplaced)
+    }
+
+    /// Fetchers learn all new leaders in a short time, so that few requests contain them all.
+    private func moveFetchers(_ round: Round) {
+        for (partition, leader, epoch) in round.leaders {
+            if leader == self.localID || leader == .none {
+                self.fetchers.stopFetching(partition.id)
+            } else {
+                self.fetchers.fetch(partition, from: leader, leaderEpoch: epoch, image: round.image)
+            }
+        }
     }
 
     /// Stops the replicas in failed log directories. They reject all further requests.
@@ -110,8 +120,8 @@ package final class ReplicaAssigner: Sendable {
 
     // MARK: - Partitions
 
-    private func apply(_ id: TopicIDPartition, _ image: MetadataImage) {
-        guard let topic = image.topic(id: id.topicID), let state = topic[id.partition],
+    private func apply(_ id: TopicIDPartition, _ round: inout Round) {
+        guard let topic = round.image.topic(id: id.topicID), let state = topic[id.partition],
             state.replicas.contains(self.localID)
         else {
             // In a large cluster most partitions are on other brokers, so this must not search all replicas.
@@ -120,8 +130,9 @@ package final class ReplicaAssigner: Sendable {
         }
         do throws(LogError) {
             let known = self.services.replicas[id]
-            let partition = if let known { known } else { try self.openInService(id, topic, state, image) }
-            if !self.store.isFailed(id) { self.assign(partition, state, image) }
+            let partition = if let known { known } else { try self.openInService(id, topic, state, round.image) }
+            round.directories.append((id, state.directory(of: self.localID)))
+            if !self.store.isFailed(id) { self.assign(partition, state, &round) }
         } catch {
             self.services.log.error(
                 "cannot open log",
@@ -166,9 +177,9 @@ package final class ReplicaAssigner: Sendable {
 
     /// Opens the existing logs in parallel (`num.recovery.threads.per.data.dir`), because after a crash each of them
     /// must be read from its recovery point.
-    private func openFound(_ ids: Set<TopicIDPartition>, _ image: MetadataImage) {
+    private func openFound(_ ids: [TopicIDPartition], _ image: MetadataImage) {
         var found: [[FoundLog]] = Array(repeating: [], count: self.store.directories.count)
-        for id in ids.sorted() where self.services.replicas[id] == nil {
+        for id in ids where self.services.replicas[id] == nil {
             guard let topic = image.topic(id: id.topicID), let state = topic[id.partition],
                 state.replicas.contains(self.localID)
             else { continue }
@@ -195,13 +206,12 @@ package final class ReplicaAssigner: Sendable {
         let seed: UInt64
     }
 
-    private func assign(_ partition: Partition, _ state: PartitionState, _ image: MetadataImage) {
+    private func assign(_ partition: Partition, _ state: PartitionState, _ round: inout Round) {
         let assignment = PartitionAssignment(
             leader: state.leader, leaderEpoch: state.leaderEpoch, partitionEpoch: state.partitionEpoch,
             replicas: state.replicas, isr: state.isr,
             recoveryState: state.leaderRecoveryState)
-        var brokers = state.replicas.map { Self.status(of: $0, in: state, image) }
-        if !state.replicas.contains(self.localID) { brokers.append(Self.status(of: self.localID, in: state, image)) }
+        let brokers = state.replicas.map { round.status(of: $0, in: state) }
         let outcome = partition.apply(assignment, brokers: brokers, now: self.loop.clock.monotonic)
         guard outcome == .newEpoch else { return }
         self.observers[partition.topicPartition.topic]?.leadershipChanged(
@@ -213,11 +223,7 @@ package final class ReplicaAssigner: Sendable {
                 "partition": LogValue(partition.topicPartition), "leader": LogValue(state.leader),
                 "epoch": LogValue(state.leaderEpoch),
             ])
-        if state.leader == self.localID || state.leader == .none {
-            self.fetchers.stopFetching(partition.id)
-        } else {
-            self.fetchers.fetch(partition, from: state.leader, leaderEpoch: state.leaderEpoch, image: image)
-        }
+        round.leaders.append((partition, state.leader, state.leaderEpoch))
     }
 
     private func remove(_ partition: Partition) {
@@ -261,26 +267,50 @@ package final class ReplicaAssigner: Sendable {
         }
     }
 
-    private func applyBrokers(_ changed: [NodeID], _ image: MetadataImage) {
+    private func applyBrokers(_ changed: [NodeID], _ round: Round) {
         guard !changed.isEmpty else { return }
-        for partition in self.services.replicas.all {
-            let state = image.partition(partition.id)
+        // Only leaders keep the status of other brokers.
+        let concernsAll = changed.contains(self.localID)
+        for partition in self.services.replicas.all where concernsAll || partition.isLeader {
+            let state = round.image.partition(partition.id)
             for broker in changed {
-                partition.brokerChanged(
-                    Self.status(of: broker, in: state, image), now: self.loop.clock.monotonic)
+                partition.brokerChanged(round.status(of: broker, in: state), now: self.loop.clock.monotonic)
             }
         }
+    }
+}
+
+/// What the partitions of one metadata publication share, and what remains to be done when all of them are applied. When a
+/// broker fails, there may be ten thousands of them.
+private struct Round {
+    /// A registration that can be looked up without copying it.
+    private final class Broker {
+        let registration: BrokerRegistration
+
+        init(_ registration: BrokerRegistration) {
+            self.registration = registration
+        }
+    }
+
+    let image: MetadataImage
+    private let brokers: [NodeID: Broker]
+    /// The partitions with a new leader epoch.
+    var leaders: [(partition: Partition, leader: NodeID, epoch: LeaderEpoch)] = []
+    /// The log directories of the changed replicas according to the metadata.
+    var directories: [(TopicIDPartition, KafkaUUID?)] = []
+
+    init(_ image: MetadataImage) {
+        self.image = image
+        self.brokers = image.brokers.mapValues(Broker.init)
     }
 
     /// The status of a broker for one partition. If the replica's log directory is offline, the replica cannot join the
     /// ISR, and the leader must not wait for it.
-    private static func status(
-        of broker: NodeID, in partition: PartitionState?, _ image: MetadataImage
-    ) -> BrokerStatus {
-        guard let registration = image.brokers[broker] else { return BrokerStatus(id: broker, epoch: nil) }
-        let isOffline = partition?.directory(of: broker).map { !registration.hasOnlineDirectory($0) } ?? false
+    func status(of id: NodeID, in partition: PartitionState?) -> BrokerStatus {
+        guard let broker = self.brokers[id] else { return BrokerStatus(id: id, epoch: nil) }
+        let isOffline = partition?.directory(of: id).map { !broker.registration.hasOnlineDirectory($0) } ?? false
         return BrokerStatus(
-            id: broker, epoch: registration.epoch, isFenced: registration.isFenced || isOffline,
-            isShuttingDown: registration.isInControlledShutdown)
+            id: id, epoch: broker.registration.epoch, isFenced: broker.registration.isFenced || isOffline,
+            isShuttingDown: broker.registration.isInControlledShutdown)
     }
 }

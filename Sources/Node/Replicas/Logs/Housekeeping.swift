@@ -13,7 +13,9 @@ package final class Housekeeping: Sendable {
     private let store: LogStore
     private let cleaner: LogCleaner
     // Unsafe, all three: only the storage loop accesses them, in its timers and in functions that assert it.
-    private nonisolated(unsafe) var lastCheckpoints: (partitions: [Partition], points: [PartitionCheckpoint]) = ([], [])
+    private nonisolated(unsafe) var lastCheckpoints = (
+        partitions: [Partition](), points: [PartitionCheckpoint](), changes: 0
+    )
     /// When the replicas with `flush.ms` were last flushed, or first checked.
     private nonisolated(unsafe) var lastFlushes: [TopicIDPartition: Instant] = [:]
     private nonisolated(unsafe) var isStopped = false
@@ -70,13 +72,14 @@ package final class Housekeeping: Sendable {
     /// Writes the checkpoint files if the values have changed, so that an idle broker does not write to the disk.
     func checkpoint() {
         self.loop.assertInEventLoop()
+        let changes = self.services.replicas.changes
         let partitions = self.services.replicas.all
         let points = partitions.map(\.checkpoint)
         let last = self.lastCheckpoints
-        guard points != last.points || !partitions.elementsEqual(last.partitions, by: ===) else { return }
+        guard points != last.points || changes != last.changes else { return }
         do {
             try self.store.writeCheckpoints(partitions)
-            self.lastCheckpoints = (partitions, points)
+            self.lastCheckpoints = (partitions, points, changes)
         } catch {
             self.services.log.error("cannot write checkpoint files", ["error": LogValue(error)])
             self.services.storageWork.failures.report(nil)

@@ -196,6 +196,9 @@ package final class LogStore: Sendable {
         return (open.isEmpty ? living : open).min { counts[$0] < counts[$1] } ?? 0
     }
 
+    /// Whether a log that was found at the start was neither opened nor renamed since.
+    var hasUntouchedLogs: Bool { self.untouched.withLock { $0.contains { !$0.isEmpty } } }
+
     /// The index of the log directory in which the partition's log was found at the start; nil if there was none or if
     /// it was opened or renamed since.
     func foundDirectory(of name: TopicPartition, topicID: TopicID) -> Int? {
@@ -335,7 +338,7 @@ extension LogStore {
 
     /// Whether the replica is in a failed log directory.
     func isFailed(_ id: TopicIDPartition) -> Bool {
-        guard let index = self.places.withLock({ $0[id] }) else { return false }
+        guard !self.failed.withLock({ $0.isEmpty }), let index = self.places.withLock({ $0[id] }) else { return false }
         return self.isFailed(directory: index)
     }
 

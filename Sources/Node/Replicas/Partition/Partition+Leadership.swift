@@ -28,6 +28,8 @@ extension Partition {
         }
     }
 
+    var isLeader: Bool { self.withState { $0.replica.isLeader } }
+
     func brokerChanged(_ status: BrokerStatus, now: Instant) {
         self.change { state, effects in state.replica.brokerChanged(status, now: now, effects: &effects) }
     }
