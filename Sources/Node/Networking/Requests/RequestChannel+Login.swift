@@ -13,7 +13,7 @@ extension RequestChannel {
     func logIn(_ login: ClientLogin) {
         var handshake = SaslHandshakeRequest()
         handshake.mechanism = login.mechanism.rawValue
-        self.transmit(handshake, version: 1, timeout: self.configuration.connectMax) { [weak self] result in
+        self.transmit(handshake, version: 1, timeout: self.setupTimeout) { [weak self] result in
             switch result {
             case .failure(.disconnected): return
             case .failure(let error): self?.fail("\(error)")
@@ -60,7 +60,7 @@ extension RequestChannel {
         }
         var request = SaslAuthenticateRequest()
         request.authBytes = ByteSlice(token)
-        self.transmit(request, version: version, timeout: self.configuration.connectMax) { [weak self] result in
+        self.transmit(request, version: version, timeout: self.setupTimeout) { [weak self] result in
             switch result {
             case .failure(.disconnected): return
             case .failure(let error): self?.fail("\(error)")

@@ -85,13 +85,16 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
         self.observer = observer
     }
 
+    /// The timeout for each step of opening a connection, including versions and login. It grows after failures.
+    var setupTimeout: Interval { self.configuration.connectMax(afterFailures: self.backoff.failures) }
+
     /// Starts to connect.
     package func open() {
         self.loop.assertInEventLoop()
         guard self.connection == nil, !self.isClosed else { return }
         self.retry = nil
         var configuration = self.configuration
-        configuration.connectMax = configuration.connectMax(afterFailures: self.backoff.failures)
+        configuration.connectMax = self.setupTimeout
         self.connection = OutgoingConnection.connect(
             configuration, network: self.network, loop: self.loop, handler: self)
     }
@@ -250,7 +253,7 @@ extension RequestChannel {
         var query = ApiVersionsRequest()
         query.clientSoftwareName = "apus"
         query.clientSoftwareVersion = ApusVersion.current
-        self.transmit(query, version: 4, timeout: self.configuration.connectMax) { [weak self] result in
+        self.transmit(query, version: 4, timeout: self.setupTimeout) { [weak self] result in
             switch result {
             // Peers that do not know the version respond with this error in version 0 (KIP-511).
             case .failure(.malformedAnswer): self?.askInFirstVersion()
@@ -261,7 +264,7 @@ extension RequestChannel {
     }
 
     private func askInFirstVersion() {
-        self.transmit(ApiVersionsRequest(), version: 0, timeout: self.configuration.connectMax) { [weak self] result in
+        self.transmit(ApiVersionsRequest(), version: 0, timeout: self.setupTimeout) { [weak self] result in
             self?.learned(result)
         }
     }
