@@ -59,7 +59,6 @@ struct BearerConfiguration {
     private func signedRules() throws(StartError) -> BearerRules {
         var rules = BearerRules(.required(try self.keySource()))
         rules.subjectClaim = self["sasl.oauthbearer.sub.claim.name"] ?? "sub"
-        rules.scopeClaim = self["sasl.oauthbearer.scope.claim.name"] ?? "scope"
         rules.issuer = self["sasl.oauthbearer.expected.issuer"]
         rules.audiences = (self["sasl.oauthbearer.expected.audience"] ?? "").split(separator: ",")
             .map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
