@@ -1,8 +1,11 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import Raft
+import Replicas
 import Simulation
 import Testing
+
+@testable import Broker
 
 /// Settings whose effect needs several nodes.
 @Suite struct ClusterSettingsTests {
@@ -14,6 +17,24 @@ import Testing
 
         var image: MetadataImage? { self.cluster.node(1).node?.metadata.image }
         var leader: NodeID { self.image?.topic(named: "numbers")?[0]?.leader ?? NodeID.none }
+        var controller: SimulatedNode { self.cluster.node(1) }
+        var follower: SimulatedNode { self.cluster.node(self.leader == 2 ? 3 : 2) }
+
+        func delay(from sender: SimulatedNode, to receiver: SimulatedNode, by latency: Interval) {
+            self.world.network.changeLink(from: sender.machine, to: receiver.machine) { $0.latency = latency }
+        }
+
+        /// Runs for `interval` and returns how often `value` has changed.
+        func changeCount<Value: Equatable>(within interval: Interval, of value: () -> Value) -> Int {
+            var (last, count) = (value(), 0)
+            _ = self.world.run(atMost: interval) {
+                let current = value()
+                if current != last { count += 1 }
+                last = current
+                return false
+            }
+            return count
+        }
     }
 
     /// Calls `body` with a running cluster and the leader of its partition.
@@ -83,5 +104,116 @@ import Testing
             cluster.nodes.contains { $0.id != leader.id && $0.node?.quorum.leader == $0.id }
         }
         #expect(hasSuccessor == isReplaced)
+    }
+}
+
+// MARK: Timeouts
+
+extension ClusterSettingsTests {
+    @Test(
+        "A broker joins over a slow link if its timeouts are long enough",
+        arguments: ["controller.socket.timeout.ms", "socket.connection.setup.timeout.max.ms"], [50, 1000])
+    func slowController(key: String, timeoutMs: Int) throws {
+        try self.run([key: "\(timeoutMs)", "socket.connection.setup.timeout.ms": "50"]) { scene, broker in
+            broker.kill()
+            scene.delay(from: scene.controller, to: broker, by: .milliseconds(100))
+            broker.start()
+            #expect(scene.world.run(atMost: .seconds(15)) { scene.cluster.isWhole } == (timeoutMs > 100))
+        }
+    }
+
+    @Test(
+        "replica.socket.timeout.ms limits how long a follower waits for a response",
+        arguments: [("100", false), ("30000", true)])
+    func replicaTimeout(timeout: String, isCopied: Bool) throws {
+        try self.run(["replica.socket.timeout.ms": timeout, "replica.fetch.wait.max.ms": "100"]) { scene, leader in
+            let replica = scene.follower.node?.replicas.first
+            scene.delay(from: leader, to: scene.follower, by: .milliseconds(300))
+            scene.client.write(1, to: "numbers")
+            #expect(scene.world.run(atMost: .seconds(3)) { replica?.figures.logEndOffset == 1 } == isCopied)
+        }
+    }
+
+    @Test(
+        "A broker ends if it cannot report a failed directory within log.dir.failure.timeout.ms",
+        arguments: [("1000", false, true), ("30000", false, false), ("1000", true, false)])
+    func directoryFailure(timeout: String, canReport: Bool, ends: Bool) throws {
+        try self.run(["log.dir.failure.timeout.ms": timeout, "log.dirs": "/one,/two"]) { scene, leader in
+            if !canReport { scene.controller.pause() }
+            for replica in leader.node?.replicas ?? [] {
+                leader.node?.parts.broker?.services.replication.storageWork.failures.report(replica)
+            }
+            #expect(scene.world.run(atMost: .seconds(3)) { !leader.isRunning } == ends)
+        }
+    }
+
+    @Test(
+        "controller.quorum.retry.backoff.ms delays the next request after a failure",
+        arguments: [("20", true), ("20000", false)])
+    func quorumRetryBackoff(backoff: String, isQuick: Bool) throws {
+        try self.run([:]) { scene, broker in
+            scene.controller.kill()
+            broker.kill()
+            broker.overrides = ["controller.quorum.retry.backoff.ms": backoff]
+            broker.start()
+            scene.world.run(for: .seconds(6))
+            let end = broker.node?.quorum.logEndOffset
+            scene.controller.start()
+            #expect(scene.world.run(atMost: .seconds(3)) { broker.node?.quorum.logEndOffset != end } == isQuick)
+        }
+    }
+}
+
+// MARK: Sizes of responses
+
+extension ClusterSettingsTests {
+    @Test(
+        "A follower catches up in steps of replica.fetch.response.max.bytes",
+        arguments: [("1", 10), ("100000", 1)])
+    func replicaResponseSize(size: String, stepCount: Int) throws {
+        try self.run(["replica.fetch.response.max.bytes": size]) { scene, _ in
+            let follower = scene.follower
+            follower.kill()
+            scene.client.write(10, to: "numbers")
+            #expect(scene.world.run(atMost: .seconds(30)) { scene.client.acknowledged.count == 10 })
+            follower.start()
+            let count = scene.changeCount(within: .seconds(5)) {
+                follower.node?.replicas.first?.figures.logEndOffset ?? 0
+            }
+            #expect(count == stepCount)
+        }
+    }
+
+    @Test(
+        "The metadata log is copied in steps of controller.quorum.fetch.max.bytes",
+        arguments: [("1", 20..<100), ("100000", 1..<10)])
+    func quorumResponseSize(size: String, stepCounts: Range<Int>) throws {
+        try self.run(["controller.quorum.fetch.max.bytes": size]) { scene, broker in
+            broker.kill()
+            // An idle controller writes two batches per second.
+            scene.world.run(for: .seconds(12))
+            broker.start()
+            let count = scene.changeCount(within: .seconds(1)) { broker.node?.quorum.logEndOffset }
+            #expect(stepCounts.contains(count))
+        }
+    }
+
+    @Test(
+        "A snapshot is copied in steps of controller.quorum.fetch.snapshot.max.bytes",
+        arguments: [("4", false), ("100000", true)])
+    func snapshotResponseSize(size: String, isQuick: Bool) throws {
+        let settings = [
+            "controller.quorum.fetch.snapshot.max.bytes": size, "metadata.log.max.snapshot.interval.ms": "5000",
+            "metadata.max.retention.bytes": "1",
+        ]
+        try self.run(settings) { scene, broker in
+            let end = broker.node?.quorum.logEndOffset ?? 0
+            broker.kill()
+            #expect(scene.world.run(atMost: .seconds(30)) { (scene.controller.node?.quorum.logStartOffset ?? 0) > end })
+            broker.start()
+            let start = scene.world.now
+            #expect(scene.world.run(atMost: .seconds(3)) { (broker.node?.quorum.logEndOffset ?? 0) > end })
+            #expect((scene.world.now - start < .milliseconds(150)) == isQuick)
+        }
     }
 }

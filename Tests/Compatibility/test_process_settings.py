@@ -1,0 +1,140 @@
+"""Settings whose effect needs a real process: threads, sockets, directories, certificates and signed tokens."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import ssl
+import subprocess
+
+import pytest
+from confluent_kafka.admin import AdminClient, NewTopic
+
+from cluster import Cluster, create_topic, free_port, wait_until
+from test_logins import Raw
+from test_processes import Node, lead_or_none
+from test_sessions import HANDLER, Issuer
+from wire import ApiVersionsRequest, Wire
+
+needs_ss = pytest.mark.skipif(not shutil.which("ss"), reason="ss of iproute2 is not installed")
+
+
+@contextlib.contextmanager
+def serving(node):
+    node.start()
+    try:
+        wait_until(lambda: lead_or_none(node.port), 10, f"the node serves; see {node.folder}")
+        yield node
+    finally:
+        node.kill()
+
+
+def secured_node(apus, folder, protocol, lines):
+    """A node with a further listener on its port + 2."""
+    port = free_port()
+    return Node(apus, folder, port, [
+        f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},{protocol}://127.0.0.1:{port + 2}",
+        f"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{protocol}:{protocol}", *lines])
+
+
+@pytest.mark.parametrize("network, io", [(1, 5), (2, 3)])
+def test_the_numbers_of_threads_are_configured(apus, tmp_path, network, io):
+    def count(prefix):
+        found = 0
+        for name in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm"):
+            with contextlib.suppress(OSError):  # The thread may have ended.
+                found += name.read_text().startswith(prefix)
+        return found
+
+    with serving(Node(apus, tmp_path, free_port(), [f"num.network.threads={network}", f"num.io.threads={io}"])) as node:
+        assert (count("data-"), count("io-")) == (min(network, len(os.sched_getaffinity(0))), io)
+
+
+@pytest.mark.parametrize("has_log_dirs", [True, False])
+def test_log_dir_is_used_without_log_dirs(apus, tmp_path, has_log_dirs):
+    node = Node(apus, tmp_path, free_port(), [f"log.dir={tmp_path}/single"])
+    shutil.copytree(tmp_path / "data", tmp_path / "single")
+    if not has_log_dirs:
+        properties = tmp_path / "server.properties"
+        properties.write_text(re.sub(r"log\.dirs=.*\n", "", properties.read_text()))
+    with serving(node):
+        create_topic(AdminClient({"bootstrap.servers": f"127.0.0.1:{node.port}"}), NewTopic("placed", 1, 1))
+        [replica] = wait_until(lambda: list(tmp_path.glob("*/placed-0")), 10, "the replica has a folder")
+    assert replica.parent.name == ("data" if has_log_dirs else "single")
+
+
+def sockets(state, selection):
+    return subprocess.run(["ss", "-Htnm", "state", state, selection], check=True, capture_output=True, text=True).stdout
+
+
+def receive_buffers(selection):
+    """The requested sizes of the receive buffers of connections. Linux reports twice as much."""
+    return {int(size) // 2 for size in re.findall(r"\brb(\d+)", sockets("established", selection))}
+
+
+@needs_ss
+@pytest.mark.parametrize("backlog, size", [(17, 30_000), (90, 50_000)])
+def test_a_listener_has_the_configured_backlog_and_receive_buffer(apus, tmp_path, backlog, size):
+    lines = [f"socket.listen.backlog.size={backlog}", f"socket.receive.buffer.bytes={size}"]
+    with serving(Node(apus, tmp_path, free_port(), lines)) as node, Wire(node.port) as wire:
+        assert wire.ask(ApiVersionsRequest, 0).error_code == 0
+        assert sockets("listening", f"sport = :{node.port}").split()[1] == str(backlog)
+        assert receive_buffers(f"sport = :{node.port}") == {size}
+
+
+@needs_ss
+def test_each_follower_has_its_configured_receive_buffer(apus, tmp_path):
+    sizes = [20_000, 30_000, 50_000]
+    cluster = Cluster(apus, tmp_path / "cluster", free_port(),
+                      extra=lambda node: [f"replica.socket.receive.buffer.bytes={sizes[node]}"])
+    cluster.start()
+    try:
+        create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic("followed", 1, replica_assignment=[[0, 1, 2]]))
+        wait_until(lambda: receive_buffers(f"dport = :{cluster.port + 200}") == set(sizes[1:]), 5, "both followers fetch")
+    finally:
+        for node in range(3):
+            cluster.kill(node)
+
+
+@pytest.mark.parametrize("allowed", ["dn", "san"])
+@pytest.mark.parametrize("changed", ["dn", "san"])
+def test_a_certificate_is_replaced_if_its_change_is_allowed(apus, tmp_path, allowed, changed):
+    def install(dn="old", san="old"):
+        certificate = subprocess.run(
+            ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "next.pem",
+             "-subj", f"/CN={dn}", "-addext", f"subjectAltName=DNS:{san}"],
+            check=True, capture_output=True, text=True, cwd=tmp_path).stdout
+        store = tmp_path / "next.pem"
+        store.write_text(store.read_text() + certificate)
+        store.replace(tmp_path / "node.pem")
+        return certificate
+
+    old = install()
+    lines = ["ssl.keystore.type=PEM", f"ssl.keystore.location={tmp_path}/node.pem", f"ssl.allow.{allowed}.changes=true"]
+    with serving(secured_node(apus, tmp_path, "SSL", lines)) as node:
+        new = install(**{changed: "new"})
+        wait_until(lambda: re.search("reloaded keys|certificate not replaced", (tmp_path / "server.log").read_text()), 5,
+                   "the node reads the file")
+        assert ssl.get_server_certificate(("127.0.0.1", node.port + 2)) == (new if changed == allowed else old)
+
+
+@pytest.mark.parametrize("setting, accepted", [
+    ("clock.skew.seconds=30", {"usual"}), ("clock.skew.seconds=600", {"usual", "early"}), ("sub.claim.name=email", {"email"})])
+def test_settings_decide_which_signed_tokens_are_valid(apus, tmp_path, monkeypatch, setting, accepted):
+    def is_accepted(token):
+        raw = Raw(node.port + 2)
+        with raw.socket:
+            assert raw.handshake("OAUTHBEARER", 0)[0] == (7, 0)
+            raw.send(f"n,,\x01auth=Bearer {token}\x01\x01".encode())
+            return raw.receive() == b""
+
+    issuer = Issuer(tmp_path)
+    usual, expiry = issuer.token("alice", lifetime=600)
+    tokens = {"usual": usual, "early": issuer.token("alice", nbf=expiry - 300)[0], "email": issuer.token(None, email="alice")[0]}
+    monkeypatch.setenv("KAFKA_OPTS", f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{issuer.keys}")
+    lines = ["sasl.enabled.mechanisms=OAUTHBEARER", f"sasl.oauthbearer.{setting}", "sasl.oauthbearer.expected.audience=kafka",
+             f"listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class={HANDLER}",
+             f"sasl.oauthbearer.jwks.endpoint.url=file://{issuer.keys}"]
+    with serving(secured_node(apus, tmp_path, "SASL_PLAINTEXT", lines)) as node:
+        assert {name for name, token in tokens.items() if is_accepted(token)} == accepted
