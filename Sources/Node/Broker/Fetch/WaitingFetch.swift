@@ -132,10 +132,21 @@ final class WaitingFetch {
     /// Responds after `interval` with the data available then.
     private func schedule(after interval: Interval) {
         if let timer = self.timer { self.loop.loop.cancel(timer) }
-        self.timer = self.loop.loop.schedule(after: interval) {
+        let deadline = self.loop.loop.now + interval
+        self.timer = self.loop.loop.schedule(at: interval < Self.longWaitMin ? deadline : Self.rounded(deadline)) {
             self.timer = nil
             self.answerSoon()
         }
+    }
+
+    /// Longer waits end at multiples of `longWaitStep`, at most 2 % late, so that the loop wakes up once for many idle
+    /// consumers.
+    private static let longWaitMin = Interval.seconds(5)
+    private static let longWaitStep = Interval.milliseconds(100)
+
+    private static func rounded(_ deadline: Instant) -> Instant {
+        let step = Self.longWaitStep.nanoseconds
+        return deadline + Interval(nanoseconds: (step - deadline.nanoseconds % step) % step)
     }
 
     /// Responds with the data available now.
