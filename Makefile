@@ -96,7 +96,7 @@ bench-setup:
 	test -x $(BENCH_PYTHON) || python3 -m venv .local/bench
 	.local/bench/bin/pip install --quiet confluent-kafka
 
-## make bench    compare a cluster with Apache Kafka; takes 25 minutes
+## make bench    compare a cluster with Apache Kafka; takes 40 minutes
 bench: bench-setup release
 	$(SWIFT) build -c release --product transaction-load
 	$(BENCH_PYTHON) Benchmarks/bench.py

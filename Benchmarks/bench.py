@@ -115,14 +115,6 @@ def measure(kind, make, plan, wanted):
             say(f"{kind}: of {acknowledged} acknowledged: lost, duplicated, reordered, failed {violations}")
     if wanted & transactions.NAMES:
         transactions.measure(kind, make, plan.transactions, wanted, found, lambda text: say(f"{kind}: {text}"))
-    for name in sorted(wanted & set(SLOW), reverse=True):
-        with make() as cluster:
-            cluster.format()
-            cluster.start()
-            each = partitions.run(
-                cluster, plan.partitions[name], plan.partition_seconds, plan.latency_seconds, plan.partition_kills[kind],
-                plan.observe[kind] * 2, lambda text: say(f"{kind}: {text}"))
-            found.update({f"{name}-{key}": value for key, value in each.items()})
     if wanted & {"small-producers", "idle-consumers", "gzip"}:
         with make() as cluster:
             cluster.format()
@@ -131,6 +123,15 @@ def measure(kind, make, plan, wanted):
     for name, run in {**groups.MEASUREMENTS, **compaction.MEASUREMENTS}.items():
         if name in wanted:
             found |= run(make, kind, plan.is_quick, say)
+    # Last, because the system is busy for a while after so many files were deleted.
+    for name in sorted(wanted & set(SLOW), reverse=True):
+        with make() as cluster:
+            cluster.format()
+            cluster.start()
+            each = partitions.run(
+                cluster, plan.partitions[name], plan.partition_seconds, plan.latency_seconds, plan.partition_kills[kind],
+                plan.observe[kind] * 2, lambda text: say(f"{kind}: {text}"))
+            found.update({f"{name}-{key}": value for key, value in each.items()})
     return found
 
 
