@@ -1,7 +1,7 @@
 package import ApusCore
 
 /// Records that must be flushed before they are acknowledged, because of the topic's `flush.messages`.
-package struct FlushDebt: Equatable, Sendable {
+package struct DueFlush: Equatable, Sendable {
     /// The log is durable up to this offset. Records from here on are not acknowledged, and the high watermark stays at
     /// or below it.
     package var durableEnd: Offset
@@ -21,24 +21,24 @@ extension PartitionReplica {
     /// are not committed, even if all followers have them.
     package mutating func flushOwed(upTo endOffset: Offset) {
         precondition(endOffset >= self.log.endOffset, "the flush offset is below the log end offset")
-        self.flushDebt = FlushDebt(
-            durableEnd: self.flushDebt?.durableEnd ?? self.log.endOffset, endOffset: endOffset)
+        self.dueFlush = DueFlush(
+            durableEnd: self.dueFlush?.durableEnd ?? self.log.endOffset, endOffset: endOffset)
     }
 
     /// The log is durable up to `endOffset`. Completes the requests that waited for this.
     package mutating func flushed(upTo endOffset: Offset, now: Instant, effects: inout ReplicaEffects) {
-        guard let debt = self.flushDebt else { return }
-        self.flushDebt =
-            endOffset >= debt.endOffset
-            ? nil : FlushDebt(durableEnd: max(debt.durableEnd, endOffset), endOffset: debt.endOffset)
+        guard let due = self.dueFlush else { return }
+        self.dueFlush =
+            endOffset >= due.endOffset
+            ? nil : DueFlush(durableEnd: max(due.durableEnd, endOffset), endOffset: due.endOffset)
         self.flushWaiters.complete(
-            upTo: self.flushDebt?.durableEnd ?? debt.endOffset, error: .noError, into: &effects.completedProduces)
+            upTo: self.dueFlush?.durableEnd ?? due.endOffset, error: .noError, into: &effects.completedProduces)
         if let leader = self.leaderRole { self.advanceHighWatermark(leader, now: now, effects: &effects) }
     }
 
     /// Whether an append that ends at `endOffset` must still be flushed.
     package func isFlushOwed(upTo endOffset: Offset) -> Bool {
-        self.flushDebt.map { endOffset > $0.durableEnd } ?? false
+        self.dueFlush.map { endOffset > $0.durableEnd } ?? false
     }
 
     /// Delays the response to an append with `acks=1` until the log is durable up to `requiredOffset`. As with
@@ -55,10 +55,10 @@ extension PartitionReplica {
     }
 
     /// Adjusts the required flush after a truncation.
-    mutating func forgetFlushDebt(beyond endOffset: Offset) {
-        guard let debt = self.flushDebt else { return }
-        self.flushDebt =
-            endOffset <= debt.durableEnd
-            ? nil : FlushDebt(durableEnd: debt.durableEnd, endOffset: min(debt.endOffset, endOffset))
+    mutating func forgetDueFlush(beyond endOffset: Offset) {
+        guard let due = self.dueFlush else { return }
+        self.dueFlush =
+            endOffset <= due.durableEnd
+            ? nil : DueFlush(durableEnd: due.durableEnd, endOffset: min(due.endOffset, endOffset))
     }
 }

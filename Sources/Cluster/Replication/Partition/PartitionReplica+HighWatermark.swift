@@ -32,7 +32,7 @@ extension PartitionReplica {
     mutating func advanceHighWatermark(_ leader: LeaderRole, now: Instant, effects: inout ReplicaEffects) {
         if leader.isUnderMinISR(self.policy) { return }
         let logEndOffset = self.log.endOffset
-        var candidate = min(logEndOffset, self.flushDebt?.durableEnd ?? logEndOffset)
+        var candidate = min(logEndOffset, self.dueFlush?.durableEnd ?? logEndOffset)
         for index in leader.replicas.indices where leader.replicas[index].logEndOffset < candidate {
             if leader.replicas[index].isInMaximalISR
                 || leader.replicas[index].isISREligible

@@ -41,7 +41,7 @@ package struct PartitionReplica: Equatable, Sendable {
     package internal(set) var produceWaiters = ProduceWaiters()
     package internal(set) var fetchWaiters = FetchWaiters()
     /// Records that must be flushed before they are acknowledged; nil if there are none.
-    package internal(set) var flushDebt: FlushDebt?
+    package internal(set) var dueFlush: DueFlush?
     /// Produce requests with `acks=1` that wait for a flush.
     var flushWaiters = ProduceWaiters()
 
@@ -131,7 +131,7 @@ package struct PartitionReplica: Equatable, Sendable {
     package mutating func truncated(to log: LogBounds, effects: inout ReplicaEffects) {
         precondition(!self.isLeader, "a leader must not truncate its log")
         self.log = log
-        self.forgetFlushDebt(beyond: log.endOffset)
+        self.forgetDueFlush(beyond: log.endOffset)
         let highWatermark = log.clamped(self.highWatermark)
         if highWatermark != self.highWatermark {
             self.highWatermark = highWatermark

@@ -276,7 +276,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     /// Flushes the appended records on a thread that may block, before the next fetch acknowledges them.
     private func flush(_ partition: Partition, _ progress: FollowerProgress, leaderEpoch: LeaderEpoch) {
         self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
-        self.services.storageWork.payFlushDebt(of: partition) {
+        self.services.storageWork.performDueFlush(of: partition) {
             self.flushed(partition, progress, leaderEpoch: leaderEpoch)
         }
     }

@@ -51,10 +51,10 @@ package final class StorageWork: Sendable {
     /// thread.
     ///
     /// After an I/O error, the log directory is marked as failed, and the waiting requests receive an error.
-    func payFlushDebt(of partition: Partition, completion: @escaping @Sendable () -> Void = {}) {
+    func performDueFlush(of partition: Partition, completion: @escaping @Sendable () -> Void = {}) {
         self.perform {
             do {
-                while try partition.payFlushDebt(now: self.clock.monotonic) {}
+                while try partition.performDueFlush(now: self.clock.monotonic) {}
                 completion()
             } catch {
                 self.failed("cannot flush log", partition, error)
@@ -65,7 +65,7 @@ package final class StorageWork: Sendable {
     /// Starts the disk operations that an append requires.
     package func follow(_ reply: AppendReply, of partition: Partition) {
         if reply.mustFlush { self.flush(partition) }
-        if reply.mustPayFlushDebt { self.payFlushDebt(of: partition) }
+        if reply.mustStartDueFlush { self.performDueFlush(of: partition) }
         if reply.mustWriteOut { self.writeOut(partition) }
     }
 

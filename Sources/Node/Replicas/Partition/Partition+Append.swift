@@ -15,8 +15,8 @@ package struct AppendReply: Sendable {
     package var leaderEpoch: LeaderEpoch = .unknown
     /// A segment was rolled and must be flushed soon.
     package var mustFlush = false
-    /// `flush.messages` requires a flush, and none is in progress. The caller must start it with `payFlushDebt`.
-    package var mustPayFlushDebt = false
+    /// `flush.messages` requires a flush, and none is in progress. The caller must start it with `performDueFlush`.
+    package var mustStartDueFlush = false
     /// Enough records are in the page cache to write them to the disk (`StorageWork.writeOut`).
     package var mustWriteOut = false
     /// The size of the partition's records that are only in the page cache.
@@ -94,7 +94,7 @@ extension Partition {
                     requiredOffset = lastOffset + 1
                 }
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
-                reply.mustPayFlushDebt = state.noteFlushDebt()
+                reply.mustStartDueFlush = state.noteDueFlush()
                 effects.urgency = urgency
                 reply.mustFlush = result.rolled
                 (reply.mustWriteOut, reply.cachedByteCount) = state.noteCachedBytes()

@@ -4,7 +4,7 @@ import Replication
 
 /// Flushes before acknowledgements, which the topic setting `flush.messages` requires.
 ///
-/// When the number of unflushed records reaches the setting, the log must be flushed (`FlushDebt`). Until then the
+/// When the number of unflushed records reaches the setting, the log must be flushed (`DueFlush`). Until then the
 /// records are not acknowledged, neither with `acks=1` nor with `acks=all`, and a follower does not acknowledge them to
 /// its leader with its next fetch. One flush covers everything appended before it started, so a busy partition needs
 /// only one flush for many requests. With `flush.messages=1`, every acknowledged record survives a simultaneous power
@@ -16,12 +16,12 @@ extension Partition {
     /// Flushes the log and completes the requests that wait for it. Blocks on the disk.
     ///
     /// - Returns: whether another flush is required because of records appended meanwhile.
-    package func payFlushDebt(now: Instant) throws(LogError) -> Bool {
+    package func performDueFlush(now: Instant) throws(LogError) -> Bool {
         try self.flush()
         return self.change { state, effects in
             state.replica.flushed(upTo: state.log.recoveryPoint, now: now, effects: &effects)
-            let isOwed = state.replica.flushDebt != nil
-            if !isOwed { state.isPayingFlushDebt = false }
+            let isOwed = state.replica.dueFlush != nil
+            if !isOwed { state.isFlushInProgress = false }
             return isOwed
         }
     }
@@ -41,10 +41,10 @@ extension Partition.State {
     /// `PartitionReplica.appended`.
     ///
     /// - Returns: true if the caller must start the flush, false if none is required or one is in progress.
-    mutating func noteFlushDebt() -> Bool {
+    mutating func noteDueFlush() -> Bool {
         guard self.log.isFlushDue else { return false }
         self.replica.flushOwed(upTo: self.log.logEndOffset)
-        defer { self.isPayingFlushDebt = true }
-        return !self.isPayingFlushDebt
+        defer { self.isFlushInProgress = true }
+        return !self.isFlushInProgress
     }
 }

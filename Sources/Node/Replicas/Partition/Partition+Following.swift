@@ -51,7 +51,7 @@ extension Partition {
                         mustFlush = try state.log.appendAsFollower(
                             data.records, leaderEpoch: data.leaderEpoch, now: time
                         ).rolled
-                        _ = state.noteFlushDebt()
+                        _ = state.noteDueFlush()
                         cached = state.noteCachedBytes()
                     }
                     state.replica.replicated(
@@ -102,7 +102,7 @@ extension Partition.State {
     var progress: FollowerProgress {
         FollowerProgress(
             log: self.bounds, latestEpoch: self.log.epochs.latest, highWatermark: self.replica.highWatermark,
-            isFlushOwed: self.replica.flushDebt != nil)
+            isFlushOwed: self.replica.dueFlush != nil)
     }
 
     mutating func truncate(

@@ -44,7 +44,7 @@ package final class Partition: Sendable {
         /// Guards against late transactional records.
         var guards = TransactionGuards()
         /// Whether a flush required by `flush.messages` is in progress.
-        var isPayingFlushDebt = false
+        var isFlushInProgress = false
         var writeOut = WriteOut()
         /// Whether the files of the log are being deleted.
         var isRetired = false

@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test("a flush that started earlier covers only earlier records")
-    func partOfTheDebt() {
+    func partialFlush() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.replica.flushOwed(upTo: 3)
         fixture.produce(1, to: 3)
@@ -32,7 +32,7 @@ import Testing
         #expect(fixture.replica.isFlushOwed(upTo: 5) && !fixture.replica.isFlushOwed(upTo: 3))
         fixture.replica.flushed(upTo: 5, now: fixture.now, effects: &fixture.effects)
         #expect(fixture.take() == expected(highWatermark: 5, produces: [(2, .noError)]))
-        #expect(fixture.replica.flushDebt == nil)
+        #expect(fixture.replica.dueFlush == nil)
     }
 
     @Test("an append with acks=1 waits only for the flush, up to its timeout or the loss of leadership")
@@ -63,7 +63,7 @@ import Testing
         fixture.replica.flushOwed(upTo: 6)
         fixture.replica.replicated(endOffset: 6, leaderHighWatermark: 0, effects: &fixture.effects)
         fixture.replica.truncated(to: LogBounds(startOffset: 0, endOffset: 4), effects: &fixture.effects)
-        #expect(fixture.replica.flushDebt == FlushDebt(durableEnd: 0, endOffset: 4))
+        #expect(fixture.replica.dueFlush == DueFlush(durableEnd: 0, endOffset: 4))
         _ = fixture.assign(leader: 1, isr: [1, 2])
         _ = fixture.take()
         fixture.fetch(from: 2, at: 4, epoch: 2)

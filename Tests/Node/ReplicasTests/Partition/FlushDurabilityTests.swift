@@ -84,14 +84,14 @@ struct FlushDurabilityTests {
             try self.append(to: partition, acks: -1, waiter: 3),
         ]
         #expect(replies.map(\.error) == [.noError, .noError, .noError])
-        #expect(replies.map(\.mustPayFlushDebt) == [true, false, false], "one flush is asked for")
+        #expect(replies.map(\.mustStartDueFlush) == [true, false, false], "one flush is asked for")
         let early = self.effects.take()
         #expect(early.completedProduces == [] && early.highWatermark == nil)
-        #expect(try partition.payFlushDebt(now: self.now) == false)
+        #expect(try partition.performDueFlush(now: self.now) == false)
         let effects = self.effects.take()
         #expect(effects.completedProduces == Self.completions(2, 1, 3))
         #expect(effects.highWatermark == 3)
-        #expect(try self.append(to: partition, acks: -1, waiter: 4).mustPayFlushDebt)
+        #expect(try self.append(to: partition, acks: -1, waiter: 4).mustStartDueFlush)
     }
 
     @Test(
@@ -108,7 +108,7 @@ struct FlushDurabilityTests {
             for number in 1...3 {
                 _ = try test.append(to: partition, acks: acks, waiter: UInt64(number))
                 do {
-                    _ = try partition.payFlushDebt(now: test.now)
+                    _ = try partition.performDueFlush(now: test.now)
                 } catch {
                     #expect(test.fileSystem.isCrashed, "seed \(seed), operation \(operations): \(error)")
                 }
