@@ -46,7 +46,8 @@ extension Partition {
                     state.replica.logStartAdvanced(to: start, effects: &effects)
                 }
                 reply.requiredOffset = start
-                reply.lowWatermark = state.replica.lowWatermark ?? .unknown
+                // The log of a follower that has not fetched yet starts at 0 or later. Its first fetch is not a change.
+                reply.lowWatermark = max(state.replica.lowWatermark ?? 0, 0)
             } catch {
                 reply.error = state.fail(error, effects: &effects)
             }

@@ -17,23 +17,7 @@ struct WriteOutTests {
     private static let mebibyte = 1 << 20
     private let fileSystem = SimulatedFileSystem()
 
-    private func leader() throws -> Partition {
-        try self.fileSystem.createDirectory("/data")
-        try self.fileSystem.createDirectory("/data/t-0")
-        let policy = TopicPolicy(
-            log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
-            validation: BatchValidator(rules: TopicRecordRules()))
-        let log = try PartitionLog.open(
-            PartitionLog.Origin(folder: "/data/t-0", configuration: policy.log),
-            cache: OpenFileCache(fileSystem: self.fileSystem, capacity: 8), now: Self.time)
-        let partition = Partition(
-            id: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0),
-            topicPartition: TopicPartition(topic: "t", partition: 0), localID: 1, policy: policy, highWatermark: 0,
-            log: log, effectHandler: RecordedEffects())
-        let assignment = PartitionAssignment(leader: 1, leaderEpoch: 1, partitionEpoch: 1, replicas: [1], isr: [1])
-        _ = partition.apply(assignment, brokers: [BrokerStatus(id: 1, epoch: 10)], now: Instant(nanoseconds: 0))
-        return partition
-    }
+    private func leader() throws -> Partition { try Partition.leader(on: self.fileSystem, time: Self.time) }
 
     /// Appends a batch of about 1 MiB; what is asked of the disk, and the MiB that are in the page cache only.
     private func append(to partition: Partition) throws -> [Int] {
