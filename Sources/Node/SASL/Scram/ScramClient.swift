@@ -15,8 +15,8 @@ struct ScramClient: Sendable {
     private let nonce: [UInt8]
     private var state = State.beginning
 
-    /// The maximum number of iterations. A malicious server could otherwise keep the client busy.
-    private static let iterationsMax: Int32 = 1_000_000
+    /// Four times the iterations that Kafka allows. A malicious server could otherwise keep the client busy for seconds.
+    private static let iterationsMax: Int32 = 65_536
 
     init(_ function: ScramFunction, login: ClientLogin, password: String, nonce: [UInt8]) {
         self.function = function
