@@ -64,6 +64,8 @@ enum LogReader {
             isClean: flags.contains(.isClean))
         let cache = OpenFileCache(fileSystem: fileSystem, capacity: 100)
         let log = try PartitionLog.open(origin, cache: cache, now: self.now)
+        // Open files and their cache refer to each other, which would keep the whole disk of each input in memory.
+        defer { log.discardFiles() }
         // Recovery does not check what was flushed before.
         if let damage = try self.read(log), !origin.isClean {
             precondition(damage < recoveryPoint, "the recovered log ends at \(damage), before its end")
@@ -74,6 +76,7 @@ enum LogReader {
         origin.isClean = true
         origin.recoveryPoint = end
         let again = try PartitionLog.open(origin, cache: cache, now: self.now)
+        defer { again.discardFiles() }
         precondition(again.logEndOffset == end, "the log ends at \(end), then at \(again.logEndOffset)")
         precondition(again.abortedTransactions(from: start, to: end) == aborted, "other transactions are aborted then")
     }
