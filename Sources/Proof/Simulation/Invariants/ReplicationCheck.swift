@@ -3,7 +3,7 @@ import Broker
 import ClusterMetadata
 import Replicas
 
-/// Checks records: all replicas have the same committed records, and members of the ISR have all of them.
+/// Checks records: all replicas have the same committed records, and members of the ISR and ELR have all of them.
 package final class ReplicationCheck: Check {
     /// Partitions that the metadata has changed. Brokers apply a batch of records as a whole, so states between its
     /// records are not checked.
@@ -19,6 +19,7 @@ package final class ReplicationCheck: Check {
             if now.role == .leader, was?.role != .leader || was?.leaderEpoch != now.leaderEpoch {
                 try self.checkLeader(node, now, memory)
             }
+            try self.checkEligible(node, now, memory)
             if was?.logEndOffset ?? 0 > now.logEndOffset { try self.checkMember(node, now, memory) }
         case .committed(let id, _, _): try self.checkMembers(of: id, memory)
         case .partition(let id, _): self.changed.append(id)
@@ -78,6 +79,18 @@ package final class ReplicationCheck: Check {
         throw Violation(
             .completeISR,
             "\(node) is in the ISR of \(now.name) with a log up to \(now.logEndOffset), committed is \(committed)")
+    }
+
+    /// The election of such a broker needs further faults at the right time, so it is not awaited.
+    private func checkEligible(_ node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
+        let committed = memory.committedEnd(now.id)
+        guard now.logEndOffset < committed, let registration = memory.metadata.brokers[node],
+            registration.epoch == memory.brokerEpochs[node],
+            memory.metadata.partition(now.id)?.eligibleLeaders.contains(node) ?? false
+        else { return }
+        throw Violation(
+            .completeELR,
+            "\(node) is in the ELR of \(now.name) with a log up to \(now.logEndOffset), committed is \(committed)")
     }
 
     private func checkLeader(_ node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {

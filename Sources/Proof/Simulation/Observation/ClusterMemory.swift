@@ -27,6 +27,8 @@ package final class ClusterMemory {
     package internal(set) var quorum: [NodeID: QuorumFigures] = [:]
     /// The latest committed registration at the start of each node's process. Later ones belong to the current process.
     var registrationsAtStart: [NodeID: BrokerEpoch] = [:]
+    /// The broker epoch that each node's process has received.
+    var brokerEpochs: [NodeID: BrokerEpoch] = [:]
     /// The log of each replica.
     var logs: [NodeID: [TopicIDPartition: ObservedLog]] = [:]
     var quorumLogs: [NodeID: ObservedLog] = [:]

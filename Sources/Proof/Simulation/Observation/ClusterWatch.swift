@@ -71,6 +71,7 @@ package final class ClusterWatch {
             self.show(.started(node.id))
         }
         guard node.host?.isHalted == false else { return self.lookAtLast(of: node.id, process) }
+        self.memory.brokerEpochs[node.id] = process.brokerEpoch
         self.lookAtQuorum(of: node.id, process)
         self.lookAtReplicas(of: node.id, process)
     }

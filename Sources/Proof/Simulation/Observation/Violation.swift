@@ -38,6 +38,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case samePrefix = "same-prefix"
     /// Every member of the committed ISR has all committed records.
     case completeISR = "complete-isr"
+    /// So has every running member of the ELR, once the controller has accepted its shutdown as clean.
+    case completeELR = "complete-elr"
     /// A new leader has all committed records.
     case completeLeader = "complete-leader"
     /// A compacted log has the newest record of each key.
