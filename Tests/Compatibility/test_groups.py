@@ -282,7 +282,11 @@ def test_the_groups_command(cluster, apus):
     run(*reset, "--execute", code=1)
     consumer.close()
     wait_until(lambda: not any(owned for _, _, owned in lags().values()), 20, "the member has left")
+    before = int(time.time() * 1000)
     assert "The offsets were set" in run(*reset, "--execute")
+    rows = json.loads(run("describe", "--group", group, "--json"))["partitions"]
+    assert [row["unownedSince"] >= before for row in rows] == [True, True, False]
+    assert re.search(r"no member, last commit \d+ s ago", run("describe", "--group", group))
     assert lags() == {0: (6, 5, False), 1: (6, 5, False), 2: (10, 1, False)}
     run("delete-offsets", "--group", group, "--topic", f"{topic}:2")
     assert set(lags()) == {0, 1}

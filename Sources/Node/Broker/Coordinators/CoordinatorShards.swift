@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
 import EventLoop
 import Replicas
@@ -141,9 +141,9 @@ final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipObserver {
 }
 
 /// Maps group ids and transactional ids to partitions, like all versions of Kafka.
-enum CoordinatorKey {
+package enum CoordinatorKey {
     /// `abs(hashCode) % partitions`, with Java's hash of the UTF-16 code units; 0 if the hash is the minimum integer.
-    static func partition(of id: String, count: Int) -> PartitionIndex {
+    package static func partition(of id: String, count: Int) -> PartitionIndex {
         var hash: Int32 = 0
         for unit in id.utf16 { hash = hash &* 31 &+ Int32(unit) }
         return PartitionIndex(rawValue: hash == .min ? 0 : abs(hash) % Int32(clamping: count))

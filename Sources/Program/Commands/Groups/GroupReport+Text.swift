@@ -41,6 +41,9 @@ extension GroupReport {
         if !row.hasLeader { return "no leader" }
         if row.end < 0 { return "partition does not exist" }
         var notes = row.owner == nil ? ["no member"] : []
+        if let time = row.unownedSince.flatMap({ Row.time(since: $0, now: self.now) }) {
+            notes.append("last commit \(Self.duration(time)) ago")
+        }
         if row.lag == 0 {
             let time = row.idleSince.flatMap { Row.time(since: $0, now: self.now) }
             notes.append(time.map { "idle for \(Self.duration($0))" } ?? "idle")
@@ -81,6 +84,7 @@ extension GroupReport {
                 "lagSeconds": row.lagTime(now: self.now).map { .double(Double($0) / 1000) } ?? .null,
                 "isIdle": .boolean(row.lag == 0),
                 "idleSince": Self.number(row.lag == 0 ? row.idleSince?.rawValue : nil),
+                "unownedSince": Self.number(row.unownedSince?.rawValue),
                 "member": row.owner.map { .string($0.id) } ?? .null,
             ])
         }

@@ -18,6 +18,8 @@ package struct GroupReport: Hashable, Sendable {
         var unread: UnreadSample?
         /// The timestamp of the last record if the partition has no lag.
         var idleSince: Timestamp?
+        /// The time of the last commit if the partition has no owner.
+        var unownedSince: Timestamp?
 
         /// The lag in records; nil if there is no committed offset.
         var lag: Int64? { self.end >= 0 ? self.committed.map { max(self.end - $0, 0) } : nil }
@@ -45,11 +47,12 @@ package struct GroupReport: Hashable, Sendable {
     /// - Parameters:
     ///   - unread: samples of the records from the committed offsets on.
     ///   - newest: the timestamps of the last records of partitions without lag.
+    ///   - commitTimes: when the offsets were committed.
     ///   - leaderless: existing partitions without a leader, whose ends are unknown.
     package init(
         _ group: DescribedGroup, committed: [TopicPartition: Offset], ends: [TopicPartition: Offset],
         unread: [TopicPartition: UnreadSample], newest: [TopicPartition: Timestamp],
-        leaderless: Set<TopicPartition> = [], now: Timestamp
+        commitTimes: [TopicPartition: Timestamp] = [:], leaderless: Set<TopicPartition> = [], now: Timestamp
     ) {
         self.group = group
         self.now = now
@@ -60,7 +63,8 @@ package struct GroupReport: Hashable, Sendable {
                 partition: partition, committed: committed[partition].flatMap { $0 >= 0 ? $0 : nil },
                 end: ends[partition] ?? .unknown, hasLeader: !leaderless.contains(partition),
                 owner: owners[partition], unread: unread[partition],
-                idleSince: newest[partition].flatMap { $0 >= 0 ? $0 : nil })
+                idleSince: newest[partition].flatMap { $0 >= 0 ? $0 : nil },
+                unownedSince: owners[partition] == nil ? commitTimes[partition] : nil)
         }
     }
 
@@ -97,9 +101,11 @@ package struct GroupReport: Hashable, Sendable {
             if offset < end { starts[partition] = offset } else { idle[partition] = .timestamp(-3) }
         }
         let newest = try await self.newestTimes(idle, admin)
+        let areAllOwned = partitions.isSubset(of: group.members.flatMap(\.partitions))
         let unread = await UnreadSampler.samples(from: starts, admin.cluster, timeout: self.sampleMax)
+        let commitTimes = areAllOwned ? [:] : await CommitTimeReader.times(of: id, admin, timeout: self.sampleMax)
         return GroupReport(
-            group, committed: committed, ends: ends, unread: unread, newest: newest,
+            group, committed: committed, ends: ends, unread: unread, newest: newest, commitTimes: commitTimes,
             leaderless: Set(leaders.filter { $0.value < 0 }.keys), now: WallClock.now())
     }
 

@@ -33,7 +33,8 @@ enum GroupsCommand {
         discussion: """
             Lag is the number of records between the committed offset and the end of the partition. Bytes is their \
             estimated size, and Waiting is the age of the first of them. A partition without a member is currently not \
-            read. An idle partition has no lag; its idle time is the age of its last record.
+            read; its last commit is shown to users who may read __consumer_offsets. An idle partition has no lag; \
+            its idle time is the age of its last record.
             """,
         options: [GroupsCommand.groupOption, ClientSession.jsonOption, ClientSession.timeoutOption]
             + ClientSession.options)
