@@ -28,6 +28,8 @@ package struct SeedPlan: Sendable {
     package var reassignmentPause: Interval?
     /// The number of members in each consumer group.
     package var groupMembers: [Int] = []
+    /// Whether these groups use the protocol of KIP-848.
+    package var usesConsumerProtocol = false
     package var transactionalClients = 0
     /// The topic whose clients use it as a table, and internal topics with small segments. Empty if nothing is compacted.
     package var compactedTopics: [WorkloadTopic] = []
@@ -80,6 +82,7 @@ package struct SeedPlan: Sendable {
             self.shape.properties["super.users"] = "User:ANONYMOUS"
         }
         self.drawCoordinators(RandomTree(seed: seed).branch("coordinators"))
+        self.drawGroupProtocol(RandomTree(seed: seed).branch("group protocol"))
         var reassignments = RandomTree(seed: seed).branch("reassignments").generator
         if self.shape.brokers.count > 1, Int.random(in: 0..<4, using: &reassignments) == 0 {
             self.reassignmentPause = .milliseconds(Int64.random(in: 20...500, using: &reassignments))
@@ -215,6 +218,20 @@ package struct SeedPlan: Sendable {
             "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500,
         ]
         for (key, value) in properties { self.shape.properties[key] = "\(value)" }
+    }
+
+    /// Half of the seeds with groups use the consumer protocol.
+    private mutating func drawGroupProtocol(_ tree: RandomTree) {
+        var random = tree.generator
+        guard !self.groupMembers.isEmpty, Bool.random(using: &random) else { return }
+        self.usesConsumerProtocol = true
+        let session = GroupWorkload.consumerSessionMs
+        let properties = [
+            "session.timeout.ms": session, "min.session.timeout.ms": session,
+            "heartbeat.interval.ms": session / 10, "min.heartbeat.interval.ms": session / 10,
+            "assignment.interval.ms": Int.random(in: 0...1, using: &random) * 200,
+        ]
+        for (key, value) in properties { self.shape.properties["group.consumer.\(key)"] = "\(value)" }
     }
 
     /// Sessions, timeouts and compactions need time, and fast producers would use up the events.

@@ -51,7 +51,9 @@ package final class SimulationRun {
         }
         if !scenario.groupMembers.isEmpty {
             self.workloads.append(
-                GroupWorkload(self.context, memberCounts: scenario.groupMembers, restartPause: .seconds(5)))
+                GroupWorkload(
+                    self.context, memberCounts: scenario.groupMembers, isIncremental: scenario.usesConsumerProtocol,
+                    restartPause: .seconds(5)))
         }
         if scenario.transactionalClients > 0 {
             self.workloads.append(

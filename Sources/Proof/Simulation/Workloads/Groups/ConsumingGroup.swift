@@ -7,27 +7,34 @@ final class ConsumingGroup {
     let topics: [String]
     let context: WorkloadContext
     private(set) var ledger: GroupLedger
+    /// The latest assignment of each running member with the consumer protocol, by machine.
+    var assignments: [String: [TopicPartition]] = [:]
 
     private static let offsetsTopic = "__consumer_offsets"
 
-    init(_ id: String, topics: [String], context: WorkloadContext) {
+    init(_ id: String, topics: [String], isIncremental: Bool = false, context: WorkloadContext) {
         self.id = id
         self.topics = topics
         self.context = context
-        self.ledger = GroupLedger(group: id)
+        self.ledger = GroupLedger(group: id, isIncremental: isIncremental)
     }
 
     /// All partitions that the group reads, in ascending order.
     var partitions: [TopicPartition] { self.topics.compactMap { self.context.topic($0) }.flatMap(\.partitions) }
 
+    var isFullyAssigned: Bool { Set(self.assignments.values.joined()).isSuperset(of: self.partitions) }
+
+    /// Notes that a member sends a commit.
+    func commit(_ offset: Offset, of partition: TopicPartition, in generation: Int32) -> GroupLedger.Commit {
+        self.ledger.commit(offset, of: partition, in: generation)
+    }
+
     /// Updates the ledger with the response to a member, and reports a violation if the response is wrong.
-    @discardableResult
-    func note<Result>(_ change: (inout GroupLedger) throws(Violation) -> Result) -> Result? {
+    func note(_ change: (inout GroupLedger) throws(Violation) -> Void) {
         do throws(Violation) {
-            return try change(&self.ledger)
+            try change(&self.ledger)
         } catch {
             if !self.context.mayHaveForgotten(Self.offsetsTopic) { self.context.watch.report(error) }
-            return nil
         }
     }
 

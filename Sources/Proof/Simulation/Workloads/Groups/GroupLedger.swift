@@ -23,6 +23,8 @@ package struct GroupLedger {
     }
 
     private struct Standing {
+        /// The latest generation in which the partition was assigned.
+        var generation: Int32 = -1
         /// The last offset that is certainly committed; nil if there is none.
         var known: Commit?
         /// Commits that may be stored now or later.
@@ -32,13 +34,17 @@ package struct GroupLedger {
     }
 
     package let group: String
+    private let isIncremental: Bool
     /// The latest generation in which a member has received its assignment.
     package private(set) var newestGeneration: Int32 = -1
     private var owners: [Int32: [TopicPartition: String]] = [:]
     private var standings: [TopicPartition: Standing] = [:]
     private var commitCount = 0
 
-    package init(group: String) {
+    /// - Parameter isIncremental: whether members keep their partitions while others move (KIP-848). The generation of a
+    ///   partition is then the member epoch in which its owner got it.
+    package init(group: String, isIncremental: Bool = false) {
+        self.isIncremental = isIncremental
         self.group = group
     }
 
@@ -55,6 +61,8 @@ package struct GroupLedger {
                     "\(self.group) gave \(partition) to \(owner ?? "") and \(member) in generation \(generation)")
             }
             self.owners[generation, default: [:]][partition] = member
+            let newest = max(generation, self.currentGeneration(of: partition))
+            self.standings[partition, default: Standing()].generation = newest
         }
     }
 
@@ -63,7 +71,7 @@ package struct GroupLedger {
         self.commitCount += 1
         let commit = Commit(
             partition: partition, offset: offset, generation: generation, number: self.commitCount,
-            newestGeneration: self.newestGeneration)
+            newestGeneration: self.currentGeneration(of: partition))
         self.standings[partition, default: Standing()].possible.append(commit)
         return commit
     }
@@ -97,7 +105,7 @@ package struct GroupLedger {
     /// - Parameter offset: the offset; -1 if none is committed.
     package mutating func read(_ offset: Offset, of partition: TopicPartition, in generation: Int32) throws(Violation) {
         // The response may be older than commits of later owners.
-        guard generation == self.newestGeneration else { return }
+        guard generation == self.currentGeneration(of: partition) else { return }
         var standing = self.standings[partition] ?? Standing()
         let isKnown = offset == standing.known?.offset ?? .unknown
         guard isKnown || standing.possible.contains(where: { $0.offset == offset }) else {
@@ -116,6 +124,10 @@ package struct GroupLedger {
                 newestGeneration: generation)
         }
         self.standings[partition] = standing
+    }
+
+    private func currentGeneration(of partition: TopicPartition) -> Int32 {
+        self.isIncremental ? self.standings[partition]?.generation ?? -1 : self.newestGeneration
     }
 
     private static func isBefore(_ one: Commit, _ other: Commit) -> Bool {

@@ -5,29 +5,37 @@ package final class GroupWorkload: Workload {
     package let name = "groups"
     private let context: WorkloadContext
     private let groups: [ConsumingGroup]
-    private var members: [GroupMember] = []
+    private var members: [any GroupMember] = []
     private var random: SeededRandom
     private let restartPause: Interval
     private var isWinding = false
 
+    /// With the consumer protocol, the brokers define the session timeout.
+    static let consumerSessionMs = 1000
+
     /// - Parameters:
     ///   - memberCounts: the number of members in each group.
+    ///   - isIncremental: whether the members use the consumer protocol (KIP-848).
     ///   - restartPause: the mean interval between crashes of members.
-    package init(_ context: WorkloadContext, memberCounts: [Int], restartPause: Interval) {
+    package init(_ context: WorkloadContext, memberCounts: [Int], isIncremental: Bool, restartPause: Interval) {
         self.context = context
         self.random = context.random("groups")
         self.restartPause = restartPause
         // Deleting a topic also deletes its committed offsets, so these topics are never deleted.
         let topics = context.topics.filter { !$0.isEphemeral }.map(\.name)
-        self.groups = memberCounts.indices.map { ConsumingGroup("group-\($0 + 1)", topics: topics, context: context) }
+        self.groups = memberCounts.indices.map {
+            ConsumingGroup("group-\($0 + 1)", topics: topics, isIncremental: isIncremental, context: context)
+        }
         for (place, count) in memberCounts.enumerated() {
-            let session = [500, 1000, 3000][Int.random(in: 0..<3, using: &self.random)]
-            let behavior = GroupMember.Behavior(
+            let session =
+                isIncremental ? Self.consumerSessionMs : [500, 1000, 3000][Int.random(in: 0..<3, using: &self.random)]
+            let behavior = MemberBehavior(
                 pause: .milliseconds(Int64(session / 10)), sessionTimeout: .milliseconds(Int64(session)),
                 rebalanceTimeout: .milliseconds(Int64(session * 2)))
             for index in 0..<count {
+                let kind: any GroupMember.Type = isIncremental ? ConsumerGroupMember.self : ClassicGroupMember.self
                 self.members.append(
-                    GroupMember(
+                    kind.init(
                         context.makeClient("member"), of: self.groups[place], behavior: behavior,
                         random: context.random("member", place * 100 + index)))
             }
@@ -35,7 +43,7 @@ package final class GroupWorkload: Workload {
     }
 
     package func begin() {
-        for member in self.members { member.begin() }
+        for member in self.members { member.start() }
         self.scheduleRestart()
     }
 
@@ -52,8 +60,30 @@ package final class GroupWorkload: Workload {
         let time = Interval(nanoseconds: Int64.random(in: 1...(2 * self.restartPause.nanoseconds), using: &self.random))
         self.context.world.schedule(after: time, .client, label: "a group member crashes") { [weak self] in
             guard let self, !self.isWinding else { return }
-            self.members.randomElement(using: &self.random)?.restart()
+            self.members.randomElement(using: &self.random)?.start()
             self.scheduleRestart()
         }
+    }
+}
+
+/// A simulated consumer in a group.
+protocol GroupMember: AnyObject {
+    init(_ client: SimulatedClient, of group: ConsumingGroup, behavior: MemberBehavior, random: SeededRandom)
+
+    /// Starts a process, after killing the previous one. Must not be called within an iteration of its loop.
+    func start()
+    /// The member stays in the group but causes no further rebalances.
+    func windDown()
+    var isQuiet: Bool { get }
+}
+
+struct MemberBehavior {
+    /// The mean interval between two requests while it is working.
+    var pause: Interval
+    var sessionTimeout: Interval
+    var rebalanceTimeout: Interval
+
+    func nextPause(_ random: inout SeededRandom) -> Interval {
+        Interval(nanoseconds: Int64.random(in: 1...(2 * self.pause.nanoseconds), using: &random))
     }
 }
