@@ -108,7 +108,9 @@ let targets: [Target] =
     + room(
         "Storage",
         [
-            target("LogStorage", ["ApusCore", "FileSystem", "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages"]),
+            target(
+                "LogStorage",
+                ["ApusCore", "CSystem", "FileSystem", "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages"]),
             target(
                 "StorageFormat",
                 [

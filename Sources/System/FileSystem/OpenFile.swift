@@ -23,6 +23,16 @@ open class OpenFile: @unchecked Sendable {
         preconditionFailure("abstract")
     }
 
+    /// The alignment that direct reads need on all common disks.
+    public static let blockBytes = 4096
+
+    /// Like `read`, but avoids loading bytes into the page cache if `offset` and the address of `buffer` are multiples of
+    /// `blockBytes`.
+    open func readUncached(into buffer: UnsafeMutableRawBufferPointer, at offset: Int64) throws(FileSystemError) -> Int
+    {
+        try self.read(into: buffer, at: offset)
+    }
+
     /// Writes `bytes` at `offset` and extends the file if needed.
     ///
     /// When it returns, all bytes are in the page cache: they survive `kill -9`, but not a power loss. If it throws,
@@ -65,6 +75,9 @@ open class OpenFile: @unchecked Sendable {
 
     /// Starts reading `count` bytes at `offset` into the page cache.
     open func prefetch(at offset: Int64, count: Int64) {}
+
+    /// Removes the file from the page cache, except for bytes that were not written to the disk yet.
+    open func evict() {}
 }
 
 extension OpenFile {

@@ -34,6 +34,15 @@ final class PosixFile: OpenFile, @unchecked Sendable {
         return done
     }
 
+    override func readUncached(
+        into buffer: UnsafeMutableRawBufferPointer, at offset: Int64
+    ) throws(FileSystemError) -> Int {
+        let blocks = buffer.count - buffer.count % Self.blockBytes
+        let done = apus_read_direct(self.descriptor, buffer.baseAddress, blocks, offset)
+        let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[done...])
+        return try done + self.read(into: rest, at: offset + Int64(done))
+    }
+
     override func write(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
         let pieces = bytes.pieces
         var position = off_t(offset)
@@ -98,5 +107,10 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     override func prefetch(at offset: Int64, count: Int64) {
         // This is only a hint, so errors can be ignored.
         _ = posix_fadvise(self.descriptor, off_t(offset), off_t(count), POSIX_FADV_WILLNEED)
+    }
+
+    override func evict() {
+        // This is only a hint, so errors can be ignored.
+        _ = posix_fadvise(self.descriptor, 0, 0, POSIX_FADV_DONTNEED)
     }
 }

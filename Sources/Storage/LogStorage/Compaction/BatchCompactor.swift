@@ -97,16 +97,22 @@ struct BatchCompactor {
         var scanned: Int32 = 0
         let bytes = UnsafeRawBufferPointer(start: plain.pointer, count: plain.count)
         var scanner = RecordScanner(bytes)
-        while self.window.fill(from: &scanner, of: bytes, limit: header.recordCount - scanned, for: self.newest) {
+        let isKnown =
+            header.lastOffset < self.rules.endOffset
+            && self.newest.knowsOffsets(from: header.baseOffset, to: header.lastOffset)
+        let keys = isKnown ? nil : self.newest
+        while self.window.fill(from: &scanner, of: bytes, limit: header.recordCount - scanned, for: keys) {
             scanned += Int32(self.window.records.count)
             for index in self.window.records.indices {
                 let record = self.window.records[index]
                 let offset = try header.offset(of: record)
+                let isSuperseded =
+                    keys.map { offset < $0.offset(of: self.window.hashes[index]) } ?? self.newest.isSuperseded(offset)
                 let isKept =
                     offset >= self.rules.endOffset
                     || self.rules.keeps(
-                        hasKey: record.hasKey, hasValue: record.hasValue, at: offset,
-                        newest: self.newest.offset(of: self.window.hashes[index]), isPastHorizon: isPastHorizon)
+                        hasKey: record.hasKey, hasValue: record.hasValue, isSuperseded: isSuperseded,
+                        isPastHorizon: isPastHorizon)
                 if isKept { self.add(record, of: header, to: &selection) }
             }
         }

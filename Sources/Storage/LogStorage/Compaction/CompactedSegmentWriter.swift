@@ -17,18 +17,23 @@ struct CompactedSegmentWriter {
     private var run = UnsafeRawBufferPointer(start: nil, count: 0)
     /// The number of bytes in the file.
     private var written = 0
-    private var unsynchronized = 0
+    /// The number of bytes that were passed to the disk.
+    private var writtenOut = 0
+    private let sparesCache: Bool
     /// The minimum base offset of the next batch.
     private var nextOffset: Offset
     /// The maximum growth over the old segments, because positions have 32 bits.
     private var growthMax: Int
 
-    /// The file is flushed in parts of this size, so that no single flush takes long.
-    private static let synchronizedPiece = 64 << 20
+    /// The disk gets the file in parts of this size, so that other writers never wait long.
+    private static let pieceBytes = 2 << 20
 
     /// Starts a segment that replaces `sources`. Deletes the files of an earlier attempt.
+    ///
+    /// - Parameter sparesCache: see `CompactionMemory.cachedBytesMax`.
     init(
-        sources: ArraySlice<ClosedSegment>, folder: String, configuration: LogConfiguration, cache: OpenFileCache
+        sources: ArraySlice<ClosedSegment>, folder: String, configuration: LogConfiguration, cache: OpenFileCache,
+        sparesCache: Bool
     ) throws(LogError) {
         let base = sources.first?.baseOffset ?? 0
         self.output = LogSegment(
@@ -36,6 +41,7 @@ struct CompactedSegmentWriter {
             cache: cache, suffix: SegmentFileName.cleanedSuffix)
         self.configuration = configuration
         self.fileSystem = cache.fileSystem
+        self.sparesCache = sparesCache
         self.nextOffset = base
         self.growthMax = Int(Int32.max) - sources.reduce(0) { $0 + $1.size }
         try self.removeFiles()
@@ -94,7 +100,7 @@ struct CompactedSegmentWriter {
         self.run = UnsafeRawBufferPointer(start: nil, count: 0)
     }
 
-    /// Writes everything to the page cache and flushes older parts to disk. Returns the number of bytes.
+    /// Writes everything to the file, which survives a power loss only after `finish`. Returns the number of bytes.
     mutating func write() throws(LogError) -> Int {
         self.endRun()
         let count = self.gathered.count
@@ -107,10 +113,12 @@ struct CompactedSegmentWriter {
         self.gathered.removeAll()
         self.held.removeAll(keepingCapacity: true)
         self.written += count
-        self.unsynchronized += count
-        if self.unsynchronized >= Self.synchronizedPiece {
-            try LogError.storage { () throws(FileSystemError) in try file.synchronize() }
-            self.unsynchronized = 0
+        if self.written - self.writtenOut >= Self.pieceBytes {
+            try LogError.storage { () throws(FileSystemError) in
+                try file.writeOut(at: Int64(self.writtenOut), count: Int64(self.written - self.writtenOut))
+            }
+            self.writtenOut = self.written
+            if self.sparesCache { file.evict() }
         }
         return count
     }

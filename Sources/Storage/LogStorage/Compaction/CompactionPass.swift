@@ -48,6 +48,7 @@ package final class CompactionPass {
     private let newest: KeyOffsetMap
     private let aborted: AbortedRecords
     private let scratch = CompressionScratch()
+    private let sparesCache: Bool
     private var window = RecordWindow()
     private var compactor: BatchCompactor?
     /// The remaining groups in reverse order.
@@ -65,6 +66,7 @@ package final class CompactionPass {
         self.ticket = ticket
         self.newest = KeyOffsetMap(
             recordCount: ticket.endOffset - ticket.dirtyStart, memory: memory, secret: secret)
+        self.sparesCache = ticket.segments.reduce(0) { $0 + $1.size } > memory.cachedBytesMax
         self.aborted = AbortedRecords(ticket.aborted)
         self.endOffset = ticket.endOffset
         self.stage = .indexing(ticket.segments.firstIndex { $0.endOffset > ticket.dirtyStart } ?? 0)
@@ -93,6 +95,13 @@ package final class CompactionPass {
         return progress
     }
 
+    /// Whether the dirty part of the log may be growing faster than it is compacted: its keys do not fit into one pass, or
+    /// it has grown during this one by a quarter of what a pass takes.
+    package func isBehind(logEndOffset: Offset) -> Bool {
+        self.endOffset < self.ticket.endOffset
+            || logEndOffset - self.ticket.logEndOffset > Int64(self.newest.capacity / 4)
+    }
+
     /// Deletes unfinished files.
     package func discard() throws(LogError) {
         let writer = self.writer
@@ -105,7 +114,8 @@ package final class CompactionPass {
     /// Reads the next part of a segment. Returns false at its end.
     private func readMore(of index: Int, _ progress: inout CompactionProgress) throws(LogError) -> Bool {
         if self.reader == nil {
-            self.reader = try SegmentReader(self.ticket.segments[index], storage: self.storage)
+            self.reader = try SegmentReader(
+                self.ticket.segments[index], storage: self.storage, sparesCache: self.sparesCache)
         }
         let count = try self.reader?.readMore() ?? 0
         progress.bytes += count
@@ -190,7 +200,7 @@ package final class CompactionPass {
         if self.writer == nil {
             self.writer = try CompactedSegmentWriter(
                 sources: sources, folder: self.ticket.folder, configuration: self.ticket.configuration,
-                cache: self.ticket.cache)
+                cache: self.ticket.cache, sparesCache: self.sparesCache)
         }
         guard index < group.upperBound else { return try self.finish(group, &progress) }
         guard try self.readMore(of: index, &progress) else {

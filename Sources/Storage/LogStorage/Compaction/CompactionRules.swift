@@ -23,10 +23,10 @@ struct CompactionRules: Hashable, Sendable {
     /// Whether to retain a record below `endOffset`.
     ///
     /// - Parameters:
-    ///   - newest: the latest offset of its key, or `unknown` if the dirty part does not contain the key.
+    ///   - isSuperseded: whether the dirty part has a later record of its key.
     ///   - isPastHorizon: whether the delete horizon of its batch has passed.
-    func keeps(hasKey: Bool, hasValue: Bool, at offset: Offset, newest: Offset, isPastHorizon: Bool) -> Bool {
-        hasKey && offset >= newest && (hasValue || !isPastHorizon)
+    func keeps(hasKey: Bool, hasValue: Bool, isSuperseded: Bool, isPastHorizon: Bool) -> Bool {
+        hasKey && !isSuperseded && (hasValue || !isPastHorizon)
     }
 
     /// Whether the tombstones or the marker of a batch can be removed now.

@@ -1,4 +1,5 @@
 import ApusCore
+import CSystem
 import Glibc
 
 /// The memory limits of a compaction.
@@ -9,6 +10,9 @@ package struct CompactionMemory: Hashable, Sendable {
     package var loadFactor: Double
     /// The size of the read buffer: `log.cleaner.io.buffer.size` divided by the number of threads.
     package var bufferBytes: Int
+    /// Larger logs are compacted without filling the page cache, where they would displace the records that consumers are
+    /// about to read. Smaller ones stay there, such as those that a new coordinator has to load.
+    package var cachedBytesMax = 512 << 20
 
     package init(keyBytes: Int = 134_217_728, loadFactor: Double = 0.9, bufferBytes: Int = 524_288) {
         self.keyBytes = keyBytes
@@ -44,9 +48,13 @@ final class KeyOffsetMap {
     /// The first offset that was inserted.
     private var baseOffset: Offset = 0
     private let hash: KeyHash
-    /// Unused; prevents the compiler from removing `touch`.
-    private var touched: UInt64 = 0
+    private var lastOffset = Offset.unknown
+    /// A bit for each of the first offsets from `baseOffset` on, which is set if its key has a later record.
+    private var superseded: [UInt64]
+    /// Bits that are not set yet. If many are set in one loop, their cache misses overlap.
+    private var pendingBits: [UInt32] = []
 
+    private static let pendingBitsMax = 16 << 10
     private static let slotSize = MemoryLayout<Slot>.stride
     /// The configured memory for each slot, as in Kafka.
     private static let bytesPerKey = 24
@@ -70,6 +78,8 @@ final class KeyOffsetMap {
         self.slots = bytes.bindMemory(to: Slot.self, capacity: slotCount)
         self.slotCount = slotCount
         self.capacity = max(1, min(Int(Double(slotCount) * loadFactor), slotCount - 1))
+        // At most two bytes for each slot.
+        self.superseded = Array(repeating: 0, count: min(Int(max(recordCount, 0) / 64) + 1, slotCount / 4))
         self.hash = KeyHash(secret: secret)
     }
 
@@ -94,14 +104,11 @@ final class KeyOffsetMap {
 
     func hash(of key: UnsafeRawBufferPointer) -> KeyHash.Value { self.hash.value(of: key) }
 
-    /// Loads the slots of several keys into the CPU cache in parallel.
-    func touch(_ hashes: [KeyHash.Value]) {
-        var sum: UInt64 = 0
-        for hash in hashes {
-            let slot = self.slots + self.start(of: hash)
-            sum |= slot.pointee.hash.low | UInt64(slot.pointee.nextOffset)
+    /// Starts to load the first slots of several keys into the CPU cache in parallel.
+    func prefetch(_ hashes: [KeyHash.Value]) {
+        for line: UInt in 0..<3 {
+            for hash in hashes { apus_prefetch(UInt(bitPattern: self.slots + self.start(of: hash)) &+ 64 * line) }
         }
-        self.touched = sum
     }
 
     /// Stores the offset of a key, which must be greater than all previous ones. Returns false if the map is full
@@ -111,21 +118,47 @@ final class KeyOffsetMap {
         if self.count == 0 { self.baseOffset = offset }
         let distance = offset - self.baseOffset
         guard self.count < self.capacity, distance < Int64(UInt32.max) else { return false }
+        // Bits cannot tell apart two records with the same offset.
+        if offset <= self.lastOffset { self.superseded = [] }
+        self.lastOffset = offset
         // The records of a damaged batch may be out of order. Without an entry, all records of the key are kept.
         guard distance >= 0 else { return true }
         let index = self.index(of: hash)
         if self.slots[index].nextOffset == 0 {
             self.count += 1
             self.slots[index].hash = hash
+        } else {
+            self.pendingBits.append(self.slots[index].nextOffset - 1)
+            if self.pendingBits.count == Self.pendingBitsMax { self.setPendingBits() }
         }
         self.slots[index].nextOffset = UInt32(distance + 1)
         return true
+    }
+
+    private func setPendingBits() {
+        let bits = self.pendingBits
+        self.pendingBits = []
+        self.superseded.withUnsafeMutableBufferPointer { words in
+            for bit in bits where Int(bit / 64) < words.count { words[Int(bit / 64)] |= 1 << (bit % 64) }
+        }
     }
 
     /// The latest offset of a key, or `unknown`.
     func offset(of hash: KeyHash.Value) -> Offset {
         let next = self.slots[self.index(of: hash)].nextOffset
         return next == 0 ? .unknown : self.baseOffset + Int64(next - 1)
+    }
+
+    /// Whether `isSuperseded` knows these offsets, so that their keys need not be looked up.
+    func knowsOffsets(from first: Offset, to last: Offset) -> Bool {
+        self.count > 0 && first >= self.baseOffset && (last - self.baseOffset) / 64 < Int64(self.superseded.count)
+    }
+
+    /// Whether the key that was inserted at `offset` was inserted again.
+    func isSuperseded(_ offset: Offset) -> Bool {
+        if !self.pendingBits.isEmpty { self.setPendingBits() }
+        let (word, bit) = Int(offset - self.baseOffset).quotientAndRemainder(dividingBy: 64)
+        return self.superseded[word] & 1 << bit != 0
     }
 
     private func start(of hash: KeyHash.Value) -> Int {

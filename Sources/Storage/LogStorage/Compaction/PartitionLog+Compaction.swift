@@ -7,6 +7,7 @@ package struct CompactionTicket: Sendable {
     package let dirtyStart: Offset
     /// The end of the last segment to compact.
     package let endOffset: Offset
+    let logEndOffset: Offset
     /// All segments from the start of the log.
     let segments: [ClosedSegment]
     let aborted: [AbortedTransaction]
@@ -66,7 +67,7 @@ extension PartitionLog {
             segments.append(ClosedSegment(segment, endOffset: self.endOffset(ofSegment: index)))
         }
         return CompactionTicket(
-            dirtyStart: need.dirtyStart, endOffset: need.endOffset, segments: segments,
+            dirtyStart: need.dirtyStart, endOffset: need.endOffset, logEndOffset: self.logEndOffset, segments: segments,
             aborted: self.abortedTransactions(from: self.segments[0].baseOffset, to: need.endOffset),
             producers: self.producers.table.newestBatches, configuration: self.configuration, folder: self.folder,
             cache: self.cache, changes: self.closedSegmentChanges, now: now)

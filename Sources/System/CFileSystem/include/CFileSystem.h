@@ -11,6 +11,12 @@
 /// -EOPNOTSUPP if the file system does not support this.
 ssize_t apus_read_resident(int descriptor, void *buffer, size_t count, int64_t offset);
 
+/// Reads `count` bytes at `offset` directly from the disk, unless they are in the page cache. The address of `buffer`,
+/// `count` and `offset` must be multiples of the disk's block size.
+///
+/// Returns the number of bytes. After errors it is 0, as for cached bytes: the caller reads the rest in the usual way.
+size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offset);
+
 /// Sets the modification and access time of an open file to `milliseconds` since 1970-01-01 UTC, which must not be
 /// negative. Returns 0 or a negative errno.
 int apus_set_modified(int descriptor, int64_t milliseconds);

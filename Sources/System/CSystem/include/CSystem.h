@@ -12,6 +12,11 @@
 /// The error message for `number`; returns `text` or a constant.
 const char *apus_error_text(int number, char *text, size_t capacity);
 
+// MARK: Processor
+
+/// Starts to load memory into the processor's cache. The address need not be valid.
+static inline void apus_prefetch(uintptr_t address) { __builtin_prefetch((const void *)address); }
+
 // MARK: Time
 
 int64_t apus_monotonic_nanoseconds(void);

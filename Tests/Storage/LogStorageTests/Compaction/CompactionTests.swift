@@ -38,6 +38,46 @@ struct CompactionTests {
         #expect(try log.headers(from: 1, maxBytes: 1).first?.lastOffset == 2)
     }
 
+    @Test("is read past the page cache with batches of any size", arguments: [2400, 1 << 20])
+    func uncached(keyBytes: Int) throws {
+        let folder = try TemporaryFolder()
+        var fixture = try LogFixture(PosixFileSystem(), folder: "\(folder.path)/table-0")
+        fixture.configuration.cleanupPolicy = .compact
+        let log = try fixture.open()
+        var random = SeededRandom(seed: 1)
+        var newest: [Int: KeyedRecord] = [:]
+        // The smaller map has bits for the first 1,600 offsets only.
+        for offset: Int64 in 0..<1650 {
+            let key = Int.random(in: 0..<80, using: &random)
+            let size = Int.random(in: 1...(offset % 40 == 0 ? 200_000 : 500), using: &random)
+            let value = String(repeating: "\(offset % 10)", count: size)
+            try log.put(["\(key)": value])
+            newest[key] = KeyedRecord(Offset(offset), "\(key)", value)
+        }
+        try log.endSegment()
+        try log.flush()
+        try fixture.fileSystem.open("\(fixture.folder)/00000000000000000000.log", .readOnly).evict()
+        var memory = CompactionMemory(keyBytes: keyBytes, bufferBytes: 0)
+        memory.cachedBytesMax = 0
+        try log.compact(memory: memory)
+        #expect(try log.records() == newest.values.sorted { $0.offset < $1.offset })
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("is behind if it grows by a quarter during a pass, or has too many keys")
+    func behind() throws {
+        let log = try Self.fixture().open()
+        for key in 0..<100 { try log.put(["\(key)": "1"]) }
+        try log.endSegment()
+        let ticket = try #require(try log.prepareCompaction(lastStableOffset: 100, durableEnd: 100, now: 0))
+        let pass = CompactionPass(ticket, memory: CompactionMemory(), secret: (1, 2))
+        #expect([120, 130].map(pass.isBehind) == [false, true])
+        let small = CompactionPass(ticket, memory: CompactionMemory(keyBytes: 480), secret: (1, 2))
+        #expect([100, 110].map(small.isBehind) == [false, true])
+        _ = try small.step(bytesMax: 1)
+        #expect(small.isBehind(logEndOffset: 100))
+    }
+
     @Test("keeps its records if the checkpoint with its recovery point is lost")
     func lostCheckpoint() throws {
         let fixture = try Self.fixture()
