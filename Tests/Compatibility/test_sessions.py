@@ -40,7 +40,8 @@ class Issuer:
 
     def token(self, subject, lifetime=600, **claims):
         now = time.time()
-        claims = {"sub": subject, "iss": "https://issuer", "aud": "kafka", "iat": now, "exp": now + lifetime} | claims
+        claims = {"sub": subject, "iss": "https://issuer", "aud": "kafka", "scp": "read write", "iat": now,
+                  "exp": now + lifetime} | claims
         message = ".".join(encode(json.dumps(part).encode()) for part in ({"alg": "RS256", "kid": "1"}, claims))
         signature = subprocess.run(["openssl", "dgst", "-sha256", "-sign", self.key], input=message.encode(), check=True,
                                    capture_output=True).stdout
@@ -56,7 +57,8 @@ def sessions(apus, request):
         f"connections.max.reauth.ms={SESSION * 1000}", f"{prefix}.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER",
         f"{prefix}.oauthbearer.sasl.server.callback.handler.class={HANDLER}",
         f"sasl.oauthbearer.jwks.endpoint.url=file://{folder}/keys.json", "sasl.oauthbearer.expected.issuer=https://issuer",
-        "sasl.oauthbearer.expected.audience=kafka"])
+        "sasl.oauthbearer.expected.audience=kafka", "sasl.oauthbearer.scope.claim.name=scp",
+        f"{prefix}.apus.sasl.oauthbearer.required.scope=read,write"])
     cluster.issuer = Issuer(folder)
     before = os.environ.get("KAFKA_OPTS")
     os.environ["KAFKA_OPTS"] = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{folder}/keys.json"
@@ -82,7 +84,7 @@ def test_a_signed_token_lets_its_subject_in(sessions):
     producer = Producer(settings() | {"acks": "all"})
     producer.produce("sessions", b"record")
     assert producer.flush(20) == 0
-    for claims in ({"aud": "other"}, {"iss": "https://other"}):
+    for claims in ({"aud": "other"}, {"iss": "https://other"}, {"scp": "read", "scope": "read write"}):
         refused = Producer(settings(**claims))
         with pytest.raises(KafkaException):
             refused.list_topics(timeout=2)

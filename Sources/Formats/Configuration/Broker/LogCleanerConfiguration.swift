@@ -14,19 +14,22 @@ package struct LogCleanerConfiguration: Hashable, Sendable {
     package var ioBufferBytes: Int
     /// The maximum number of bytes that all threads together read and write per second.
     package var bytesPerSecondMax: Double
+    /// The ratio of pauses to work while compaction keeps up.
+    package var pauseFactor: Int64
     /// The delay before the next check when no log needs compaction.
     package var backoff: Interval
 
     /// Invalid dynamic values are replaced by the default, because another version may have accepted them.
     package init(_ layers: ConfigLayers) {
+        let keys = BrokerConfigs.logCleaner + BrokerConfigs.apus
         let settings = ConfigSettings(
-            values: Dictionary(uniqueKeysWithValues: BrokerConfigs.logCleaner.map { ($0.name, Self.value($0, layers)) })
-        )
+            values: Dictionary(uniqueKeysWithValues: keys.map { ($0.name, Self.value($0, layers)) }))
         self.isEnabled = settings.boolean("log.cleaner.enable")
         self.threadCount = settings.int("log.cleaner.threads")
         self.dedupeBufferBytes = settings.integer("log.cleaner.dedupe.buffer.size")
         self.dedupeLoadFactor = settings.double("log.cleaner.io.buffer.load.factor")
         self.ioBufferBytes = settings.int("log.cleaner.io.buffer.size")
+        self.pauseFactor = settings.integer("apus.log.cleaner.pause.factor")
         self.bytesPerSecondMax = settings.double("log.cleaner.io.max.bytes.per.second")
         self.backoff = settings.interval("log.cleaner.backoff.ms")
     }

@@ -15,6 +15,12 @@ extension BrokerConfigs {
             "apus.replica.linger.ms", .int, "5", valid: .atLeast(0), .low,
             "How long small requests of producers that pause ten times as long may wait to be replicated together."),
         ConfigKey(
+            "apus.log.cleaner.pause.factor", .int, "2", valid: .between(0, 100), .low,
+            "How many times as long as it has worked compaction pauses, unless it falls behind; 0 never pauses."),
+        ConfigKey(
+            "apus.sasl.oauthbearer.required.scope", .list, "", valid: .list(), .medium,
+            "The scopes that a signed token must all have."),
+        ConfigKey(
             "apus.transaction.hanging.abort.ms", .long, "-1", valid: .atLeast(-1), .low,
             "Aborts a transaction that no coordinator knows after this time without a write, but not before "
                 + "transaction.max.timeout.ms and five minutes; -1 never aborts it."),

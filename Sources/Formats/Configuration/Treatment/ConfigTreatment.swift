@@ -85,7 +85,6 @@ package enum ConfigTreatment: Hashable, Sendable {
         "sasl.kerberos.kinit.cmd": "the Kerberos library requests tickets itself",
         "sasl.kerberos.min.time.before.relogin": Self.tickets,
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": "the backoff is constant",
-        "sasl.oauthbearer.scope.claim.name": "the scope of a signed token is not checked",
         "server.max.startup.time.ms": "the startup time is not limited",
         "share.fetch.purgatory.purge.interval.requests": Self.purgatory,
         "ssl.keymanager.algorithm": Self.java,

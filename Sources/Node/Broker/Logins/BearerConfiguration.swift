@@ -49,6 +49,10 @@ struct BearerConfiguration {
         return text?.isEmpty == true ? nil : text
     }
 
+    private func list(_ name: String) -> [String] {
+        (self[name] ?? "").split(separator: ",").map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
+    }
+
     private func integer(_ name: String) throws(StartError) -> Int64 {
         guard let text = self[name], let value = Int64(text), value >= 0 else {
             throw self.error("\(name) must be a non-negative number")
@@ -60,8 +64,9 @@ struct BearerConfiguration {
         var rules = BearerRules(.required(try self.keySource()))
         rules.subjectClaim = self["sasl.oauthbearer.sub.claim.name"] ?? "sub"
         rules.issuer = self["sasl.oauthbearer.expected.issuer"]
-        rules.audiences = (self["sasl.oauthbearer.expected.audience"] ?? "").split(separator: ",")
-            .map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
+        rules.audiences = self.list("sasl.oauthbearer.expected.audience")
+        rules.scopeClaim = self["sasl.oauthbearer.scope.claim.name"] ?? "scope"
+        rules.requiredScope = self.list("apus.sasl.oauthbearer.required.scope")
         rules.clockSkew = .seconds(try self.integer("sasl.oauthbearer.clock.skew.seconds"))
         return rules
     }

@@ -10,11 +10,15 @@ import Telemetry
 ///
 /// The storage loop selects the logs. The work is done in short steps on separate threads, which are created when the
 /// first log must be compacted. In simulations, the host executes the steps.
+///
+/// As long as compaction keeps up, it pauses after each step, so that clients find the processors and the disk free.
 final class LogCleaner: Sendable {
     private let loop: EventLoop
     private let services: ReplicaServices
     private let store: LogStore
     private let limit = Mutex(ByteRateLimit())
+    /// Whether a log waits for a thread.
+    private let hasBacklog = Atomic(false)
     // Unsafe: only the storage loop accesses it; every use asserts that.
     private nonisolated(unsafe) var state = State()
 
@@ -49,8 +53,10 @@ final class LogCleaner: Sendable {
     private static let threadCountMax = 64
     /// The number of bytes of a step without a rate limit. A step takes some milliseconds, so that a log can be closed
     /// quickly.
-    private static let stepBytesMax = 8 << 20
+    private static let stepBytesMax = 2 << 20
     private static let stepBytesMin = 64 << 10
+    /// A step that takes longer has waited for others, so its pause is not longer.
+    private static let stepTimeMax = Interval.milliseconds(50)
 
     init(loop: EventLoop, services: ReplicaServices, store: LogStore) {
         self.loop = loop
@@ -100,7 +106,9 @@ final class LogCleaner: Sendable {
         let configuration = self.configuration
         if configuration.isEnabled, configuration.threadCount > 0 {
             let free = max(0, configuration.threadCount - self.state.running.count)
-            for partition in self.dueLogs().prefix(free) { self.begin(partition, configuration, housekeeping) }
+            let due = self.dueLogs()
+            self.hasBacklog.store(due.count > free, ordering: .relaxed)
+            for partition in due.prefix(free) { self.begin(partition, configuration, housekeeping) }
         }
         self.lookLater(housekeeping)
     }
@@ -192,11 +200,14 @@ final class LogCleaner: Sendable {
         let perSecond = run.configuration.bytesPerSecondMax
         // Several steps per second, so that the rate is steady.
         let bytes = perSecond / 4 >= Double(Self.stepBytesMax) ? Self.stepBytesMax : Int(max(0, perSecond / 4))
+        let began = self.loop.clock.monotonic
         do throws(LogError) {
             switch try run.partition.compactFurther(bytesMax: max(bytes, Self.stepBytesMin)) {
-            case .goesOn(let bytes):
+            case .goesOn(let bytes, let isBehind):
                 let now = self.loop.clock.monotonic
-                let rest = self.limit.withLock { $0.rest(after: bytes, perSecond: perSecond, now: now) }
+                let factor = isBehind || self.hasBacklog.load(ordering: .relaxed) ? 0 : run.configuration.pauseFactor
+                let pause = Interval(nanoseconds: min(now - began, Self.stepTimeMax).nanoseconds * factor)
+                let rest = max(pause, self.limit.withLock { $0.rest(after: bytes, perSecond: perSecond, now: now) })
                 guard rest > .zero else { return self.submit(run) }
                 self.loop.execute { _ = self.loop.schedule(after: rest) { self.submit(run) } }
             case .isFinished(let figures):

@@ -51,7 +51,7 @@ final class PartitionCompaction: Sendable {
 /// The result of a compaction step.
 enum CompactionStep: Sendable {
     /// The compaction continues. The step read and wrote this many bytes.
-    case goesOn(bytes: Int)
+    case goesOn(bytes: Int, isBehind: Bool)
     case isFinished(CompactionFigures)
     /// The log was closed or truncated meanwhile. This is not an error; the next compaction starts again.
     case isOvertaken
@@ -122,7 +122,10 @@ extension Partition {
             pass.replaced()
             try replacement.synchronize()
         }
-        guard progress.isFinished else { return .goesOn(bytes: progress.bytes) }
+        guard progress.isFinished else {
+            let logEndOffset = self.withState { $0.log.logEndOffset }
+            return .goesOn(bytes: progress.bytes, isBehind: pass.isBehind(logEndOffset: logEndOffset))
+        }
         let endOffset = pass.endOffset
         self.withState { state in
             if state.log.isCurrent(ticket) { state.log.compacted(to: endOffset) }

@@ -1,6 +1,8 @@
 import ApusCore
 import Broker
+import FileSystem
 import SimulatedStorage
+import Synchronization
 import Testing
 
 @Suite struct LogCleanerTests {
@@ -103,6 +105,41 @@ import Testing
         #expect(try test.storedRecords(of: "table").count == 41)
         _ = test.machine.run(for: .seconds(Int64(400_000 / bytesPerSecond))) { false }
         #expect(try test.storedRecords(of: "table").count == 2)
+    }
+
+    /// Makes large reads take 50 ms.
+    private final class SlowReads: DiskObserver {
+        let machine = Mutex<TestMachine?>(nil)
+
+        func diskWorks(_ operation: FileSystemError.Operation, bytes: Int) -> Int64 { 0 }
+
+        func diskReturns(_ bytes: UnsafeMutableRawBufferPointer, at offset: Int, of path: String) {
+            if bytes.count > 50_000 { self.machine.withLock { $0 }?.spend(.milliseconds(50)) }
+        }
+    }
+
+    @Test(
+        "apus.log.cleaner.pause.factor slows compaction down unless another log waits",
+        arguments: [(0, ["a"], true), (100, ["a"], false), (100, ["a", "b"], true)])
+    func pauses(factor: Int, topics: [String], isFast: Bool) throws {
+        let reads = SlowReads()
+        let properties = [
+            "apus.log.cleaner.pause.factor": "\(factor)", "log.cleaner.backoff.ms": "5000",
+            "log.initial.task.delay.ms": "0",
+        ]
+        let test = try TestNode(seed: 7, properties: properties, observer: reads)
+        try test.start()
+        #expect(test.runUntilServing())
+        for topic in topics {
+            #expect(
+                try test.createTopic(topic, ["cleanup.policy": "compact", "internal.segment.bytes": "70000"])
+                    == .noError)
+            try test.put((0..<10).map { _ in ("key", String(repeating: "x", count: 60_000)) }, to: topic)
+        }
+        reads.machine.withLock { $0 = test.machine }
+        _ = test.machine.run(for: .seconds(20)) { false }
+        reads.machine.withLock { $0 = nil }
+        #expect(try topics.contains { try test.storedRecords(of: $0).count == 2 } == isFast)
     }
 
     @Test("a topic with an empty cleanup policy keeps all records")

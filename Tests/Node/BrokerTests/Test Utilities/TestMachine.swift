@@ -52,6 +52,9 @@ final class TestMachine: VirtualHost, @unchecked Sendable {
         return true
     }
 
+    /// The current work takes this long.
+    func spend(_ time: Interval) { self.now = self.now + time }
+
     func nextSeed() -> UInt64 { self.seeds.next() }
 
     /// Runs until `isDone` returns true. Returns false after `limit`.

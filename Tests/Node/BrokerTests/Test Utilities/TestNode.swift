@@ -14,7 +14,7 @@ final class TestNode: @unchecked Sendable {
     // Unchecked: one test's thread uses it.
     let machine: TestMachine
     let streams = TestStreams()
-    let disk = SimulatedFileSystem()
+    let disk: SimulatedFileSystem
     private(set) var node: Node?
     private(set) var hasHalted = false
     private var wasClean: Bool?
@@ -22,7 +22,8 @@ final class TestNode: @unchecked Sendable {
     private var runtime: ClientRuntime?
     private var cluster: ClusterClient?
 
-    init(seed: UInt64, properties: [String: String] = [:]) throws {
+    init(seed: UInt64, properties: [String: String] = [:], observer: (any DiskObserver)? = nil) throws {
+        self.disk = SimulatedFileSystem(observer: observer)
         self.machine = TestMachine(seed: seed)
         var values = [
             "node.id": "1", "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER",
