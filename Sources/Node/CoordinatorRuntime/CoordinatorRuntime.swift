@@ -27,7 +27,6 @@ private struct Waiter {
 /// because the log reports that leadership is lost). Commands are completed in the order of their execution.
 package final class CoordinatorRuntime<Machine: ReplicatedStateMachine, Log: Journal>
 where Log.Record == Machine.Record {
-    package typealias Conclusion = CommandConclusion
 
     /// Keeps the state machine in one place. In generic code, each use of an optional struct would copy it.
     private final class Active {
@@ -36,12 +35,18 @@ where Log.Record == Machine.Record {
         init(_ machine: consuming Machine) {
             self.machine = machine
         }
+
+        var nextDeadline: Instant { Self.nextDeadline(of: &self.machine) }
+
+        /// Without `inout`, the state machine would be copied for reading.
+        @inline(never)
+        private static func nextDeadline(of machine: inout Machine) -> Instant { machine.nextDeadline }
     }
 
     package let loop: EventLoop
     package let journal: Log
     private let commitTimeout: Interval?
-    private let concludeTick: (Machine.Effect, Conclusion) -> Void
+    private let concludeTick: (Machine.Effect, CommandConclusion) -> Void
     private let resigned: () -> Void
     private var active: Active?
     /// In ascending order of offsets and deadlines.
@@ -60,7 +65,7 @@ where Log.Record == Machine.Record {
     ///   - resigned: called when this node is no longer leader, after all pending commands have failed.
     package init(
         loop: EventLoop, journal: Log, commitTimeout: Interval?,
-        concludeTick: @escaping (Machine.Effect, Conclusion) -> Void, resigned: @escaping () -> Void
+        concludeTick: @escaping (Machine.Effect, CommandConclusion) -> Void, resigned: @escaping () -> Void
     ) {
         self.loop = loop
         self.journal = journal
@@ -144,7 +149,7 @@ where Log.Record == Machine.Record {
     @discardableResult
     package func run<Response>(
         _ command: (inout Machine, MachineContext) -> CommandResult<Machine.Record, Response>,
-        conclude: @escaping (Response, Conclusion) -> Void
+        conclude: @escaping (Response, CommandConclusion) -> Void
     ) -> Bool {
         self.loop.assertInEventLoop()
         guard self.active != nil else { return false }
@@ -173,7 +178,7 @@ where Log.Record == Machine.Record {
 
     private func append<Response>(
         _ result: CommandResult<Machine.Record, Response>, _ context: MachineContext,
-        _ conclude: @escaping (Conclusion) -> Void
+        _ conclude: @escaping (CommandConclusion) -> Void
     ) {
         guard !result.records.isEmpty else {
             // A response that depends on earlier uncommitted records must wait for them.
@@ -220,7 +225,8 @@ where Log.Record == Machine.Record {
         }
     }
 
-    private func wait(for offset: Offset, _ context: MachineContext, _ conclude: @escaping (Conclusion) -> Void) {
+    private func wait(for offset: Offset, _ context: MachineContext, _ conclude: @escaping (CommandConclusion) -> Void)
+    {
         let deadline = self.commitTimeout.map { context.now + $0 } ?? .distantFuture
         self.waiters.append(Waiter(offset: offset, deadline: deadline, conclude: conclude))
     }
@@ -232,7 +238,7 @@ extension CoordinatorRuntime {
     /// Sets the timer to the next deadline of the state machine or of a pending command.
     private func schedule() {
         let waiting = self.lateCount < self.waiters.count ? self.waiters[self.lateCount].deadline : .distantFuture
-        let deadline = self.active.map { min($0.machine.nextDeadline, waiting) } ?? .distantFuture
+        let deadline = if let active = self.active { min(active.nextDeadline, waiting) } else { Instant.distantFuture }
         // A timer that fires too early is set again, which costs less than moving it for every command.
         guard deadline < self.timerDeadline || self.active == nil else { return }
         if let timer = self.timer { self.loop.cancel(timer) }
@@ -254,7 +260,7 @@ extension CoordinatorRuntime {
             self.lateCount += 1
             waiter.conclude(.refused(.requestTimedOut))
         }
-        guard let due = self.active?.machine.nextDeadline else { return }
+        guard let due = self.active?.nextDeadline else { return }
         guard due <= now else {
             self.schedule()
             return

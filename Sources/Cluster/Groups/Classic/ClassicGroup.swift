@@ -174,14 +174,12 @@ extension ClassicGroup {
             guard let present = self.instances[instanceID] else { throw GroupRefusal(.unknownMemberID) }
             guard present == memberID else { throw GroupRefusal(.fencedInstanceID) }
         }
-        guard self.members[memberID] != nil else { throw GroupRefusal(.unknownMemberID) }
+        guard self.members.index(forKey: memberID) != nil else { throw GroupRefusal(.unknownMemberID) }
     }
 
     /// Restarts the session timeout of a member.
     mutating func refreshSession(of memberID: String, _ turn: inout Turn) {
-        guard let timeout = self.members[memberID]?.sessionTimeout else { return }
-        self.members[memberID]?.session.set(
-            turn.context.now + timeout, GroupTimer(group: self.id, purpose: .session(member: memberID)), &turn)
+        self.members[memberID]?.refreshSession(in: self.id, &turn)
     }
 }
 

@@ -106,6 +106,12 @@ struct ClassicMember: Sendable {
 }
 
 extension ClassicMember {
+    mutating func refreshSession(in group: GroupID, _ turn: inout Turn) {
+        let id = self.id
+        self.session.set(
+            turn.context.now + self.sessionTimeout, GroupTimer(group: group, purpose: .session(member: id)), &turn)
+    }
+
     /// Removes and returns the pending JoinGroup request.
     mutating func takeJoinCall() -> CallID? {
         guard case .toJoin(let call) = self.waiting else { return nil }

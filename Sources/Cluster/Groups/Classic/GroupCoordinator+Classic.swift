@@ -88,11 +88,9 @@ extension GroupCoordinator {
         do throws(GroupRefusal) {
             guard !request.groupId.isEmpty else { throw GroupRefusal(.invalidGroupID) }
             let id = GroupID(request.groupId)
-            if case .consumer(let group) = self.groups[id]?.group {
+            if try self.groups[id]?.group.classic?.heartbeat(request, &turn) == nil {
+                guard let group = self.groups[id]?.group.consumer else { throw GroupRefusal(.unknownMemberID) }
                 try group.heartbeat(request, &self.environment, &turn)
-            } else {
-                let found: Void? = try self.groups[id]?.group.classic?.heartbeat(request, &turn)
-                guard found != nil else { throw GroupRefusal(.unknownMemberID) }
             }
         } catch {
             response.errorCode = error.code

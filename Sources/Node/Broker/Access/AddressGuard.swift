@@ -85,6 +85,7 @@ final class AddressCheck: Sendable {
     ///
     /// - Parameter user: the name of the authenticated principal; nil before authentication.
     func refusal(of peer: SocketAddress, user: String?) -> CloseReason? {
+        if user != nil, self.rules.current.accounts.isEmpty { return nil }
         guard let address = HostAddress(bytes: peer.addressBytes) else { return nil }
         guard let refusal = self.refusal(of: address, user: user) else { return nil }
         self.denials.increment()

@@ -16,7 +16,6 @@ final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
     typealias Reply = @Sendable (CoordinatorReply<Machine.Effect.Answer>) -> Void
     typealias Command =
         @Sendable (inout Machine, CallID, MachineContext) -> CommandResult<Machine.Record, [Machine.Effect]>
-    typealias Conclusion = CommandConclusion
 
     let partition: Partition
     let home: ServingLoop
@@ -254,7 +253,7 @@ final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
         }
     }
 
-    private func conclude(_ effects: [Machine.Effect], _ conclusion: Conclusion) {
+    private func conclude(_ effects: [Machine.Effect], _ conclusion: CommandConclusion) {
         for effect in effects {
             switch (effect.answer, conclusion) {
             case (let answer?, .committed): self.reply(to: answer.call, .answer(answer.answer))

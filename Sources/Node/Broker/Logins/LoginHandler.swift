@@ -43,11 +43,10 @@ final class LoginHandler: FrameHandler {
     func connectionClosed(_ connection: Connection, reason: CloseReason) {}
 
     func receive(_ frame: ByteSlice, slot: ResponseSlot, on connection: Connection) {
-        guard let state = connection.login as? ConnectionLogin, var login = state.underWay else {
+        // Moved out of the connection while it is mutated.
+        guard let state = connection.loginState, var login = state.underWay.take() else {
             preconditionFailure("no authentication is in progress")
         }
-        // Moved out of the connection while it is mutated.
-        state.underWay = nil
         let now = connection.loop.clock.wall
         if login.mayBlock(frame) {
             self.receiveElsewhere(frame, login, now, slot, connection)
@@ -67,7 +66,7 @@ final class LoginHandler: FrameHandler {
             let step = login.receive(frame, now: now)
             connection.loop.execute { [login] in
                 // A closed connection has no state any more.
-                guard !connection.isClosed, let state = connection.login as? ConnectionLogin else { return }
+                guard !connection.isClosed, let state = connection.loginState else { return }
                 // The address lists may have changed since the other thread checked them. Such a change does not close
                 // this connection, because it has no user yet.
                 if case .success(let success) = step, let reason = self.denial(of: connection)(success.login.name) {
@@ -127,7 +126,7 @@ final class LoginHandler: FrameHandler {
     }
 
     private func refuse(_ answer: ByteSlice?, _ reason: String, _ slot: ResponseSlot, _ connection: Connection) {
-        let isRenewal = (connection.login as? ConnectionLogin)?.done != nil
+        let isRenewal = connection.loginState?.done != nil
         self.metrics.failed(isRenewal: isRenewal)
         connection.mute()
         _ = connection.loop.schedule(after: self.policy.failureDelay) {
@@ -154,10 +153,9 @@ final class ConnectionLogin: @unchecked Sendable {
 }
 
 extension Connection {
-    /// Sends a complete encoded response.
-    fileprivate func respond(_ slot: ResponseSlot, _ answer: ByteSlice) {
-        var writer = ByteWriter(capacity: answer.count)
-        writer.writeRaw(answer)
-        self.respond(slot, writer)
+    /// Nil on a listener without SASL. Only on the loop.
+    var loginState: ConnectionLogin? {
+        // Only `LoginHandler` sets the state. A checked cast would cost as much as decoding a small request.
+        self.login.map { unsafeDowncast($0, to: ConnectionLogin.self) }
     }
 }

@@ -3,7 +3,7 @@ import Configuration
 package import SASL
 
 /// The SASL configuration of a listener.
-package struct LoginPolicy: Sendable {
+package final class LoginPolicy: Sendable {
     package struct Entry: Sendable {
         var mechanism: Mechanism
         /// The maximum session duration before the client must re-authenticate; nil for no limit.
@@ -28,10 +28,10 @@ package struct LoginPolicy: Sendable {
     }
 
     /// The enabled mechanisms in the order of the configuration, which is also the order in responses.
-    var entries: [Entry]
-    var credentials: ScramCredentials
+    let entries: [Entry]
+    let credentials: ScramCredentials
     /// The delay of the response to a failed authentication, which slows down password guessing.
-    var failureDelay: Interval
+    let failureDelay: Interval
 
     package init(entries: [Entry], credentials: ScramCredentials, failureDelay: Interval) {
         self.entries = entries
@@ -55,7 +55,7 @@ package struct LoginPolicy: Sendable {
 
 extension LoginPolicy {
     /// - Parameter bearer: creates the rules of OAUTHBEARER.
-    init(
+    convenience init(
         _ listener: ListenerEndpoint, _ configuration: BrokerConfiguration, file: LoginFile,
         credentials: ScramCredentials,
         bearer: (LoginModule?) throws(StartError) -> BearerRules

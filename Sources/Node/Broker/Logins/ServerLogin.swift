@@ -54,7 +54,8 @@ package struct ServerLogin: Sendable {
 
     private enum Stage: Sendable {
         case waitingForHandshake
-        case exchanging(LoginPolicy.Entry, ServerExchange, isFramed: Bool)
+        /// Indirect, so that a login is cheap to copy.
+        indirect case exchanging(LoginPolicy.Entry, ServerExchange, isFramed: Bool)
         case ended
     }
 

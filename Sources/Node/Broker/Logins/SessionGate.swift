@@ -30,7 +30,7 @@ final class SessionGate: FrameHandler {
 
     func receive(_ frame: ByteSlice, slot: ResponseSlot, on connection: Connection) {
         // Most sessions do not expire. For them, this comparison is the only cost.
-        guard connection.sessionEnd != .distantFuture, let state = connection.login as? ConnectionLogin else {
+        guard connection.sessionEnd != .distantFuture, let state = connection.loginState else {
             self.next.receive(frame, slot: slot, on: connection)
             return
         }

@@ -135,6 +135,8 @@ package final class ServingLoops: DelayedRequests {
     private let all: [ServingLoop]
     let fetchSessions: Mutex<FetchSessionCache>
     private let linger: Mutex<ReplicationLinger>
+    /// Whether `linger` has fetches, so that other appends need not take its lock. Changed only under that lock.
+    private let isLingering = Atomic(false)
 
     /// - Parameters:
     ///   - largeRequests: a loop without connections.
@@ -173,7 +175,7 @@ package final class ServingLoops: DelayedRequests {
         }
         switch effects.urgency {
         case nil: break
-        case .immediate: self.endLinger()
+        case .immediate: if self.isLingering.load(ordering: .relaxed) { self.endLinger() }
         case .mayLinger: if self.delays(fetches) { fetches = [] }
         }
         self.wake(fetches: fetches, produces: effects.completedProduces)
@@ -182,7 +184,12 @@ package final class ServingLoops: DelayedRequests {
     /// Returns true if the fetches will be woken later, by a timer of the calling loop.
     private func delays(_ fetches: [FetchWaiterID]) -> Bool {
         guard !fetches.isEmpty, let loop = self.loops.first(where: \.loop.isInEventLoop)?.loop else { return false }
-        switch self.linger.withLock({ $0.appended(waking: fetches, now: loop.now) }) {
+        let action = self.linger.withLock { linger in
+            let action = linger.appended(waking: fetches, now: loop.now)
+            self.isLingering.store(action != .wake, ordering: .relaxed)
+            return action
+        }
+        switch action {
         case .wake: return false
         case .wait: break
         case .setTimer(let instant): _ = loop.schedule(at: instant) { self.endLinger() }
@@ -191,7 +198,10 @@ package final class ServingLoops: DelayedRequests {
     }
 
     private func endLinger() {
-        let fetches = self.linger.withLock { $0.release(now: self.largeRequests.loop.clock.monotonic) }
+        let fetches = self.linger.withLock { linger in
+            self.isLingering.store(false, ordering: .relaxed)
+            return linger.release(now: self.largeRequests.loop.clock.monotonic)
+        }
         self.wake(fetches: fetches, produces: [])
     }
 

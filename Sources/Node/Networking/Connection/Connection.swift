@@ -126,7 +126,15 @@ extension Connection {
     /// Sends the bytes and file regions of the writer as the response to the request of `slot`, after the responses to
     /// earlier requests. Has no effect on a closed connection. Thread-safe.
     package func respond(_ slot: ResponseSlot, _ writer: consuming ByteWriter) {
-        let message = OutgoingMessage(writer, tag: slot.sequence)
+        self.respond(slot, OutgoingMessage(writer, tag: slot.sequence))
+    }
+
+    /// The same for an encoded response.
+    package func respond(_ slot: ResponseSlot, _ frame: ByteSlice) {
+        self.respond(slot, OutgoingMessage(frame, tag: slot.sequence))
+    }
+
+    private func respond(_ slot: ResponseSlot, _ message: OutgoingMessage) {
         if self.loop.isInEventLoop {
             self.fulfil(slot, with: message)
         } else {

@@ -34,9 +34,9 @@ struct RingBuffer<Element> {
 
     mutating func popFirst() -> Element? {
         guard self.count > 0 else { return nil }
-        let element = self.places[self.head]
-        self.places[self.head] = nil
-        self.head = (self.head + 1) & (self.places.count - 1)
+        let element = self.places[self.head].take()
+        // A queue with one element at a time always uses the same memory.
+        self.head = self.count == 1 ? 0 : (self.head + 1) & (self.places.count - 1)
         self.count -= 1
         // An empty queue releases the capacity that a burst required.
         if self.count == 0, self.places.count > Self.keptMax { self.removeAll() }

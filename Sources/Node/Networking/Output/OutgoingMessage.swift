@@ -12,13 +12,18 @@ package struct OutgoingMessage: Sendable {
     let tag: UInt64
 
     package init(_ writer: consuming ByteWriter, tag: UInt64 = 0) {
-        let length = writer.totalCount
+        let splices = writer.splices
+        self.init(writer.finish(), splices: splices, tag: tag)
+    }
+
+    init(_ body: ByteSlice, splices: [ByteWriter.Splice] = [], tag: UInt64) {
+        let length = splices.reduce(body.count) { $0 + $1.region.count }
         precondition(length <= Int(Int32.max), "the frame is larger than 2 GiB")
         self.prefix = UInt32(length).bigEndian
         self.count = length + FrameScan.prefixBytes
-        self.splices = writer.splices
+        self.splices = splices
         self.tag = tag
-        self.body = writer.finish()
+        self.body = body
     }
 
     /// A contiguous part of a message.

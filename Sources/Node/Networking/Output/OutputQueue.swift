@@ -49,6 +49,10 @@ package struct OutputQueue {
     package mutating func advance(by count: Int, finished: (UInt64) -> Void) {
         precondition(count <= self.unsentBytes)
         self.unsentBytes -= count
+        if self.unsentBytes == 0 {
+            self.head = Cursor()
+            while let message = self.messages.popFirst() { finished(message.tag) }
+        }
         var rest = count
         while !self.messages.isEmpty {
             let message = self.messages[0]

@@ -10,17 +10,16 @@ package enum Base64 {
     }()
 
     package static func encode(_ bytes: [UInt8]) -> [UInt8] {
-        var text: [UInt8] = []
-        text.reserveCapacity((bytes.count + 2) / 3 * 4)
+        let alphabet = self.alphabet
+        var text = [UInt8](repeating: self.padding, count: (bytes.count + 2) / 3 * 4)
         var index = 0
         while index < bytes.count {
             let count = min(3, bytes.count - index)
             var group = UInt32(bytes[index]) << 16
             if count > 1 { group |= UInt32(bytes[index + 1]) << 8 }
             if count > 2 { group |= UInt32(bytes[index + 2]) }
-            for place in 0..<4 {
-                let value = Int(group >> UInt32(18 - 6 * place)) & 0x3F
-                text.append(place <= count ? self.alphabet[value] : self.padding)
+            for place in 0...count {
+                text[index / 3 * 4 + place] = alphabet[Int(group &>> (18 - 6 * place)) & 0x3F]
             }
             index += 3
         }

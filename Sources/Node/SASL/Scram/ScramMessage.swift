@@ -19,7 +19,7 @@ enum ScramMessage {
         /// Returns nil if `bytes` are invalid or require channel binding, which is not supported.
         init?(_ bytes: [UInt8]) {
             guard bytes.count <= ScramMessage.bytesMax else { return nil }
-            let parts = bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+            let parts = ScramMessage.parts(of: bytes)
             guard parts.count >= 4, parts[0].elementsEqual([UInt8(ascii: "n")]) else { return nil }
             if !parts[1].isEmpty {
                 guard let text = ScramMessage.value("a", parts[1]), let name = ScramMessage.name(text) else {
@@ -50,7 +50,7 @@ enum ScramMessage {
 
         init?(_ bytes: [UInt8]) {
             guard bytes.count <= ScramMessage.bytesMax else { return nil }
-            let parts = bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+            let parts = ScramMessage.parts(of: bytes)
             guard parts.count >= 3, let last = parts.last, let binding = ScramMessage.value("c", parts[0]),
                 let header = Base64.decode(binding), let nonce = ScramMessage.value("r", parts[1]),
                 ScramMessage.isNonce(nonce), ScramMessage.extensions(parts[2..<parts.count - 1]) != nil,
@@ -76,7 +76,7 @@ enum ScramMessage {
         }
 
         init?(_ bytes: [UInt8]) {
-            let parts = bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+            let parts = ScramMessage.parts(of: bytes)
             guard parts.count >= 3, let nonce = ScramMessage.value("r", parts[0]), ScramMessage.isNonce(nonce),
                 let text = ScramMessage.value("s", parts[1]), let salt = Base64.decode(text),
                 let count = ScramMessage.value("i", parts[2]),
@@ -99,6 +99,19 @@ enum ScramMessage {
 
     // MARK: Parts
 
+    /// The parts between the commas, including empty ones.
+    private static func parts(of bytes: [UInt8]) -> [ArraySlice<UInt8>] {
+        var parts: [ArraySlice<UInt8>] = []
+        parts.reserveCapacity(4)
+        var start = 0
+        for index in bytes.indices where bytes[index] == UInt8(ascii: ",") {
+            parts.append(bytes[start..<index])
+            start = index + 1
+        }
+        parts.append(bytes[start...])
+        return parts
+    }
+
     static func value(_ attribute: Unicode.Scalar, _ part: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
         guard part.count > 2, part.first == UInt8(ascii: attribute), part[part.startIndex + 1] == UInt8(ascii: "=")
         else {
@@ -115,6 +128,7 @@ enum ScramMessage {
     /// Decodes a user name in which commas and equal signs are encoded as `=2C` and `=3D`.
     static func name(_ text: ArraySlice<UInt8>) -> String? {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(text.count)
         var rest = text
         while let byte = rest.popFirst() {
             guard byte != 0 else { return nil }

@@ -13,8 +13,13 @@ import Glibc
 package struct ScramServer: Sendable {
     private enum State {
         case waitingForFirst
-        case waitingForProof(ScramMessage.ClientFirst, ScramMessage.ServerFirst, Credential?)
+        indirect case waitingForProof(ScramMessage.ClientFirst, Challenge, Credential?)
         case ended
+    }
+
+    private struct Challenge {
+        let nonce: [UInt8]
+        let bytes: [UInt8]
     }
 
     private enum Credential {
@@ -81,8 +86,9 @@ package struct ScramServer: Sendable {
         let asked = ScramMessage.ServerFirst(
             nonce: first.nonce + self.nonce, salt: credential?.salt ?? ScramNonce.salt(forUnknown: first.user),
             iterations: credential?.iterations ?? ScramKeys.iterationsMin)
-        self.state = .waitingForProof(first, asked, credential)
-        return .challenge(asked.bytes)
+        let challenge = Challenge(nonce: asked.nonce, bytes: asked.bytes)
+        self.state = .waitingForProof(first, challenge, credential)
+        return .challenge(challenge.bytes)
     }
 
     /// Java clients announce a token with `tokenauth=true`. Other clients cannot, so a name that is not that of a user
@@ -94,7 +100,7 @@ package struct ScramServer: Sendable {
     }
 
     private func finish(
-        _ token: [UInt8], _ first: ScramMessage.ClientFirst, _ asked: ScramMessage.ServerFirst,
+        _ token: [UInt8], _ first: ScramMessage.ClientFirst, _ asked: Challenge,
         _ credential: Credential?
     ) -> ServerStep {
         guard let final = ScramMessage.ClientFinal(token) else {
@@ -107,6 +113,7 @@ package struct ScramServer: Sendable {
             return .failure(LoginFailure("the SCRAM messages have different channel bindings"))
         }
         var message = first.bare
+        message.reserveCapacity(first.bare.count + asked.bytes.count + token.count)
         for part in [asked.bytes, final.withoutProof] {
             message.append(UInt8(ascii: ","))
             message += part
@@ -122,7 +129,7 @@ package struct ScramServer: Sendable {
         }
         let signature = self.function.authenticationCode(key: keys.storedKey, message)
         guard final.proof.count == signature.count else { return .failure(wrong) }
-        let clientKey = zip(final.proof, signature).map { $0 ^ $1 }
+        let clientKey = signature.indices.map { final.proof[$0] ^ signature[$0] }
         guard areEqualSecrets(self.function.hash(clientKey), keys.storedKey) else { return .failure(wrong) }
         let answer = self.function.authenticationCode(key: keys.serverKey, message)
         return .success(login, Array("v=".utf8) + Base64.encode(answer))
