@@ -1,6 +1,7 @@
 """A cluster of three combined nodes on the loopback interface. The broker is any with Kafka's command line."""
 
 import base64
+import contextlib
 import os
 import shutil
 import signal
@@ -11,6 +12,11 @@ from pathlib import Path
 
 NODES = 3
 TICKS = os.sysconf("SC_CLK_TCK")
+
+
+def cpu_seconds(process):
+    """User and system time of one process. The id of its clock is that of `clock_getcpuclockid`, which Python lacks."""
+    return time.clock_gettime(~process.pid << 3 | 2)
 
 
 def free_ports(count):
@@ -158,10 +164,17 @@ transaction.state.log.min.isr=2
 
     def cpu_seconds(self):
         """User and system time of all running nodes."""
+        return sum(map(cpu_seconds, self.processes.values()))
+
+    def thread_seconds(self, names):
+        """User and system time of the threads whose names contain one of `names`."""
         total = 0
         for process in self.processes.values():
-            fields = Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-            total += int(fields[11]) + int(fields[12])
+            for path in Path(f"/proc/{process.pid}/task").glob("*/stat"):
+                # A thread may end at any time.
+                with contextlib.suppress(OSError):
+                    head, fields = path.read_text().rsplit(")", 1)
+                    total += sum(map(int, fields.split()[11:13])) if any(name in head for name in names) else 0
         return total / TICKS
 
     def resident_megabytes(self):

@@ -12,6 +12,9 @@ from .groups import started
 
 TOPIC = "compacted"
 RECORD = 400
+#: Parts of the names of the threads that compact, and of the one that schedules their steps in Apus. The time of whole
+#: processes would depend on the producers.
+THREADS = ["clean", "storage"]
 
 
 def fill(cluster, gigabytes, keys):
@@ -81,14 +84,12 @@ def compaction(make, kind, quick, say):
         fill(cluster, gigabytes, keys)
         traffic.await_full(cluster, [TOPIC])
         time.sleep(5)
-        before = cluster.cpu_seconds()
         calm = percentile(traffic.latencies(cluster, "latency", 6, seconds, rate=1000, warm_up=3))
-        idle_rate = (cluster.cpu_seconds() - before) / (seconds + 3)
         # All but the active segment.
         target = int(gigabytes * 1e9 / RECORD * 0.9)
         memory, watch = cluster.resident_megabytes(), MemoryWatch(cluster)
         watch.start()
-        before, begin = cluster.cpu_seconds(), time.monotonic()
+        before, begin = cluster.thread_seconds(THREADS), time.monotonic()
         set_config(cluster, "min.compaction.lag.ms", "0")
         taken = []
         while min(compacted_ends(cluster)) < target:
@@ -96,7 +97,7 @@ def compaction(make, kind, quick, say):
             if time.monotonic() > begin + 900:
                 raise RuntimeError(f"{kind}: the log is compacted up to {compacted_ends(cluster)} only, not to {target}")
         duration = time.monotonic() - begin
-        busy = cluster.cpu_seconds() - before - idle_rate * duration
+        busy = cluster.thread_seconds(THREADS) - before
         watch.must_end.set()
         watch.join()
     found = {"compaction-cpu": busy / 3, "compaction-memory": max(0, watch.highest - memory),

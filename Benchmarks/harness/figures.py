@@ -47,7 +47,10 @@ FIGURES = [
     Figure("tls-fetch", "fetch of 1 MiB over TLS: CPU of the broker", "s/GB", 3, None, 1 / 3),
     Figure("tls-fetch-ratio", "the same, against a C program on OpenSSL", "x", 2, 1.2),
     Figure("tls-handshake-ratio", "TLS handshake: CPU against the C program", "x", 2, 1.5),
-    Figure("scram-login", "SCRAM login: CPU of the broker", "us", 0, 40),
+    Figure("scram-login", "SCRAM login, 100 clients at a time: CPU of the broker", "us", 0, 40),
+    Figure("scram-login-floor", "the same, a C program that sends three constant responses", "us", 0, None),
+    Figure("single-login", "SCRAM login, one client at a time: CPU of the broker", "us", 0, 40),
+    Figure("single-login-floor", "the same, a C program that sends three constant responses", "us", 0, None),
     Figure("commit-median", "commit of a transaction over 5 partitions, median", "ms", 2, None, 0.5),
     Figure("commit-p99", "the same, p99", "ms", 2, None, 0.5),
     Figure("transaction-cpu", "100 producers with small transactions: CPU of all brokers", "ms/transaction", 3, None, 1 / 3),
@@ -72,13 +75,14 @@ FIGURES = [
     Figure("gzip", "produce gzip batches: CPU for the records before compression", "s/GB", 2, 10, 0.4),
     Figure("commit-cpu", "offset commits of 100 groups: CPU of all brokers for a commit", "us", 1, None, 0.25),
     Figure("groups-idle", "1,000 idle groups of 10 members: CPU of all brokers", "% of a core", 1, 5),
+    Figure("groups-floor", "the same, a C program that sends constant responses", "% of a core", 1, None),
     Figure("group-pause", "kill -9 of a coordinator: longest pause of its group", "ms", 0, 500),
     Figure("group-rebalances", "the same: rebalances", "", 0, 0),
     Figure("join", "100 members join at once: until all have their assignment", "s", 2, 1),
     Figure("offsets-load", "a new coordinator loads 1,000,000 offsets", "s", 2, 2),
-    Figure("compaction-cpu", "compaction of 4 GB with 5,000,000 keys: CPU of a node", "s", 1, None, 1 / 3),
+    Figure("compaction-cpu", "compaction of 4 GB with 5,000,000 keys: CPU of a node's cleaner threads", "s", 1, None, 1 / 3),
     Figure("compaction-memory", "the same: additional memory of a node", "MB", 0, 135),
-    Figure("compaction-latency", "the same: produce p99, compared with the time before", "x", 1, 1.5),
+    Figure("compaction-latency", "the same: produce p99, compared with the time before", "x", 2, 1.5),
 ]
 
 
@@ -93,7 +97,7 @@ def table(ours, kafka):
         if theirs is not None and figure.key not in kafka:
             other += " (earlier)"
         ratio = f"{mine / theirs:.2f}" if theirs else "-"
-        is_judged = figure.most is not None or theirs is not None
+        is_judged = figure.most is not None or None not in (theirs, figure.share)
         met = "-" if not is_judged else "yes" if figure.is_met(mine, theirs) else "NO"
         lines.append(f"| {figure.name} | {shown} | {other} | {ratio} | {figure.bar()} | {met} |")
     return "\n".join(lines)

@@ -9,6 +9,7 @@ import time
 from confluent_kafka import Consumer
 
 from . import failover, traffic
+from .floor import Floor
 from .swarm import OFFSET_FETCH, Committer, Member, Swarm, commit_body, text
 
 
@@ -61,13 +62,27 @@ def idle_groups(make, kind, quick, say):
             # Heartbeats are spread over the whole interval.
             swarm.after(random.uniform(0, 3), member.join)
         swarm.run(lambda: all(member.assigned_at for member in members), 120, "all members have an assignment")
-        swarm.run_for(5)
-        before, begin = cluster.cpu_seconds(), time.monotonic()
-        swarm.run_for(seconds)
-        share = (cluster.cpu_seconds() - before) / (time.monotonic() - begin) * 100
-        swarm.close()
+        share = idle_share(swarm, cluster, seconds)
     say(f"{kind}: {groups} idle groups of 10 members cost {share:.1f} % of a core")
-    return {"groups-idle": share}
+    return {"groups-idle": share} | ({"groups-floor": idle_floor(len(members), seconds)} if kind == "apus" else {})
+
+
+def idle_floor(members, seconds):
+    with Floor(3) as floor:
+        swarm = Swarm()
+        for member in [Member(swarm, floor.ports[index % 3], "idle") for index in range(members)]:
+            swarm.after(random.uniform(0, 3), member.beat)
+        return idle_share(swarm, floor, seconds)
+
+
+def idle_share(swarm, servers, seconds):
+    """The CPU time of the servers in percent of a core. Closes the swarm."""
+    swarm.run_for(5)
+    before, begin = servers.cpu_seconds(), time.monotonic()
+    swarm.run_for(seconds)
+    share = (servers.cpu_seconds() - before) / (time.monotonic() - begin) * 100
+    swarm.close()
+    return share
 
 
 def join(make, kind, quick, say):

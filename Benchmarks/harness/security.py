@@ -12,18 +12,13 @@ import time
 from pathlib import Path
 
 from . import traffic
-from .cluster import TICKS
+from .cluster import cpu_seconds
+from .floor import Floor
 
 ANSWER = 1 << 20
 TOPIC = "encrypted"
 SOURCE = Path(__file__).parent.parent / "TLS" / "server.c"
 USER, PASSWORD = "client", "client-password"
-
-
-def cpu_seconds(process):
-    """User and system time of one process."""
-    fields = Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
 
 
 class Connection:
@@ -51,8 +46,14 @@ class Connection:
 
     def ask(self, key, version, body, into):
         """Sends a request and reads the response into `into`. Returns its size."""
+        self.send(key, version, body)
+        return self.receive(into)
+
+    def send(self, key, version, body):
         header = struct.pack(">hhih", key, version, 1, -1)
         self.socket.sendall(struct.pack(">i", len(header) + len(body)) + header + body)
+
+    def receive(self, into):
         self._read(into[:4])
         size, = struct.unpack_from(">i", into)
         self._read(into[:size])
@@ -73,19 +74,31 @@ class Scram:
         self.user, self.password, self.salted = user, password, {}
         self.room = memoryview(bytearray(4096))
 
-    def _send(self, connection, token):
-        size = connection.ask(36, 1, struct.pack(">i", len(token)) + token, self.room)
+    def _exchange(self, connections, tokens):
+        for connection, token in zip(connections, tokens):
+            connection.send(36, 1, struct.pack(">i", len(token)) + token)
+        return [self._token(connection) for connection in connections]
+
+    def _token(self, connection):
+        connection.receive(self.room)
         error, text = struct.unpack_from(">hh", self.room, 4)
         if error:
             raise ConnectionError(bytes(self.room[8:8 + text]).decode())
         length, = struct.unpack_from(">i", self.room, 8)
-        return bytes(self.room[12:12 + length]) if size else b""
+        return bytes(self.room[12:12 + length])
 
-    def log_in(self, connection):
+    def log_in(self, *connections):
+        """Authenticates the connections at the same time."""
         name = b"SCRAM-SHA-512"
-        connection.ask(17, 1, struct.pack(">h", len(name)) + name, self.room)
-        first = f"n={self.user},r={base64.b64encode(os.urandom(18)).decode()}".encode()
-        challenge = self._send(connection, b"n,," + first)
+        for connection in connections:
+            connection.send(17, 1, struct.pack(">h", len(name)) + name)
+        for connection in connections:
+            connection.receive(self.room)
+        firsts = [f"n={self.user},r={base64.b64encode(os.urandom(18)).decode()}".encode() for _ in connections]
+        challenges = self._exchange(connections, [b"n,," + first for first in firsts])
+        self._exchange(connections, list(map(self._last, firsts, challenges)))
+
+    def _last(self, first, challenge):
         nonce, salt, iterations = (part[2:] for part in challenge.split(b","))
         if salt not in self.salted:
             self.salted[salt] = hashlib.pbkdf2_hmac("sha512", self.password.encode(), base64.b64decode(salt), int(iterations))
@@ -93,7 +106,7 @@ class Scram:
         last = b"c=biws,r=" + nonce
         signature = hmac.digest(hashlib.sha512(key).digest(), first + b"," + challenge + b"," + last, "sha512")
         proof = bytes(a ^ b for a, b in zip(key, signature))
-        self._send(connection, last + b",p=" + base64.b64encode(proof))
+        return last + b",p=" + base64.b64encode(proof)
 
 
 def fetches(connection, gigabytes, usage):
@@ -118,22 +131,33 @@ def handshakes(port, count, usage):
     return (usage() - before) / count * 1e6
 
 
-def logins(port, count, usage):
-    """CPU microseconds of a SCRAM login, without those of its connection."""
-    scram, room = Scram(), memoryview(bytearray(65536))
+def ask_three_times(*connections):
+    """As many requests as a login has."""
+    room = memoryview(bytearray(64))
+    for _ in range(3):
+        for connection in connections:
+            connection.send(18, 0, b"")
+        for connection in connections:
+            connection.receive(room)
 
-    def connect(authenticate):
+
+def logins(port, count, usage, clients, log_in):
+    """CPU microseconds of a SCRAM login, without those of its connection, if `clients` log in at the same time."""
+    room, busy = memoryview(bytearray(65536)), 0
+    for _ in range(count // clients):
+        connections = [Connection(port, tls=False) for _ in range(clients)]
+        for connection in connections:
+            # Version 0 of ApiVersions has no fields.
+            connection.ask(18, 0, b"", room)
+        # The kernel adds the time of a thread when it stops running.
+        time.sleep(0.001)
         before = usage()
-        for _ in range(count):
-            with Connection(port, tls=False) as connection:
-                # Version 0 of ApiVersions has no fields.
-                connection.ask(18, 0, b"", room)
-                if authenticate:
-                    scram.log_in(connection)
-        return (usage() - before) / count * 1e6
-
-    connect(True)
-    return connect(True) - connect(False)
+        log_in(*connections)
+        time.sleep(0.001)
+        busy += usage() - before
+        for connection in connections:
+            connection.socket.close()
+    return busy / count * 1e6
 
 
 class Reference:
@@ -180,6 +204,11 @@ def measure(kind, cluster, plan, found, say):
     time.sleep(1)
     handshake = handshakes(cluster.ports[leader], plan.handshakes, usage)
     found["tls-handshake-ratio"] = handshake / plain_handshake
-    found["scram-login"] = logins(cluster.logins[leader], plan.handshakes, usage)
+    # The first run is the warm-up.
+    for name, clients in [("scram-login", 100), ("scram-login", 100), ("single-login", 1)]:
+        found[name] = logins(cluster.logins[leader], plan.handshakes, usage, clients, Scram().log_in)
+        if kind == "apus":
+            with Floor(1) as floor:
+                found[f"{name}-floor"] = logins(floor.ports[0], plan.handshakes, floor.cpu_seconds, clients, ask_three_times)
     say(f"{kind}: TLS fetch {found['tls-fetch']:.3f} CPU s/GB, the program on OpenSSL {plain_fetch:.3f}; handshake "
         f"{handshake:.0f} us and {plain_handshake:.0f} us; SCRAM login {found['scram-login']:.0f} us")

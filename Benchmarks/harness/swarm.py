@@ -167,9 +167,9 @@ class Member:
             self.join()
             return
         self.assigned_at = time.monotonic()
-        self.swarm.after(self.interval, self._beat)
+        self.swarm.after(self.interval, self.beat)
 
-    def _beat(self):
+    def beat(self):
         body = text(self.group) + struct.pack(">i", self.generation) + text(self.name)
         self.link.ask(HEARTBEAT, 1, body, self._beaten)
 
@@ -178,7 +178,7 @@ class Member:
             self.rebalances += 1
             self.join()
         else:
-            self.swarm.after(self.interval, self._beat)
+            self.swarm.after(self.interval, self.beat)
 
     def _checked(self, reply):
         if reply is None:

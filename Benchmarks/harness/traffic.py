@@ -168,7 +168,8 @@ def latencies(cluster, topic, partitions, seconds, rate=20_000, warm_up=8):
         while sent < elapsed * rate:
             producer.produce(topic, payload, partition=sent // 10 % partitions, on_delivery=callback)
             sent += 1
-        producer.poll(0.0005)
+        # The client rounds down to milliseconds; with less it would spin and take a core from the brokers.
+        producer.poll(0.001)
     producer.flush(30)
     taken.sort()
     return taken
