@@ -66,7 +66,8 @@ final class ConsumerGroupMember: GroupMember, @unchecked Sendable {
     }
 
     private func recover(from error: ErrorCode?) {
-        if error == .unknownMemberID || error == .fencedMemberEpoch { self.forget() }
+        // After an unclean election, the whole group may be unknown.
+        if error == .unknownMemberID || error == .fencedMemberEpoch || error == .groupIDNotFound { self.forget() }
         self.link.later { self.find() }
     }
 
