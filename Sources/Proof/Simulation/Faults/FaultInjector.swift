@@ -18,6 +18,8 @@ package final class FaultInjector {
     private var undoing: [Int: () -> Void] = [:]
     private var nextNumber = 0
     private var isHealed = false
+    /// The number of starts of each node when the faults ended. Only these processes may still report a disk fault.
+    private var startsAtHealing: [NodeID: Int] = [:]
     private var random: SeededRandom
 
     private var world: World { self.cluster.world }
@@ -55,8 +57,8 @@ package final class FaultInjector {
         for node in self.cluster.nodes { node.cancelCrash() }
         for node in self.cluster.nodes where dead.contains(node.id) { node.kill() }
         for id in dead { self.heldDown[id, default: 0] += 1 }
-        // A failed log cannot be used until its node restarts.
-        for node in self.cluster.nodes where node.hasFailedLog { node.kill() }
+        for node in self.cluster.nodes { self.startsAtHealing[node.id] = node.starts }
+        self.killNodesWithFailedLogs()
         self.supervise()
     }
 
@@ -330,8 +332,16 @@ package final class FaultInjector {
             for id in self.model.damaged.sorted() where !self.losingDisk.contains(id) && self.cluster.hasCaughtUp(id) {
                 self.model.repaired(id)
             }
+            self.killNodesWithFailedLogs()
             self.supervise()
             self.watch()
+        }
+    }
+
+    /// A failed log cannot be used until its node restarts. A job that met a fault may report it after the healing.
+    private func killNodesWithFailedLogs() {
+        for node in self.cluster.nodes where node.starts == self.startsAtHealing[node.id] && node.hasFailedLog {
+            node.kill()
         }
     }
 
