@@ -222,7 +222,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration", "EventLoop",
                     "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft", "ClusterMetadata",
-                    "LogStorage", "Networking", "StorageFormat", "Replicas", "Broker", "KafkaClient",
+                    "LogStorage", "Networking", "StorageFormat", "Replicas", "Broker", "KafkaClient", "Authorization",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),

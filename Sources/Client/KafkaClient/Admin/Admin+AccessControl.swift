@@ -38,21 +38,9 @@ extension Admin {
     /// - Throws: `refused` for the first ACL that the cluster rejects, or the errors of `ClusterClient.request`. Other
     ///   ACLs may have been added.
     package func createAccessControlEntries(_ entries: [AccessControlEntry]) async throws(ClientError) {
-        var request = CreateAclsRequest()
-        request.creations = entries.map { entry in
-            var creation = CreateAclsRequest.AclCreation()
-            creation.resourceType = entry.resourceType.rawValue
-            creation.resourceName = entry.resourceName
-            creation.resourcePatternType = entry.patternType.rawValue
-            creation.principal = entry.principal
-            creation.host = entry.host
-            creation.operation = entry.operation.rawValue
-            creation.permissionType = entry.permission.rawValue
-            return creation
-        }
-        let final = request
+        let request = CreateAclsRequest(entries)
         try await self.repeating("adding ACLs") { () async throws(ClientError) in
-            let results = try await self.cluster.request(final, timeout: self.timeout).results
+            let results = try await self.cluster.request(request, timeout: self.timeout).results
             let failure = results.first { $0.errorCode != .noError }
             return (failure?.errorCode ?? .noError, failure?.errorMessage)
         }
@@ -65,22 +53,10 @@ extension Admin {
     package func deleteAccessControlEntries(
         _ filters: [AccessControlFilter]
     ) async throws(ClientError) -> [AccessControlEntry] {
-        var request = DeleteAclsRequest()
-        request.filters = filters.map { filter in
-            var message = DeleteAclsRequest.DeleteAclsFilter()
-            message.resourceTypeFilter = filter.resourceType.rawValue
-            message.resourceNameFilter = filter.resourceName
-            message.patternTypeFilter = filter.patternType.rawValue
-            message.principalFilter = filter.principal
-            message.hostFilter = filter.host
-            message.operation = filter.operation.rawValue
-            message.permissionType = filter.permission.rawValue
-            return message
-        }
-        let final = request
+        let request = DeleteAclsRequest(filters)
         var removed: Set<AccessControlEntry> = []
         try await self.repeating("removing ACLs") { () async throws(ClientError) in
-            let results = try await self.cluster.request(final, timeout: self.timeout).filterResults
+            let results = try await self.cluster.request(request, timeout: self.timeout).filterResults
             for acl in results.flatMap(\.matchingAcls) {
                 removed.insert(
                     AccessControlEntry(
@@ -93,5 +69,41 @@ extension Admin {
             return (failure?.errorCode ?? .noError, failure?.errorMessage)
         }
         return removed.sorted()
+    }
+}
+
+extension CreateAclsRequest {
+    /// A request that adds `entries`.
+    package init(_ entries: [AccessControlEntry]) {
+        self.init()
+        self.creations = entries.map { entry in
+            var creation = AclCreation()
+            creation.resourceType = entry.resourceType.rawValue
+            creation.resourceName = entry.resourceName
+            creation.resourcePatternType = entry.patternType.rawValue
+            creation.principal = entry.principal
+            creation.host = entry.host
+            creation.operation = entry.operation.rawValue
+            creation.permissionType = entry.permission.rawValue
+            return creation
+        }
+    }
+}
+
+extension DeleteAclsRequest {
+    /// A request that deletes the ACLs that match any of `filters`.
+    package init(_ filters: [AccessControlFilter]) {
+        self.init()
+        self.filters = filters.map { filter in
+            var message = DeleteAclsFilter()
+            message.resourceTypeFilter = filter.resourceType.rawValue
+            message.resourceNameFilter = filter.resourceName
+            message.patternTypeFilter = filter.patternType.rawValue
+            message.principalFilter = filter.principal
+            message.hostFilter = filter.host
+            message.operation = filter.operation.rawValue
+            message.permissionType = filter.permission.rawValue
+            return message
+        }
     }
 }

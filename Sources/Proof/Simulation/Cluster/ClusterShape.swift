@@ -37,6 +37,9 @@ package struct ClusterShape: Hashable, Sendable {
     package var properties: [String: String]
     /// The number of data loops of each node.
     package var dataLoops: Int
+    /// Whether the cluster has an authorizer. Nodes then authenticate to each other as a super user. Clients stay
+    /// anonymous, and may use all resources without ACLs.
+    package var isSecured = false
 
     package init(nodes: [NodeShape], properties: [String: String] = [:], dataLoops: Int = 1) {
         precondition(nodes.contains(where: \.isController) && nodes.contains(where: \.isBroker))
@@ -68,6 +71,7 @@ package struct ClusterShape: Hashable, Sendable {
 
     package static let clientPort: UInt16 = 9092
     package static let controllerPort: UInt16 = 9093
+    private static let internalPort: UInt16 = 9094
     static let logDirectory = "/logs"
     static let metadataDirectory = "/metadata"
 
@@ -79,6 +83,8 @@ package struct ClusterShape: Hashable, Sendable {
         let roles = [node.isBroker ? "broker" : nil, node.isController ? "controller" : nil].compactMap(\.self)
         var listeners: [String] = []
         if node.isBroker { listeners.append("PLAINTEXT://\(own):\(Self.clientPort)") }
+        if node.isBroker, self.isSecured { listeners.append("INTERNAL://\(own):\(Self.internalPort)") }
+        let advertised = listeners.joined(separator: ",")
         if node.isController { listeners.append("CONTROLLER://\(own):\(Self.controllerPort)") }
         let voters = self.controllers.map { "\($0.id)@\(address($0.id)):\(Self.controllerPort)" }
         let replication = min(3, self.brokers.count)
@@ -96,9 +102,29 @@ package struct ClusterShape: Hashable, Sendable {
             "min.insync.replicas": "\(max(1, replication - 1))",
             "auto.create.topics.enable": "false",
         ]
-        if node.isBroker { values["advertised.listeners"] = "PLAINTEXT://\(own):\(Self.clientPort)" }
+        if node.isBroker { values["advertised.listeners"] = advertised }
+        if self.isSecured { values.merge(Self.security) { $1 } }
         if node.hasMetadataDirectory { values["metadata.log.dir"] = Self.metadataDirectory }
         for (key, value) in self.properties { values[key] = value }
         return values.sorted { $0.key < $1.key }
     }
+
+    /// PLAIN, because the nonces of SCRAM do not come from the seed.
+    private static let security = [
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+        "super.users": "User:node",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+        "inter.broker.listener.name": "INTERNAL",
+        "sasl.enabled.mechanisms": "PLAIN",
+        "sasl.mechanism.inter.broker.protocol": "PLAIN",
+        "sasl.mechanism.controller.protocol": "PLAIN",
+        "listener.name.internal.plain.sasl.jaas.config": Self.login,
+        "listener.name.controller.plain.sasl.jaas.config": Self.login,
+    ]
+
+    private static let login = """
+        org.apache.kafka.common.security.plain.PlainLoginModule required \
+        username="node" password="simulated" user_node="simulated";
+        """
 }

@@ -54,6 +54,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case keptCommits = "kept-commits"
     /// `read_committed` consumers and groups see all records of a committed transaction and none of other transactions.
     case atomicTransactions = "atomic-transactions"
+    /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
+    case enforcedACLs = "enforced-acls"
     /// A node can start again after any fault.
     case startsAgain = "starts-again"
     /// The cluster recovers in time after all faults have ended.

@@ -26,6 +26,8 @@ package struct SeedPlan: Sendable {
     package var zonePause: Interval?
     /// The mean interval between reassignments of partitions; nil for no reassignments.
     package var reassignmentPause: Interval?
+    /// The mean interval between changes of ACLs; nil for no changes.
+    package var accessPause: Interval?
     /// The number of members in each consumer group.
     package var groupMembers: [Int] = []
     /// Whether these groups use the protocol of KIP-848.
@@ -75,12 +77,8 @@ package struct SeedPlan: Sendable {
         self.dead = self.dead(&random)
         self.drawZones(RandomTree(seed: seed).branch("zones"))
         var authorizer = RandomTree(seed: seed).branch("authorizer").generator
-        if Bool.random(using: &authorizer) {
-            // The listeners have no authentication, so all nodes and clients are the same principal, which must be a
-            // super user.
-            self.shape.properties["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-            self.shape.properties["super.users"] = "User:ANONYMOUS"
-        }
+        self.shape.isSecured = Bool.random(using: &authorizer)
+        if self.shape.isSecured { self.accessPause = .milliseconds(Int64.random(in: 100...1000, using: &authorizer)) }
         self.drawCoordinators(RandomTree(seed: seed).branch("coordinators"))
         self.drawGroupProtocol(RandomTree(seed: seed).branch("group protocol"))
         var reassignments = RandomTree(seed: seed).branch("reassignments").generator

@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import EventLoop
 import KafkaClient
 import KafkaProtocol
@@ -104,6 +105,21 @@ struct AdminClient {
             return [topic]
         }
         self.ask(request, completion) { $0.errorCode }
+    }
+
+    /// Denies all clients everything on a topic.
+    func forbid(_ topic: String, _ completion: @escaping Completion) {
+        let entry = AccessControlEntry(
+            resourceType: .topic, resourceName: topic, patternType: .literal,
+            principal: AccessControlEntry.everyPrincipal, host: AccessControlEntry.wildcard, operation: .all,
+            permission: .deny)
+        self.ask(CreateAclsRequest([entry]), completion) { $0.results.first?.errorCode }
+    }
+
+    /// Deletes the ACLs of a topic.
+    func permit(_ topic: String, _ completion: @escaping Completion) {
+        let filter = AccessControlFilter(resourceType: .topic, resourceName: topic)
+        self.ask(DeleteAclsRequest([filter]), completion) { $0.filterResults.first?.errorCode }
     }
 
     private func ask<Message: KafkaRequest>(
