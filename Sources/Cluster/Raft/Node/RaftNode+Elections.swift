@@ -31,8 +31,7 @@ extension RaftNode {
     private func refusal(of request: RaftRequest.Vote) -> ErrorCode? {
         let lastEpoch = request.logEnd.epoch
         let isEpochPossible = request.isPreVote ? lastEpoch <= request.epoch : lastEpoch < request.epoch
-        // No further election would be possible after the maximum epoch.
-        guard isEpochPossible, request.epoch.rawValue < .max, lastEpoch >= 0, request.logEnd.offset >= 0,
+        guard isEpochPossible, self.isWithinReach(request.epoch), lastEpoch >= 0, request.logEnd.offset >= 0,
             request.candidate.id != self.localID
         else {
             return .invalidRequest
@@ -43,6 +42,14 @@ extension RaftNode {
         }
         return nil
     }
+
+    /// Whether a request may raise the epoch to `epoch`. No election is possible after the maximum epoch, so a single request
+    /// must not get near it. A voter that is further behind learns the epoch from the responses to its own requests.
+    func isWithinReach(_ epoch: LeaderEpoch) -> Bool {
+        epoch.rawValue < .max && Int(epoch.rawValue) - Int(self.epoch.rawValue) <= Self.epochStepMax
+    }
+
+    private static let epochStepMax = 1000
 
     /// Whether the request is intended for this voter.
     func isMeant(by voter: ReplicaKey?) -> Bool {

@@ -57,8 +57,7 @@ extension RaftNode {
     }
 
     private func refusal(ofLeader leaderID: NodeID, epoch: LeaderEpoch) -> ErrorCode? {
-        // No further election would be possible after the maximum epoch.
-        guard leaderID != self.localID, epoch.rawValue < .max else { return .invalidRequest }
+        guard leaderID != self.localID, self.isWithinReach(epoch) else { return .invalidRequest }
         guard epoch >= self.epoch else { return .fencedLeaderEpoch }
         guard self.configuration.isVoter, self.configuration.voters.contains(leaderID) else {
             return .inconsistentVoterSet

@@ -110,11 +110,10 @@ extension QuorumDriver {
             try self.log.log.appendAsFollower(batch, now: self.port.wallClock)
         }
         precondition(result.logEndOffset > result.previousEndOffset)
-        self.effects += self.raft.appended(
-            [
-                RaftNode.AppendedRun(
-                    epoch: self.leaderEpoch, baseOffset: result.previousEndOffset, endOffset: result.logEndOffset)
-            ], now: self.port.now)
+        let run = RaftNode.AppendedRun(
+            epoch: self.leaderEpoch, baseOffset: result.previousEndOffset, endOffset: result.logEndOffset)
+        self.ownBatches.append(run)
+        self.effects += self.raft.appended([run], now: self.port.now)
     }
 
     private func appendFetched() throws(QuorumError) {
@@ -175,6 +174,7 @@ extension QuorumDriver {
     /// The node cannot continue without reading them. A corrupt batch is read a second time, because the error may have
     /// occurred while reading.
     private func apply(upTo offset: Offset) throws(QuorumError) {
+        self.ownBatches.removeAll { $0.endOffset <= offset }
         var damagedAt = Offset.unknown
         while self.appliedOffset < offset {
             let from = self.appliedOffset

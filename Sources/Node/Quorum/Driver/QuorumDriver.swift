@@ -33,6 +33,8 @@ package final class QuorumDriver {
     private var isFlushing = false
     /// The snapshot that is being downloaded.
     var download: SnapshotWriter?
+    /// The batches that this node has appended as leader and not applied yet.
+    var ownBatches: [RaftNode.AppendedRun] = []
 
     // The offset up to which committed records were passed to the port.
     var appliedOffset: Offset = 0
@@ -95,9 +97,20 @@ package final class QuorumDriver {
                 driver.port.respond(response, to: id)
             case .request(let request, let inquiry):
                 driver.inquiries[id] = inquiry
-                driver.effects += driver.raft.receive(request, id: id, now: driver.port.now)
+                driver.effects += driver.raft.receive(driver.aligned(request), id: id, now: driver.port.now)
             }
         }
+    }
+
+    /// No replica has a part of a batch. A fetch that claims so must not move the high watermark into the batch.
+    private func aligned(_ request: RaftRequest) -> RaftRequest {
+        guard case .fetch(var fetch) = request else { return request }
+        let position = fetch.position
+        let batch = self.ownBatches.first {
+            $0.epoch == position.epoch && $0.baseOffset < position.offset && position.offset < $0.endOffset
+        }
+        fetch.position.offset = batch?.baseOffset ?? position.offset
+        return .fetch(fetch)
     }
 
     /// A response of another node.
@@ -174,12 +187,14 @@ package final class QuorumDriver {
         var rest = records[...]
         while !rest.isEmpty {
             let count = isAtomic ? rest.count : min(rest.count, Self.batchRecordsMax)
+            var part = rest.prefix(count)
             let batch = try MetadataBatchBuilding.batch(
-                rest.prefix(count), at: baseOffset + Int64(records.count - rest.count), epoch: self.leaderEpoch,
+                taking: &part, bytes: Self.batchBytesMax, at: baseOffset + Int64(records.count - rest.count),
+                epoch: self.leaderEpoch,
                 timestamp: self.port.wallClock, scratch: self.scratch)
             guard batch.count <= Self.batchBytesMax else {
                 throw .records(
-                    RecordError(.messageTooLarge, "a batch of \(batch.count) bytes of metadata is too large"))
+                    RecordError(.messageTooLarge, "a batch of metadata has more than \(Self.batchBytesMax) bytes"))
             }
             batches.append(batch)
             rest = rest.dropFirst(count)

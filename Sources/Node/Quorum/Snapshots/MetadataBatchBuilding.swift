@@ -6,15 +6,17 @@ import Raft
 
 /// Encodes the batches of the metadata log and its snapshots.
 enum MetadataBatchBuilding {
-    /// Encodes a batch of metadata records, each in its latest version. There must be at least one. Throws `records` if
-    /// a record cannot be encoded.
+    /// Encodes a batch of metadata records, each in its latest version, and removes them from `records`. There must be at
+    /// least one. Throws `records` if a record cannot be encoded.
+    ///
+    /// - Parameter bytes: the size above which the batch takes no more records.
     static func batch(
-        _ records: some Collection<MetadataRecord>, at baseOffset: Offset, epoch: LeaderEpoch, timestamp: Timestamp,
-        scratch: CompressionScratch
+        taking records: inout ArraySlice<MetadataRecord>, bytes: Int, at baseOffset: Offset, epoch: LeaderEpoch,
+        timestamp: Timestamp, scratch: CompressionScratch
     ) throws(QuorumError) -> ByteSlice {
         precondition(!records.isEmpty)
         var builder = RecordBatchBuilder(self.options(at: baseOffset, epoch: epoch, isControl: false))
-        for record in records {
+        while builder.uncompressedSize <= bytes, let record = records.popFirst() {
             var writer = ByteWriter()
             record.encode(into: &writer, version: record.validVersions.upperBound)
             if let failure = writer.failure {

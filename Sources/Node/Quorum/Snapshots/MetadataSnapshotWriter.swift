@@ -14,6 +14,8 @@ package struct MetadataSnapshotWriter: ~Copyable {
 
     /// The number of records per batch. A reader decodes a whole batch at once.
     private static let batchRecordsMax = 1000
+    /// The size at which a batch ends earlier. A reader takes a very large batch for damage.
+    private static let batchBytes = 1 << 20
 
     package var id: SnapshotID { self.file.id }
 
@@ -55,13 +57,14 @@ package struct MetadataSnapshotWriter: ~Copyable {
     }
 
     private mutating func writePending() throws(QuorumError) {
-        guard !self.pending.isEmpty else { return }
-        let count = self.pending.count
-        try self.write(
-            MetadataBatchBuilding.batch(
-                self.pending, at: self.nextOffset, epoch: self.file.id.epoch, timestamp: self.timestamp,
-                scratch: self.scratch),
-            recordCount: count)
+        var rest = self.pending[...]
+        while !rest.isEmpty {
+            let count = rest.count
+            let batch = try MetadataBatchBuilding.batch(
+                taking: &rest, bytes: Self.batchBytes, at: self.nextOffset, epoch: self.file.id.epoch,
+                timestamp: self.timestamp, scratch: self.scratch)
+            try self.write(batch, recordCount: count - rest.count)
+        }
         self.pending.removeAll(keepingCapacity: true)
     }
 

@@ -311,4 +311,45 @@ struct QuorumDriverTests {
         }
         try world.checkPrefixes()
     }
+
+    @Test("a fetch from the middle of a batch does not commit a part of it")
+    func fetchWithinBatch() throws {
+        let world = QuorumWorld()
+        let leader = try Self.led(world)
+        let driver = try #require(leader.driver)
+        let others = world.nodes.filter { $0 !== leader }
+        for other in others { other.kill() }
+        world.append(5)
+        var request = FetchRequest()
+        request.replicaState.replicaId = others[0].id
+        request.topics = [.init()]
+        request.topics[0].topicId = TopicID(KafkaUUID(high: 0, low: 1))
+        request.topics[0].partitions = [.init()]
+        request.topics[0].partitions[0].currentLeaderEpoch = driver.leaderEpoch
+        request.topics[0].partitions[0].lastFetchedEpoch = driver.leaderEpoch
+        for (missing, committed) in [(2, 0), (0, 5)] {
+            request.topics[0].partitions[0].fetchOffset = driver.endOffset - Int64(missing)
+            others[0].send(.fetch(request), id: 0, to: leader.id)
+            try world.run(for: .milliseconds(30))
+            #expect(leader.names.count == committed)
+        }
+    }
+
+    @Test("a request cannot use up the epochs", arguments: [(500, true), (Int32.max - 1, false)])
+    func lastEpoch(epoch: Int32, isTaken: Bool) throws {
+        let world = QuorumWorld()
+        let leader = try Self.led(world)
+        let other = try #require(world.nodes.first { $0 !== leader })
+        other.kill()
+        var request = VoteRequest()
+        request.voterId = leader.id
+        request.topics = [.init()]
+        request.topics[0].topicName = "__cluster_metadata"
+        request.topics[0].partitions = [.init()]
+        request.topics[0].partitions[0].replicaId = other.id
+        request.topics[0].partitions[0].replicaEpoch = LeaderEpoch(epoch)
+        other.send(.vote(request), id: 0, to: leader.id)
+        try world.run(for: .seconds(10))
+        #expect((try #require(world.leader?.driver).leaderEpoch > 500) == isTaken)
+    }
 }
