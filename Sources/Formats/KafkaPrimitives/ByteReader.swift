@@ -13,6 +13,8 @@ public struct ByteReader {
     public var position: Int
     /// How many more elements arrays may have in total, to limit the work that a message causes.
     public var elementsLeft = Int.max
+    /// How many times an element counts; see `weighElements`.
+    @usableFromInline var elementWeight = 1
 
     /// The maximum number of elements of an array.
     public static let arrayCountMax = 1_000_000
@@ -194,9 +196,16 @@ extension ByteReader {
         if count == -1 { return nil }
         guard count >= 0, count <= Self.arrayCountMax else { throw self.failure(.invalidLength) }
         guard count <= self.remaining / elementSizeMin else { throw self.failure(.truncated) }
-        guard count <= self.elementsLeft else { throw self.failure(.tooManyElements) }
-        self.elementsLeft -= count
+        guard count * self.elementWeight <= self.elementsLeft else { throw self.failure(.tooManyElements) }
+        self.elementsLeft -= count * self.elementWeight
         return count
+    }
+
+    /// The following elements belong to a resource whose name is sent once, but hashed or stored for each of them. They
+    /// count once more for every 256 bytes of the name.
+    @inlinable
+    public mutating func weighElements(by name: String?) {
+        self.elementWeight = max(self.elementWeight, 1 + (name?.utf8.count ?? 0) / 256)
     }
 
     /// Reads a string. Invalid UTF-8 is replaced, which can triple the length. Throws an error if the result is too

@@ -41,6 +41,7 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
         }
         if version <= 3 {
             self.v3AndBelowTransactionalId = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.v3AndBelowTransactionalId)
             self.v3AndBelowProducerId = ProducerID(rawValue: try reader.readInt64())
             self.v3AndBelowProducerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
@@ -93,6 +94,7 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.transactionalId = try reader.readString(compact: true)
+            reader.weighElements(by: self.transactionalId)
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.producerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
             self.verifyOnly = try reader.readBoolean()
@@ -131,6 +133,7 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 3
             self.name = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
                 var elements: [PartitionIndex] = []
                 elements.reserveCapacity(count)

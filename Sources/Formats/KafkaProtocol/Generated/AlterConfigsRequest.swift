@@ -58,6 +58,7 @@ public struct AlterConfigsRequest: KafkaRequest, Equatable {
             let flexible = version >= 2
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.resourceName)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
                 var elements: [AlterableConfig] = []
                 elements.reserveCapacity(count)

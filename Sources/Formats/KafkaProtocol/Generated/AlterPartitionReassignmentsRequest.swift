@@ -58,6 +58,7 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest, Equatable {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
                 var elements: [ReassignablePartition] = []
                 elements.reserveCapacity(count)

@@ -57,6 +57,7 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             if version <= 1 {
                 self.topicName = try reader.readString(compact: true)
+                reader.weighElements(by: self.topicName)
             }
             if version >= 2 {
                 self.topicId = TopicID(try reader.readUUID())

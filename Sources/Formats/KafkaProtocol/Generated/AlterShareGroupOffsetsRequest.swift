@@ -19,6 +19,7 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
+        reader.weighElements(by: self.groupId)
         if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
             var elements: [AlterShareGroupOffsetsRequestTopic] = []
             elements.reserveCapacity(count)
@@ -50,6 +51,7 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
+            reader.weighElements(by: self.topicName)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 13) {
                 var elements: [AlterShareGroupOffsetsRequestPartition] = []
                 elements.reserveCapacity(count)

@@ -85,6 +85,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 1
             self.topicName = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.topicName)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 12) {
                 var elements: [PartitionData] = []
                 elements.reserveCapacity(count)

@@ -28,6 +28,7 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
+        reader.weighElements(by: self.groupId)
         self.memberId = try reader.readString(compact: true)
         self.memberEpoch = try reader.readInt32()
         self.instanceId = try reader.readNullableString(compact: true)

@@ -61,6 +61,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 2
             self.name = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.name)
             self.count = try reader.readInt32()
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 2) {
                 var elements: [CreatePartitionsAssignment] = []

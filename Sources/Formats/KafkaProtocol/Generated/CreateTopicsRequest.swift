@@ -68,6 +68,7 @@ public struct CreateTopicsRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 5
             self.name = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.name)
             self.numPartitions = try reader.readInt32()
             self.replicationFactor = try reader.readInt16()
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {

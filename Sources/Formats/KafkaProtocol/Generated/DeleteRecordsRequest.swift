@@ -57,6 +57,7 @@ public struct DeleteRecordsRequest: KafkaRequest {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 2
             self.name = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 12) {
                 var elements: [DeleteRecordsPartition] = []
                 elements.reserveCapacity(count)

@@ -18,6 +18,7 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
+        reader.weighElements(by: self.groupId)
         if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
             var elements: [DeleteShareGroupOffsetsRequestTopic] = []
             elements.reserveCapacity(count)

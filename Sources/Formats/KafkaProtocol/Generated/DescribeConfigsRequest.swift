@@ -71,6 +71,7 @@ public struct DescribeConfigsRequest: KafkaRequest {
             let flexible = version >= 4
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.resourceName)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
                 var elements: [String] = []
                 elements.reserveCapacity(count)

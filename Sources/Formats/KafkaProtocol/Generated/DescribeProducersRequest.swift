@@ -47,6 +47,7 @@ public struct DescribeProducersRequest: KafkaRequest {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
                 var elements: [PartitionIndex] = []
                 elements.reserveCapacity(count)

@@ -47,6 +47,7 @@ public struct DescribeQuorumRequest: KafkaRequest, Equatable {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
+            reader.weighElements(by: self.topicName)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
                 var elements: [PartitionData] = []
                 elements.reserveCapacity(count)

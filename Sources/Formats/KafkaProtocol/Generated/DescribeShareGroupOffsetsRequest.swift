@@ -47,6 +47,7 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.groupId = try reader.readString(compact: true)
+            reader.weighElements(by: self.groupId)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
                 var elements: [DescribeShareGroupOffsetsRequestTopic] = []
                 elements.reserveCapacity(count)
@@ -82,6 +83,7 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
+            reader.weighElements(by: self.topicName)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
                 var elements: [PartitionIndex] = []
                 elements.reserveCapacity(count)

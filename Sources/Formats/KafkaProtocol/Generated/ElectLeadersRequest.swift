@@ -69,6 +69,7 @@ public struct ElectLeadersRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 2
             self.topic = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.topic)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
                 var elements: [PartitionIndex] = []
                 elements.reserveCapacity(count)

@@ -77,6 +77,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 1
             self.topicName = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.topicName)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
                 var elements: [PartitionData] = []
                 elements.reserveCapacity(count)

@@ -174,6 +174,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
             let flexible = version >= 12
             if version <= 12 {
                 self.topic = try reader.readString(compact: flexible)
+                reader.weighElements(by: self.topic)
             }
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())
@@ -303,6 +304,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
             let flexible = version >= 12
             if version <= 12 {
                 self.topic = try reader.readString(compact: flexible)
+                reader.weighElements(by: self.topic)
             }
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())

@@ -69,6 +69,7 @@ public struct FetchSnapshotRequest: KafkaRequest, Equatable {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 30) {
                 var elements: [PartitionSnapshot] = []
                 elements.reserveCapacity(count)

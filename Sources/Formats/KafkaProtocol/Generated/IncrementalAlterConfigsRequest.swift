@@ -58,6 +58,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Equatable {
             let flexible = version >= 1
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.resourceName)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
                 var elements: [AlterableConfig] = []
                 elements.reserveCapacity(count)

@@ -28,6 +28,7 @@ public struct JoinGroupRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 6
         self.groupId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.groupId)
         self.sessionTimeoutMs = try reader.readInt32()
         if version >= 1 {
             self.rebalanceTimeoutMs = try reader.readInt32()

@@ -22,6 +22,7 @@ public struct LeaveGroupRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 4
         self.groupId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.groupId)
         if version <= 2 {
             self.memberId = try reader.readString(compact: flexible)
         }

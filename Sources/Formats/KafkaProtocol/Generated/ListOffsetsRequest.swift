@@ -73,6 +73,7 @@ public struct ListOffsetsRequest: KafkaRequest {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 6
             self.name = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 12) {
                 var elements: [ListOffsetsPartition] = []
                 elements.reserveCapacity(count)

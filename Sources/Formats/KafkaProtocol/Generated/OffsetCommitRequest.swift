@@ -28,6 +28,7 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 8
         self.groupId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.groupId)
         if version >= 1 {
             self.generationIdOrMemberEpoch = try reader.readInt32()
             self.memberId = try reader.readString(compact: flexible)
@@ -89,6 +90,7 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
             let flexible = version >= 8
             if version <= 9 {
                 self.name = try reader.readString(compact: flexible)
+                reader.weighElements(by: self.name)
             }
             if version >= 10 {
                 self.topicId = TopicID(try reader.readUUID())

@@ -19,6 +19,7 @@ public struct OffsetDeleteRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: false)
+        reader.weighElements(by: self.groupId)
         if let count = try reader.readArrayCount(compact: false, elementSizeMin: 6) {
             var elements: [OffsetDeleteRequestTopic] = []
             elements.reserveCapacity(count)
@@ -48,6 +49,7 @@ public struct OffsetDeleteRequest: KafkaRequest, Equatable {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.name = try reader.readString(compact: false)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: false, elementSizeMin: 4) {
                 var elements: [OffsetDeleteRequestPartition] = []
                 elements.reserveCapacity(count)

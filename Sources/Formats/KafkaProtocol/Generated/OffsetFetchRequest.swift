@@ -27,6 +27,7 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
         let flexible = version >= 6
         if version <= 7 {
             self.groupId = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.groupId)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
                 var elements: [OffsetFetchRequestTopic] = []
                 elements.reserveCapacity(count)
@@ -97,6 +98,7 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 6
             self.name = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
                 var elements: [PartitionIndex] = []
                 elements.reserveCapacity(count)
@@ -137,6 +139,7 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.groupId = try reader.readString(compact: true)
+            reader.weighElements(by: self.groupId)
             if version >= 9 {
                 self.memberId = try reader.readNullableString(compact: true)
                 self.memberEpoch = try reader.readInt32()
@@ -184,6 +187,7 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             if version <= 9 {
                 self.name = try reader.readString(compact: true)
+                reader.weighElements(by: self.name)
             }
             if version >= 10 {
                 self.topicId = TopicID(try reader.readUUID())

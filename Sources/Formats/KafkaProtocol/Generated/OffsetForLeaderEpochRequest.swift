@@ -62,6 +62,7 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 4
             self.topic = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.topic)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
                 var elements: [OffsetForLeaderPartition] = []
                 elements.reserveCapacity(count)

@@ -24,6 +24,7 @@ public struct ProduceRequest: KafkaRequest {
         let flexible = version >= 9
         if version >= 3 {
             self.transactionalId = try reader.readNullableString(compact: flexible)
+            reader.weighElements(by: self.transactionalId)
         }
         self.acks = try reader.readInt16()
         self.timeoutMs = try reader.readInt32()
@@ -72,6 +73,7 @@ public struct ProduceRequest: KafkaRequest {
             let flexible = version >= 9
             if version <= 12 {
                 self.name = try reader.readString(compact: flexible)
+                reader.weighElements(by: self.name)
             }
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())

@@ -23,6 +23,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readNullableString(compact: true)
+        reader.weighElements(by: self.groupId)
         self.memberId = try reader.readNullableString(compact: true)
         self.shareSessionEpoch = try reader.readInt32()
         if version >= 2 {

@@ -21,6 +21,7 @@ public struct ShareGroupHeartbeatRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
+        reader.weighElements(by: self.groupId)
         self.memberId = try reader.readString(compact: true)
         self.memberEpoch = try reader.readInt32()
         self.rackId = try reader.readNullableString(compact: true)

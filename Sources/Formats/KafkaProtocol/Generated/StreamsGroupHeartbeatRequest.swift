@@ -34,6 +34,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
+        reader.weighElements(by: self.groupId)
         self.memberId = try reader.readString(compact: true)
         self.memberEpoch = try reader.readInt32()
         self.endpointInformationEpoch = try reader.readInt32()
@@ -405,6 +406,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
+            reader.weighElements(by: self.name)
             self.partitions = try reader.readInt32()
             self.replicationFactor = try reader.readInt16()
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {

@@ -133,6 +133,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
                 throw reader.failure(.unexpectedNull)
             }
             self.sinkTopic = try reader.readNullableString(compact: true)
+            reader.weighElements(by: self.sinkTopic)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
                 var elements: [String] = []
                 elements.reserveCapacity(count)

@@ -27,6 +27,7 @@ public struct SyncGroupRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 4
         self.groupId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.groupId)
         self.generationId = try reader.readInt32()
         self.memberId = try reader.readString(compact: flexible)
         if version >= 3 {

@@ -29,7 +29,9 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 3
         self.transactionalId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.transactionalId)
         self.groupId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.groupId)
         self.producerId = ProducerID(rawValue: try reader.readInt64())
         self.producerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
         if version >= 3 {
@@ -86,6 +88,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
             let flexible = version >= 3
             if version <= 5 {
                 self.name = try reader.readString(compact: flexible)
+                reader.weighElements(by: self.name)
             }
             if version >= 6 {
                 self.topicId = TopicID(try reader.readUUID())

@@ -58,6 +58,7 @@ public struct VoteRequest: KafkaRequest, Equatable {
 
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
+            reader.weighElements(by: self.topicName)
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 25) {
                 var elements: [PartitionData] = []
                 elements.reserveCapacity(count)

@@ -108,6 +108,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
         init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
             let flexible = version >= 1
             self.name = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.name)
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
                 var elements: [PartitionIndex] = []
                 elements.reserveCapacity(count)

@@ -61,6 +61,7 @@ extension MessageRenderer {
             self.readNullable(
                 shape, to: &source, present: "\(property) = try reader.readNullableString(compact: \(compact))",
                 required: "\(property) = try reader.readString(compact: \(compact))")
+            if self.namesElements(shape.field, in: structure) { source.line("reader.weighElements(by: \(property))") }
         case .bytes:
             self.readNullable(
                 shape, to: &source, present: "\(property) = try reader.readNullableBytes(compact: \(compact))",
@@ -72,6 +73,12 @@ extension MessageRenderer {
         default:
             source.line("\(property) = \(self.readElement(shape.field.type, shape.element, compact: compact))")
         }
+    }
+
+    /// Whether a field of a request names the resource to which the arrays of its structure belong.
+    private func namesElements(_ field: FieldDefinition, in structure: MessageLayout.Structure) -> Bool {
+        self.message.kind == .request && (field.entityType != nil || field.name == "ResourceName")
+            && structure.fields.contains { $0.type.isArray }
     }
 
     private func readNullable(
