@@ -9,7 +9,7 @@ extension BatchValidator {
     /// compressed. The offsets of the producer are ignored. Like Kafka, this also accepts a batch of format 2. Returns
     /// nil if there is no complete message. Throws the `RecordError` for the producer.
     package func validate(
-        legacy records: ByteSlice, now: Timestamp, scratch: CompressionScratch
+        legacy records: ByteSlice, now: Timestamp, scratch: CompressionScratch, decompressedBytesMax limit: Int = .max
     ) throws(RecordError) -> ValidatedBatch? {
         var scanner = LogEntryScanner(records)
         switch try scanner.next() {
@@ -18,16 +18,17 @@ extension BatchValidator {
         case .batch(let batch)?:
             guard batch.header.compression != .zstd else { throw Self.oldProducersLackZstd }
             guard try scanner.next() == nil else { throw Self.hasMoreThanOneBatch }
-            return try self.validate(batch, now: now, scratch: scratch).run(scratch: scratch)
+            return try self.validate(batch, now: now, scratch: scratch, decompressedBytesMax: limit).run(
+                scratch: scratch)
         case .legacy(let first)?:
-            return try self.convert(first, rest: scanner, now: now, scratch: scratch)
+            return try self.convert(first, rest: scanner, now: now, scratch: scratch, limit: limit)
         }
     }
 
     private func convert(
-        _ first: LegacyEntry, rest: LogEntryScanner, now: Timestamp, scratch: CompressionScratch
+        _ first: LegacyEntry, rest: LogEntryScanner, now: Timestamp, scratch: CompressionScratch, limit: Int
     ) throws(RecordError) -> ValidatedBatch {
-        var messages = try self.messages(of: first, scratch: scratch)
+        var messages = try self.messages(of: first, scratch: scratch, limit: limit)
         let outer = messages.outer
         var options = RecordBatchBuilder.Options()
         // The validation rejects producers that set LogAppendTime.
@@ -43,7 +44,7 @@ extension BatchValidator {
                 throw RecordError(
                     .invalidRecord, "Batch magic byte is not the same as the first batch's magic byte \(first.magic)")
             }
-            messages = try self.messages(of: entry, scratch: scratch)
+            messages = try self.messages(of: entry, scratch: scratch, limit: limit)
             guard outer.compression == .none, messages.outer.compression == .none else {
                 throw Self.hasMoreThanOneBatch
             }
@@ -55,12 +56,13 @@ extension BatchValidator {
     }
 
     private func messages(
-        of entry: LegacyEntry, scratch: CompressionScratch
+        of entry: LegacyEntry, scratch: CompressionScratch, limit: Int
     ) throws(RecordError) -> LegacyMessageIterator {
         guard entry.bytes.count <= self.rules.messageBytesMax else {
             throw Self.tooLarge(entry.bytes.count, max: self.rules.messageBytesMax)
         }
-        let messages = try LegacyMessageIterator(entry, scratch: scratch, limit: self.rules.decompressedBytesMax)
+        let messages = try LegacyMessageIterator(
+            entry, scratch: scratch, limit: min(limit, self.rules.decompressedBytesMax))
         guard messages.outer.compression != .zstd else { throw Self.oldProducersLackZstd }
         return messages
     }

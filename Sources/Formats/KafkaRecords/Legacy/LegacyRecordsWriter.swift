@@ -96,7 +96,7 @@ package struct LegacyRecordsWriter: ~Copyable {
         }
     }
 
-    /// One message with all records, compressed with their codec; nil if there are none.
+    /// One message with all records, compressed with their codec; nil if the consumer needs none of them.
     private func compressed(
         _ records: inout EntryRecordIterator, _ scratch: CompressionScratch
     ) throws(RecordError) -> LegacyMessage? {
@@ -114,7 +114,8 @@ package struct LegacyRecordsWriter: ~Copyable {
             inner.writeLegacyMessage(message)
             maxTimestamp = max(maxTimestamp, record.timestamp)
         }
-        guard var outer = last else { return nil }
+        // Compaction may have removed the last records of the batch. The consumer would never get past the others.
+        guard var outer = last, outer.offset >= self.reader.firstOffset else { return nil }
         let codec = records.compression
         let value = try scratch.compress(inner.finish(), setting: CompressionSetting(codec), reserved: 0)
         outer.compression = codec

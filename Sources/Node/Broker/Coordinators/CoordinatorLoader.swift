@@ -56,15 +56,16 @@ struct CoordinatorLoader<Machine: CoordinatorMachine>: Sendable {
         do {
             while let bytes = try self.partition.storedBatches(from: loaded.endOffset, bytesMax: Self.readBytes) {
                 let before = loaded.endOffset
-                for batch in RecordBatchSequence(bytes) where batch.header.nextOffset > before {
-                    guard batch.hasValidChecksum else { break }
+                var entries = LogEntryScanner(bytes)
+                while let batch = Self.nextIntactBatch(&entries, scratch) {
+                    guard batch.header.nextOffset > before else { continue }
                     try Self.apply(batch, to: &loaded.machine, from: before, scratch)
                     loaded.endOffset = batch.header.nextOffset
                 }
                 if loaded.endOffset > before {
                     isSecondRead = false
                 } else if isSecondRead {
-                    throw Self.damage(of: bytes, at: before)
+                    throw LogError(.corruptBatch, "the batch at offset \(before) is damaged")
                 } else {
                     isSecondRead = true
                 }
@@ -81,15 +82,17 @@ struct CoordinatorLoader<Machine: CoordinatorMachine>: Sendable {
         }
     }
 
-    private static func damage(of bytes: ByteSlice, at offset: Offset) -> any Error {
-        var scanner = LogEntryScanner(bytes)
-        do throws(RecordError) {
-            guard case .legacy = try scanner.next() else {
-                return LogError(.corruptBatch, "the batch at offset \(offset) is damaged")
+    /// Nil at the end, and for a damaged entry. Brokers before Kafka 0.11 stored offsets in the old message formats.
+    private static func nextIntactBatch(
+        _ entries: inout LogEntryScanner, _ scratch: CompressionScratch
+    ) -> RecordBatchView? {
+        do {
+            return try entries.next().map { try $0.asBatch(scratch: scratch) }.flatMap {
+                $0.hasValidChecksum ? $0 : nil
             }
-            return RecordError(.invalidRecord, "unexpected old message format at offset \(offset)")
         } catch {
-            return LogError(.corruptBatch, "no batch at offset \(offset): \(error)")
+            // The entry is read again.
+            return nil
         }
     }
 

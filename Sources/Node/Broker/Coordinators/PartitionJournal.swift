@@ -36,6 +36,8 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
 
     /// The batch size above which records that need not be atomic start another batch.
     private static var batchBytes: Int { 256 << 10 }
+    /// The maximum size of a record in a batch without its key and value.
+    private static var recordOverheadMax: Int { 32 }
 
     init(partition: Partition, home: ServingLoop, services: BrokerServices) {
         self.partition = partition
@@ -135,16 +137,17 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     /// Splits records into batches. Records of a transaction are in separate batches.
     private func batches(of records: [Record], isAtomic: Bool) throws -> [LeaderBatch] {
         let time = self.services.clock.wall
+        let bytesMax = min(Self.batchBytes, self.partition.validator.rules.messageBytesMax)
         var batches: [LeaderBatch] = []
         var start = 0
         while start < records.count {
             let producer = records[start].producer
             var builder = RecordBatchBuilder(Self.options(producer))
             var next = start
-            while next < records.count, records[next].producer == producer,
-                isAtomic || builder.uncompressedSize < Self.batchBytes
-            {
+            while next < records.count, records[next].producer == producer {
                 let record = try records[next].encoded()
+                let size = record.key.count + (record.value?.count ?? 0) + Self.recordOverheadMax
+                guard isAtomic || next == start || builder.uncompressedSize + size <= bytesMax else { break }
                 builder.append(timestamp: time, key: record.key, value: record.value)
                 next += 1
             }

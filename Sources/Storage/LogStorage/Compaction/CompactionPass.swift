@@ -95,10 +95,10 @@ package final class CompactionPass {
         return progress
     }
 
-    /// Whether the dirty part of the log may be growing faster than it is compacted: its keys do not fit into one pass, or
-    /// it has grown during this one by a quarter of what a pass takes.
+    /// Whether the compaction is overdue, or the dirty part of the log may be growing faster than it is compacted: its keys
+    /// do not fit into one pass, or it has grown during this one by a quarter of what a pass takes.
     package func isBehind(logEndOffset: Offset) -> Bool {
-        self.endOffset < self.ticket.endOffset
+        self.ticket.isOverdue || self.endOffset < self.ticket.endOffset
             || logEndOffset - self.ticket.logEndOffset > Int64(self.newest.capacity / 4)
     }
 
@@ -126,6 +126,20 @@ package final class CompactionPass {
         return false
     }
 
+    /// Converts old messages. They are stored in the new format only if compaction changes them.
+    private func batch(of piece: SegmentReader.Piece) throws(LogError) -> (RecordBatchHeader, ByteSlice) {
+        if let header = piece.batch.header { return (header, piece.slice) }
+        do throws(RecordError) {
+            var scanner = LogEntryScanner(piece.slice)
+            guard let batch = try scanner.next()?.asBatch(scratch: self.scratch) else {
+                throw RecordError(.corruptBatch, "it is incomplete")
+            }
+            return (batch.header, batch.bytes)
+        } catch {
+            throw LogError(.corruptBatch, "message \(piece.batch.lastOffset): \(error)")
+        }
+    }
+
     // MARK: - Collecting keys
 
     private func index(_ index: Int, _ progress: inout CompactionProgress) throws(LogError) {
@@ -141,10 +155,11 @@ package final class CompactionPass {
 
     /// Collects the keys of a batch. Returns false if the memory is full. Markers and aborted records do not count.
     private func noteKeys(of piece: SegmentReader.Piece) throws(LogError) -> Bool {
-        guard let header = piece.batch.header, !header.isControl, header.recordCount > 0,
+        let (header, batch) = try self.batch(of: piece)
+        guard !header.isControl, header.recordCount > 0,
             header.lastOffset >= self.ticket.dirtyStart, self.aborted.transaction(of: header) == nil
         else { return true }
-        let records = piece.slice[RecordBatchHeader.size..<piece.slice.count]
+        let records = batch[RecordBatchHeader.size..<batch.count]
         let plain = try BatchCompactor.plain(header, records, self.scratch)
         let bytes = UnsafeRawBufferPointer(start: plain.pointer, count: plain.count)
         defer { withExtendedLifetime(plain) {} }
@@ -215,18 +230,14 @@ package final class CompactionPass {
     }
 
     private func rewrite(_ piece: SegmentReader.Piece, groupEnd: Offset) throws(LogError) {
-        guard let header = piece.batch.header else {
-            // Messages of old formats are kept.
-            try self.writer?.keep(piece.batch, piece.bytes)
-            return
-        }
+        let (header, batch) = try self.batch(of: piece)
         let keepsHeader = self.keepsHeader(header, groupEnd: groupEnd)
         var outcome = BatchCompactor.Outcome.stays
         if header.isControl {
-            let control = try self.compactor?.control(header, piece.slice, keepsHeader: keepsHeader)
+            let control = try self.compactor?.control(header, batch, keepsHeader: keepsHeader)
             if let control { outcome = control.0 }
             if let aborted = control?.1 { try self.writer?.add(aborted) }
-        } else if let data = try self.compactor?.data(header, piece.slice, keepsHeader: keepsHeader) {
+        } else if let data = try self.compactor?.data(header, batch, keepsHeader: keepsHeader) {
             outcome = data
         }
         switch outcome {

@@ -8,6 +8,8 @@ package struct CompactionTicket: Sendable {
     /// The end of the last segment to compact.
     package let endOffset: Offset
     let logEndOffset: Offset
+    /// Whether records are older than `max.compaction.lag.ms`.
+    let isOverdue: Bool
     /// All segments from the start of the log.
     let segments: [ClosedSegment]
     let aborted: [AbortedTransaction]
@@ -67,7 +69,8 @@ extension PartitionLog {
             segments.append(ClosedSegment(segment, endOffset: self.endOffset(ofSegment: index)))
         }
         return CompactionTicket(
-            dirtyStart: need.dirtyStart, endOffset: need.endOffset, logEndOffset: self.logEndOffset, segments: segments,
+            dirtyStart: need.dirtyStart, endOffset: need.endOffset, logEndOffset: self.logEndOffset,
+            isOverdue: need.delayMilliseconds > 0, segments: segments,
             aborted: self.abortedTransactions(from: self.segments[0].baseOffset, to: need.endOffset),
             producers: self.producers.table.newestBatches, configuration: self.configuration, folder: self.folder,
             cache: self.cache, changes: self.closedSegmentChanges, now: now)
@@ -122,6 +125,8 @@ extension PartitionLog {
     /// Records that everything below `offset` is compacted. Offsets outside of the log are ignored. Survives a crash
     /// after the checkpoint of the log directory was written; otherwise the compaction is repeated.
     package func compacted(to offset: Offset) {
-        self.compactedEnd = offset
+        // A checkpoint may be older than a truncation. The records that were appended since are not compacted.
+        guard offset <= self.logEndOffset else { return }
+        self.compactedEnd = min(offset, self.active.baseOffset, self.lowered?.recoveryPoint ?? offset)
     }
 }

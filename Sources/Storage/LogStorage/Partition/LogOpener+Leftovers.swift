@@ -55,6 +55,11 @@ extension LogOpener {
         var end = base
         while let batch = try cursor.next() { end = batch.lastOffset + 1 }
         let names = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.list(self.folder) }
+        // No checksum covers the offsets. Compaction never replaces the active segment.
+        let active = names.compactMap { SegmentFileName.parse($0.name) }.filter { $0.kind == .log }.map(\.offset).max()
+        if let active, active > base, active < end {
+            throw LogError(.corruptFile, "\(file.path) ends at offset \(end), after the start of the active segment")
+        }
         for name in names.map(\.name) {
             guard let replaced = SegmentFileName.parse(name), replaced.kind != .producerSnapshot,
                 replaced.offset == base || replaced.offset > base && replaced.offset < end

@@ -176,6 +176,7 @@ extension ProducerStateTable {
     package mutating func update(_ header: RecordBatchHeader, end: TransactionEnd?) -> AbortedTransaction? {
         if header.nextOffset > self.endOffset { self.endOffset = header.nextOffset }
         guard header.hasProducerID else { return nil }
+        defer { self.limitProducers() }
         if let end { return self.complete(header, end: end) }
         if header.isControl { return nil }
         let batch = ProducerEntry.Batch(
@@ -187,12 +188,14 @@ extension ProducerStateTable {
         if begins {
             Self.insert(Transaction(producerID: id, firstOffset: header.baseOffset), into: &self.ongoing)
         }
-        if self.producers.count > self.producersMax {
-            self.removeIdlest(keeping: Self.producersMaxDefault / 4 * 3)
-            // Producers with a transaction are kept, so wait until there are many more before checking again.
-            self.producersMax = max(Self.producersMaxDefault, self.producers.count / 4 * 5)
-        }
         return nil
+    }
+
+    private mutating func limitProducers() {
+        guard self.producers.count > self.producersMax else { return }
+        self.removeIdlest(keeping: Self.producersMaxDefault / 4 * 3)
+        // Producers with a transaction are kept, so wait until there are many more before checking again.
+        self.producersMax = max(Self.producersMaxDefault, self.producers.count / 4 * 5)
     }
 
     private mutating func complete(_ header: RecordBatchHeader, end: TransactionEnd) -> AbortedTransaction? {

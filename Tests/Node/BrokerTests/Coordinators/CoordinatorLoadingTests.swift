@@ -1,6 +1,9 @@
 import ApusCore
 import ClusterMetadata
+import FileSystem
+import KafkaPrimitives
 import KafkaProtocol
+import KafkaRecords
 import Replicas
 import SimulatedStorage
 import Testing
@@ -98,6 +101,20 @@ import Testing
             })
         // It was read, but the loop has not heard of it yet.
         groups.leadershipChanged(of: partition, isLeader: true, epoch: epoch)
+        #expect(try self.poll(test) { try self.committed(test) == .offset(Self.offset) })
+    }
+
+    @Test("Offsets in an old message format are loaded")
+    func oldFormat() throws {
+        let test = try self.start()
+        #expect(try self.poll(test) { try self.commit(test) == .noError })
+        #expect(test.shutDown() == true)
+        var writer = LegacyRecordsWriter(for: .init(magic: 1, firstOffset: 0, bytesMax: .max, largeMessage: .whole))
+        try writer.add(ByteSlice(try #require(test.disk.content(of: Self.log))), scratch: CompressionScratch())
+        try test.disk.removeIfPresent(Self.log)
+        try test.disk.open(Self.log, .createNew).write(writer.finish().array, at: 0)
+        try test.start()
+        #expect(test.runUntilServing())
         #expect(try self.poll(test) { try self.committed(test) == .offset(Self.offset) })
     }
 }

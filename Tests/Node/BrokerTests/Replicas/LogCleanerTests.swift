@@ -119,9 +119,12 @@ import Testing
     }
 
     @Test(
-        "apus.log.cleaner.pause.factor slows compaction down unless another log waits",
-        arguments: [(0, ["a"], true), (100, ["a"], false), (100, ["a", "b"], true)])
-    func pauses(factor: Int, topics: [String], isFast: Bool) throws {
+        "apus.log.cleaner.pause.factor slows compaction down unless another log waits or it is overdue",
+        arguments: [
+            (0, ["a"], Int.max, true), (100, ["a"], .max, false), (100, ["a", "b"], .max, true),
+            (100, ["a"], 1000, true),
+        ])
+    func pauses(factor: Int, topics: [String], lagMax: Int, isFast: Bool) throws {
         let reads = SlowReads()
         let properties = [
             "apus.log.cleaner.pause.factor": "\(factor)", "log.cleaner.backoff.ms": "5000",
@@ -131,15 +134,16 @@ import Testing
         try test.start()
         #expect(test.runUntilServing())
         for topic in topics {
-            #expect(
-                try test.createTopic(topic, ["cleanup.policy": "compact", "internal.segment.bytes": "70000"])
-                    == .noError)
+            let settings: KeyValuePairs = [
+                "cleanup.policy": "compact", "internal.segment.bytes": "70000", "max.compaction.lag.ms": "\(lagMax)",
+            ]
+            #expect(try test.createTopic(topic, settings) == .noError)
             try test.put((0..<10).map { _ in ("key", String(repeating: "x", count: 60_000)) }, to: topic)
         }
         reads.machine.withLock { $0 = test.machine }
         _ = test.machine.run(for: .seconds(20)) { false }
         reads.machine.withLock { $0 = nil }
-        #expect(try topics.contains { try test.storedRecords(of: $0).count == 2 } == isFast)
+        #expect(try topics.contains { try test.storedRecords(of: $0).count <= 2 } == isFast)
     }
 
     @Test("a topic with an empty cleanup policy keeps all records")

@@ -375,4 +375,31 @@ struct CompactionTests {
         fileSystem.corrupt("\(fixture.folder)/00000000000000000000.log", at: 7, flipping: 2)
         #expect(throws: LogError(.corruptBatch, "")) { try log.compact() }
     }
+
+    @Test("does not take new records for compacted because of a checkpoint from before a truncation")
+    func outdatedCheckpoint() throws {
+        let log = try Self.fixture().open()
+        log.compacted(to: 2)
+        for value in ["1", "2"] { try log.put(["a": value]) }
+        try log.put(["b": "1"])
+        try log.endSegment()
+        #expect(try log.compact())
+        #expect(try log.records() == [KeyedRecord(1, "a", "2"), KeyedRecord(2, "b", "1")])
+    }
+
+    @Test("deletes no segments for a damaged offset in the segment of an interrupted compaction")
+    func damagedSwap() throws {
+        let fixture = try Self.fixture()
+        let log = try fixture.open()
+        try log.put(["a": "1"])
+        try log.endSegment()
+        try log.put(["a": "2"])
+        try log.close()
+        let first = "\(fixture.folder)/00000000000000000000.log"
+        var bytes = try #require(try fixture.fileSystem.contents(of: first, maxBytes: 1000)).array
+        bytes[5] = 1
+        try fixture.fileSystem.open("\(first).swap", .createNew).write(bytes, at: 0)
+        #expect(throws: LogError.self) { try fixture.open() }
+        #expect(try fixture.fileNames.contains("00000000000000000001.log"))
+    }
 }

@@ -21,7 +21,7 @@ struct KafkaFilesTests {
     private func expectWhole(_ log: PartitionLog) throws {
         #expect(log.logStartOffset == 0)
         #expect(log.logEndOffset == Self.end)
-        #expect(log.segmentBaseOffsets == [0, 40])
+        #expect(log.segmentBaseOffsets.filter { $0 < Self.end } == [0, 40])
         #expect(log.epochs.entries == [.init(epoch: 0, startOffset: 0)])
         let batches = try log.everything()
         #expect(batches.last?.last == Self.end - 1)
@@ -110,6 +110,8 @@ struct KafkaFilesTests {
         }
         // The replaced segment, which was partly deleted.
         _ = try fixture.fileSystem.open("\(fixture.folder)/00000000000000000090.log", .createNew)
+        // The active segment, which compaction does not touch.
+        _ = try fixture.fileSystem.open("\(fixture.folder)/00000000000000000446.log", .createNew)
         let log = try fixture.open(recoveryPoint: Self.end, isClean: true)
         try self.expectWhole(log)
         try log.close()

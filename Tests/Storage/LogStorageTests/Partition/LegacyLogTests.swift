@@ -17,7 +17,7 @@ struct LegacyLogTests {
         var builder = RecordBatchBuilder(options)
         for index in 0..<10 {
             builder.append(
-                timestamp: 1_600_000_000_000 + Int64(index), key: nil,
+                timestamp: 1_600_000_000_000 + Int64(index), key: ByteSlice(Array("k\(index)".utf8)),
                 value: ByteSlice([UInt8](repeating: 7, count: 30)))
         }
         let scratch = CompressionScratch()
@@ -78,5 +78,34 @@ struct LegacyLogTests {
         #expect(throws: LogError.self) { try other.appendAsFollower(ByteSlice(damaged), now: 0) }
         #expect(throws: LogError.self) { try log.appendAsFollower(old, now: 0) }
         #expect(other.logEndOffset == 0 && log.logEndOffset == 40)
+    }
+
+    @Test(
+        "are compacted, so that a deleted key does not come back", arguments: [0, 1] as [Int8],
+        [CompressionCodec.none, .gzip, .lz4])
+    func compacted(magic: Int8, codec: CompressionCodec) throws {
+        var fixture = try LogFixture(SimulatedFileSystem())
+        fixture.configuration.cleanupPolicy = .compact
+        let log = try fixture.open()
+        _ = try log.appendAsFollower(try self.oldLog(), now: fixture.now)
+        _ = try log.appendAsFollower(try self.messages(from: 40, magic: magic, codec: codec), now: fixture.now)
+        try log.put(["k3": nil])
+        for now in [1_700_000_000_000, 1_800_000_000_000] as [Timestamp] {
+            try log.put(["k9": "new"])
+            try log.endSegment()
+            #expect(try log.compact(now: now))
+        }
+        let expected: [Offset] = [40, 41, 42, 44, 45, 46, 47, 48, 52]
+        #expect(try self.offsets(log, from: 0) == expected)
+        try log.close()
+        #expect(try self.offsets(fixture.open(), from: 0) == expected)
+    }
+
+    @Test("give an old consumer nothing of a compressed entry that ends before its offset")
+    func passedEntry() throws {
+        var writer = LegacyRecordsWriter(for: .init(magic: 0, firstOffset: 10, bytesMax: .max, largeMessage: .whole))
+        try writer.add(try self.messages(from: 0, magic: 1, codec: .gzip), scratch: CompressionScratch())
+        let bytes = writer.finish()
+        #expect(bytes.isEmpty)
     }
 }
