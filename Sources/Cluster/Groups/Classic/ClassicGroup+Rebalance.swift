@@ -79,7 +79,8 @@ extension ClassicGroup {
         }
         guard self.members.isEmpty || self.electJoinedLeader() else {
             // Only static members that have not joined are left. Wait until their sessions expire or one of them joins.
-            self.startPhaseTimer(self.rebalanceTimeout, &turn)
+            // This repeats, and their rebalance timeout may be 0.
+            self.startPhaseTimer(max(self.rebalanceTimeout, .seconds(1)), &turn)
             return
         }
         self.initialDelay = nil

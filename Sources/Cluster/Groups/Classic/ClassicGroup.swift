@@ -212,12 +212,16 @@ extension ClassicGroup {
         }
     }
 
-    /// The subscribed topics of this generation; nil if the members do not use the consumer protocol.
+    /// The subscribed topics of this generation; nil if the members do not use the consumer protocol, or if
+    /// they name too many topics together to read them all.
     func readSubscriptions() -> Set<String>? {
         guard self.protocolType == Self.consumerProtocolType else { return nil }
         var topics: Set<String> = []
+        var elementsLeft = ByteReader.arrayCountMax
         for member in self.members.values {
             var reader = ByteReader(member.metadata(for: self.protocolName))
+            reader.elementsLeft = elementsLeft
+            defer { elementsLeft = reader.elementsLeft }
             do throws(DecodeError) {
                 // All versions begin with the fields of version 0.
                 guard try reader.readInt16() >= 0 else { return nil }

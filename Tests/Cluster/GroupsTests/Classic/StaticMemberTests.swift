@@ -125,4 +125,18 @@ struct StaticMemberTests {
         #expect(response.members.count == 2)
         #expect(response.leader == response.memberId)
     }
+
+    @Test("A group waits for a static member with a rebalance timeout of 0 without spinning")
+    func noRebalanceTimeout() throws {
+        let harness = Harness()
+        let members = try self.stableGroup(harness)
+        _ = harness.join(Harness.joinRequest("g", instance: "b", rebalance: 0))
+        var request = LeaveGroupRequest()
+        request.groupId = "g"
+        request.members = [.init()]
+        request.members[0].memberId = members[0]
+        _ = try harness.ask(.leave(request))
+        harness.advance(.seconds(2))
+        #expect(try harness.state(of: "g") == "PreparingRebalance")
+    }
 }

@@ -274,4 +274,14 @@ struct ConsumerGroupTests {
         request.memberEpoch = epoch
         return request
     }
+
+    @Test("The members of a group subscribe to a limited number of names together")
+    func inventedNames() throws {
+        let harness = GroupHarness()
+        for (member, code) in [("a", ErrorCode.noError), ("b", .invalidRequest)] {
+            var request = GroupHarness.joinRequest(consumer: member)
+            request.subscribedTopicNames = (0..<30_000).map { "\(member)\($0)" }
+            #expect(try harness.beat(request).errorCode == code)
+        }
+    }
 }

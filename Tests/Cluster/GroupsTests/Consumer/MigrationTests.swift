@@ -155,4 +155,28 @@ struct MigrationTests {
         _ = try other.beat(Harness.joinRequest(consumer: "a"))
         #expect(other.joined(other.join(Harness.joinRequest("g")))?.errorCode == .inconsistentGroupProtocol)
     }
+
+    @Test("An administrator removes a member with the new protocol")
+    func removal() throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        _ = try harness.beat(Harness.joinRequest(consumer: "a"))
+        var request = LeaveGroupRequest()
+        request.groupId = "g"
+        request.members = [.init()]
+        request.members[0].memberId = "a"
+        _ = try harness.ask(.leave(request))
+        #expect(try harness.describeConsumers().members.isEmpty)
+    }
+
+    @Test("A member without a rebalance timeout has its session timeout to get its assignment")
+    func oldestMember() throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        _ = try harness.beat(Harness.joinRequest(consumer: "a"))
+        let joined = try #require(harness.joined(harness.join(Harness.joinRequest("g", rebalance: -1), version: 0)))
+        harness.advance(.seconds(1))
+        #expect(
+            harness.synced(harness.sync("g", joined.memberId, generation: joined.generationId))?.errorCode == .noError)
+    }
 }

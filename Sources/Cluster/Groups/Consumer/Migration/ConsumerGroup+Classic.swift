@@ -85,11 +85,15 @@ extension ConsumerGroup {
 
     // MARK: - Other calls
 
-    private func classicMember(_ memberID: String, _ instance: String?) throws(GroupRefusal) -> ConsumerMember {
+    private func anyMember(_ memberID: String, _ instance: String?) throws(GroupRefusal) -> ConsumerMember {
         let known = try instance.map { instance throws(GroupRefusal) in try self.staticMember(memberID, instance) }
-        guard let member = known ?? self.members[memberID], member.classic != nil else {
-            throw self.unknownMember(memberID)
-        }
+        guard let member = known ?? self.members[memberID] else { throw self.unknownMember(memberID) }
+        return member
+    }
+
+    private func classicMember(_ memberID: String, _ instance: String?) throws(GroupRefusal) -> ConsumerMember {
+        let member = try self.anyMember(memberID, instance)
+        guard member.classic != nil else { throw self.unknownMember(memberID) }
         return member
     }
 
@@ -129,7 +133,8 @@ extension ConsumerGroup {
         throw GroupRefusal(.rebalanceInProgress)
     }
 
-    /// Processes a LeaveGroup request. A static member may be identified by its instance id only.
+    /// Processes a LeaveGroup request. A static member may be identified by its instance id only. Administrators also
+    /// remove members of the consumer protocol this way.
     func leave(
         _ leaving: [LeaveGroupRequest.MemberIdentity], _ environment: inout ConsumerEnvironment, _ turn: inout Turn
     ) -> [LeaveGroupResponse.MemberResponse] {
@@ -141,9 +146,8 @@ extension ConsumerGroup {
             do throws(GroupRefusal) {
                 let isNamedByInstance = identity.memberId.isEmpty
                 let id = isNamedByInstance ? identity.groupInstanceId.flatMap { self.instances[$0] } : identity.memberId
-                let member = try self.classicMember(id ?? "", identity.groupInstanceId)
+                let member = try self.anyMember(id ?? "", identity.groupInstanceId)
                 guard gone.updateValue(member, forKey: member.id) == nil else { throw GroupRefusal(.unknownMemberID) }
-                response.memberId = member.id
             } catch {
                 response.errorCode = error.code
             }
@@ -194,7 +198,9 @@ extension ConsumerMember {
         classic.supportedProtocols = ClassicMember.protocols(of: join.request).map(\.stored)
         if let instance = join.request.groupInstanceId { self.metadata.instanceId = instance }
         if let rack = subscription.rackId, !rack.isEmpty { self.metadata.rackId = rack }
-        if join.request.rebalanceTimeoutMs != -1 { self.metadata.rebalanceTimeoutMs = join.request.rebalanceTimeoutMs }
+        // Version 0 has no rebalance timeout.
+        self.metadata.rebalanceTimeoutMs =
+            join.request.rebalanceTimeoutMs < 0 ? join.request.sessionTimeoutMs : join.request.rebalanceTimeoutMs
         self.metadata.subscribedTopicNames = Set(subscription.topics).sorted()
         self.metadata.subscribedTopicRegex = ""
         self.metadata.clientId = join.caller.clientID

@@ -24,7 +24,7 @@ struct TopicCatalog: Sendable {
     /// The metadata hash for a group with these subscribed topics. Topics that do not exist are ignored.
     mutating func hash(of topics: some Sequence<String>) -> Int64 {
         var words: [UInt8] = []
-        for topic in topics.sorted() {
+        for topic in topics.filter({ self.image.topicIDs[$0] != nil }).sorted() {
             if let hash = self.hash(of: topic) { words.append(littleEndian: hash) }
         }
         return words.isEmpty ? 0 : Int64(bitPattern: XXH3.hash(words))
@@ -69,6 +69,9 @@ struct SubscriptionCounts: Equatable, Sendable {
     private(set) var names: [String: Int] = [:]
     /// The number of members by regular expression.
     private(set) var patterns: [String: Int] = [:]
+
+    /// Every change of a member works on all names of its group, and clients can invent them.
+    static let namesMax = 50_000
 
     mutating func add(_ member: ConsumerMember) {
         for name in member.metadata.subscribedTopicNames { self.names[name, default: 0] += 1 }
