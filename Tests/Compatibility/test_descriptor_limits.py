@@ -1,7 +1,10 @@
 """With few file descriptors, a node refuses connections, but its log files can always be opened."""
 
 import contextlib
+import os
 import resource
+import socket
+import urllib.request
 
 import pytest
 from confluent_kafka import Producer
@@ -74,5 +77,23 @@ def test_a_node_with_many_connections_and_partitions_keeps_its_log_directory(apu
         assert "log directory has failed" not in (tmp_path / "server.log").read_text()
         node.process.terminate()
         assert node.process.wait(40) == 0
+    finally:
+        node.kill()
+
+
+def test_connections_for_metrics_leave_descriptors_for_clients(apus, tmp_path, many_files):
+    port = free_port()
+    node = Node(limited(apus, tmp_path, 1024), tmp_path, port, [f"apus.http.listener=127.0.0.1:{port + 250}"])
+    node.start()
+    try:
+        wait_until(lambda: lead_or_none(node.port), 20, f"the node serves; see {tmp_path}")
+        before = len(os.listdir(f"/proc/{node.process.pid}/fd"))
+        with contextlib.ExitStack() as connections:
+            for _ in range(120):
+                connections.enter_context(socket.create_connection(("127.0.0.1", port + 250)))
+            assert lead_or_none(node.port)
+            assert len(os.listdir(f"/proc/{node.process.pid}/fd")) - before < 50
+        with urllib.request.urlopen(f"http://127.0.0.1:{port + 250}/metrics", timeout=20) as answer:
+            assert answer.status == 200
     finally:
         node.kill()

@@ -59,19 +59,51 @@ static struct evhttp_bound_socket *bind_to(struct evhttp *http, const char *host
     return bound ? bound : evhttp_bind_socket_with_handle(http, "0.0.0.0", port);
 }
 
+// The log files and the clients of the node need the other descriptors.
+static long connections_max(void) {
+    long share = sysconf(_SC_OPEN_MAX) / 32;
+    return share < 16 ? 16 : share > 2048 ? 2048 : share;
+}
+
+static int count_descriptor(const struct event_base *base, const struct event *event, void *count) {
+    (void)base;
+    *(int *)count += event_get_fd(event) >= 0;
+    return 0;
+}
+
+// libevent does not count connections, but it watches each of them.
+static int is_full(struct event_base *base) {
+    int count = 0;
+    event_base_foreach_event(base, count_descriptor, &count);
+    return count > connections_max();
+}
+
+static void resume_accepting(evutil_socket_t descriptor, short what, void *listener);
+
+// Clients wait in the backlog meanwhile.
+static void pause_accepting(struct evconnlistener *listener) {
+    const struct timeval pause = {.tv_usec = 100000};
+    if (event_base_once(evconnlistener_get_base(listener), -1, EV_TIMEOUT, resume_accepting, listener, &pause) == 0)
+        evconnlistener_disable(listener);
+}
+
 static void resume_accepting(evutil_socket_t descriptor, short what, void *listener) {
     (void)descriptor;
     (void)what;
     evconnlistener_enable(listener);
+    if (is_full(evconnlistener_get_base(listener))) pause_accepting(listener);
 }
 
-// Without free file descriptors, the listener remains readable, and the thread would use a whole processor. Clients wait
-// in the backlog meanwhile.
+// Returns NULL, so that libevent creates the buffers of the connection.
+static struct bufferevent *accepted(struct event_base *base, void *listener) {
+    if (is_full(base)) pause_accepting(listener);
+    return NULL;
+}
+
+// Without free file descriptors, the listener remains readable, and the thread would use a whole processor.
 static void accept_failed(struct evconnlistener *listener, void *http) {
     (void)http;
-    const struct timeval pause = {.tv_usec = 100000};
-    if (event_base_once(evconnlistener_get_base(listener), -1, EV_TIMEOUT, resume_accepting, listener, &pause) == 0)
-        evconnlistener_disable(listener);
+    pause_accepting(listener);
 }
 
 apus_http_server *apus_http_create(
@@ -100,6 +132,7 @@ apus_http_server *apus_http_create(
     struct evhttp_bound_socket *bound = bind_to(server->http, host, port);
     if (!bound) goto failed;
     evconnlistener_set_error_cb(evhttp_bound_socket_get_listener(bound), accept_failed);
+    evhttp_set_bevcb(server->http, accepted, evhttp_bound_socket_get_listener(bound));
     server->port = port_of(evhttp_bound_socket_get_fd(bound));
     return server;
 failed:

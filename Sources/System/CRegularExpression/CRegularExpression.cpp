@@ -4,6 +4,9 @@
 
 #include <new>
 
+// In the worst case, each byte of a text takes a step for each instruction.
+static const int instructions_max = 40000;
+
 struct CRegularExpression {
     re2::RE2 pattern;
 
@@ -13,7 +16,7 @@ struct CRegularExpression {
 struct CRegularExpression *c_regular_expression_create(const char *pattern, size_t length) {
     re2::RE2::Options options(re2::RE2::Quiet);
     auto *expression = new (std::nothrow) CRegularExpression(re2::StringPiece(pattern, length), options);
-    if (expression != nullptr && !expression->pattern.ok()) {
+    if (expression != nullptr && (!expression->pattern.ok() || expression->pattern.ProgramSize() > instructions_max)) {
         delete expression;
         return nullptr;
     }

@@ -13,7 +13,7 @@ struct RegularExpressionTests {
     @Test(
         "Invalid and too large patterns are rejected",
         arguments: [
-            "(", "a{2,1}", "(?=a)", #"(a)\1"#, "((a{100}){100}){100}",
+            "(", "a{2,1}", "(?=a)", #"(a)\1"#, "((a{100}){100}){100}", String(repeating: ".{1000}", count: 30),
         ])
     func refused(pattern: String) {
         #expect(RegularExpression(pattern) == nil)
