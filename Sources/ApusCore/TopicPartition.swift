@@ -3,6 +3,9 @@ public struct TopicPartition: Hashable, Sendable, Comparable, CustomStringConver
     public var topic: String
     public var partition: PartitionIndex
 
+    /// The maximum length of a topic name, which consists of ASCII characters.
+    public static let topicLengthMax = 249
+
     @inlinable
     public init(topic: String, partition: PartitionIndex) {
         self.topic = topic

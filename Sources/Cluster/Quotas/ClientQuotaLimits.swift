@@ -31,6 +31,14 @@ package struct QuotaClient: Hashable, Sendable {
         self.user = user
         self.id = id
     }
+
+    /// The part of the id that is kept with its usage. Clients can invent any number of ids of 32 KB.
+    fileprivate var shortID: String {
+        self.id.utf8.count <= Self.idBytesMax
+            ? self.id : String(decoding: self.id.utf8.prefix(Self.idBytesMax), as: UTF8.self)
+    }
+
+    private static let idBytesMax = 512
 }
 
 /// The client quotas of a cluster, indexed for a fast lookup of the quota that applies to a client.
@@ -100,7 +108,7 @@ package struct ClientQuotaLimits: Equatable, Sendable {
             for id in [Part.named(client.id), .byDefault, .absent] {
                 guard let rate = rates[Scope(user: user, client: id)] else { continue }
                 let bucket = Bucket(
-                    key: key, user: user == .absent ? nil : client.user, client: id == .absent ? nil : client.id)
+                    key: key, user: user == .absent ? nil : client.user, client: id == .absent ? nil : client.shortID)
                 return Limit(rate: rate, bucket: bucket)
             }
         }

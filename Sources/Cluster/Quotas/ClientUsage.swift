@@ -6,10 +6,12 @@ package struct ClientUsage: Sendable {
     package var limits = ClientQuotaLimits()
     private let windows: QuotaWindows
     private var rates: [ClientQuotaLimits.Bucket: SampledRate] = [:]
-    /// The number of rates above which unused ones are removed.
-    private var ratesMax = Self.ratesLeast
+    /// When unused rates are removed next.
+    private var nextCleanup = Instant(nanoseconds: .min)
 
-    private static let ratesLeast = 1024
+    /// With so many rates, the further client ids of a user share one.
+    package static let ratesMax = 50_000
+    private static let cleanupInterval = Interval.seconds(10)
 
     package init(windows: QuotaWindows) {
         self.windows = windows
@@ -57,23 +59,29 @@ package struct ClientUsage: Sendable {
 
     private func hasFetchedNothing(_ client: QuotaClient, _ now: Instant) -> Bool {
         guard let limit = self.limits.limit(.consumerByteRate, of: client) else { return true }
-        return self.rates[limit.bucket]?.isUnused(now: now, self.windows) ?? true
+        return self.rates[self.bucket(of: limit, client)]?.isUnused(now: now, self.windows) ?? true
     }
 
     private mutating func use(
         _ amount: Double, of key: ClientQuotaKey, _ client: QuotaClient, _ now: Instant
     ) -> Interval {
         guard let limit = self.limits.limit(key, of: client) else { return .zero }
-        if self.rates.count >= self.ratesMax { self.forget(now) }
-        var rate = self.rates.removeValue(forKey: limit.bucket) ?? SampledRate()
+        if now >= self.nextCleanup { self.forget(now) }
+        let bucket = self.bucket(of: limit, client)
+        var rate = self.rates.removeValue(forKey: bucket) ?? SampledRate()
         rate.add(amount, now: now, self.windows)
         let wait = rate.wait(limit: limit.rate, now: now, self.windows)
-        self.rates[limit.bucket] = rate
+        self.rates[bucket] = rate
         return wait
+    }
+
+    private func bucket(of limit: ClientQuotaLimits.Limit, _ client: QuotaClient) -> ClientQuotaLimits.Bucket {
+        guard self.rates.count >= Self.ratesMax, self.rates[limit.bucket] == nil else { return limit.bucket }
+        return ClientQuotaLimits.Bucket(key: limit.bucket.key, user: client.user, client: nil)
     }
 
     private mutating func forget(_ now: Instant) {
         self.rates = self.rates.filter { !$0.value.isForgotten(now: now, self.windows) }
-        self.ratesMax = max(Self.ratesLeast, self.rates.count * 2)
+        self.nextCleanup = now + Self.cleanupInterval
     }
 }

@@ -184,4 +184,10 @@ func deny(
         #expect(reason(.read, "orders") == .noEntryAllows)
         #expect(reason(.read, "payments") == .noEntryForResource)
     }
+
+    @Test("The Kelvin sign does not get around the ACLs of a topic with a K")
+    func kelvinSign() throws {
+        #expect(try !self.may("bob", .read, "\u{212A}eys", allow("bob", .read, "*"), deny("bob", .read, "Keys")))
+        #expect(try !self.may("bob", .read, "\u{212A}eys", allow("alice", .read, "K", .prefixed), permissive: true))
+    }
 }

@@ -134,4 +134,20 @@ extension ClientQuotaEntity {
         limits.set(nil, of: "producer_byte_rate", for: .test(user: "bob", client: nil))
         #expect(limits == ClientQuotaLimits() && limits.isEmpty)
     }
+
+    @Test("Invented client ids share a quota when there are too many, until they are forgotten")
+    func inventedClientIDs() {
+        var usage = ClientUsage(windows: .standard)
+        usage.limits = ClientQuotaLimits(.producerByteRate, [(nil, "*", 1000)])
+        func isThrottled(_ id: String, after time: Interval = .zero) -> Bool {
+            usage.produced(10_000, by: QuotaClient(user: "bob", id: id), now: Self.start + time) > .zero
+        }
+        #expect(!(0...ClientUsage.ratesMax).contains { isThrottled("\($0)") })
+        #expect(isThrottled("another"))
+        let long = String(repeating: "x", count: 1000)
+        #expect(
+            ["a", "b", long + "a", long + "b"].map { isThrottled($0, after: .seconds(60)) } == [
+                false, false, false, true,
+            ])
+    }
 }

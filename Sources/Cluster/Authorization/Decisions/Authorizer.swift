@@ -55,12 +55,19 @@ package struct Authorizer: Sendable {
     ) {
         let principal = ExactText(subject.principal.description)
         let everyone = ExactText(AccessControlEntry.everyPrincipal)
-        list.forEachPattern(covering: type, name) { entries in
+        list.forEachPattern(covering: type, type == .topic ? Self.topic(name) : name) { entries in
             found = true
             for rule in entries.byPrincipal[principal] ?? [] where rule.host.matches(subject.host) { body(rule) }
             guard principal != everyone else { return }
             for rule in entries.byPrincipal[everyone] ?? [] where rule.host.matches(subject.host) { body(rule) }
         }
+    }
+
+    /// Swift strings take the Kelvin sign for a K, the only such character in the names of topics. A name with it must get
+    /// the ACLs of the topic that a dictionary would find.
+    private static func topic(_ name: String) -> String {
+        guard name.unicodeScalars.contains("\u{212A}") else { return name }
+        return String(String.UnicodeScalarView(name.unicodeScalars.map { $0 == "\u{212A}" ? "K" : $0 }))
     }
 
     // MARK: - The reason

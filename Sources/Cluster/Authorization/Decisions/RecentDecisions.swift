@@ -5,7 +5,7 @@ package struct RecentDecisions: Sendable {
     /// The maximum number of cached resources per connection. Above it the cache is cleared.
     private static let countMax = 512
     /// The maximum length of cached names, which is that of topic names.
-    private static let nameBytesMax = 249
+    private static let nameBytesMax = TopicPartition.topicLengthMax
 
     private struct Resource: Hashable {
         let type: ResourceType

@@ -55,6 +55,9 @@ package struct BrokerRegistration: Hashable, Sendable {
         self.logDirectories.count == 1 ? self.logDirectories[0] : DirectoryID.unassigned
     }
 
+    /// The lists of directories are searched for each new topic.
+    package static let logDirectoriesMax = 256
+
     /// Whether all log directories are cordoned, so that the broker gets no new replicas.
     package var isCordoned: Bool {
         guard let cordoned = self.cordonedLogDirectories, !self.logDirectories.isEmpty else { return false }

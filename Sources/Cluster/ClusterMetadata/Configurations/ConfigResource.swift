@@ -39,6 +39,16 @@ package struct ConfigResource: Hashable, Sendable, Comparable {
     package static let defaultBroker = ConfigResource(kind: .broker, name: "")
 
     package static func < (lhs: ConfigResource, rhs: ConfigResource) -> Bool {
-        (lhs.kind, lhs.name) < (rhs.kind, rhs.name)
+        (lhs.kind, ExactText(lhs.name)) < (rhs.kind, ExactText(rhs.name))
+    }
+
+    /// Names are compared like in authorization, byte by byte.
+    package static func == (lhs: ConfigResource, rhs: ConfigResource) -> Bool {
+        lhs.kind == rhs.kind && ExactText(lhs.name) == ExactText(rhs.name)
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(self.kind)
+        hasher.combine(ExactText(self.name))
     }
 }

@@ -4,13 +4,15 @@ import KafkaStoredMessages
 extension MetadataImage {
     mutating func apply(_ record: ConfigRecord) {
         let resource = ConfigResource(kind: .init(rawValue: record.resourceType), name: record.resourceName)
+        // All readers must see the value that was validated.
+        let value = record.value?.trimmed
         // Change the entry in place, because a resource may have thousands of configs.
         let isEmpty = self.configurations.modify(resource) { configuration in
-            configuration[record.name] = record.value
+            configuration[record.name] = value
             return configuration.isEmpty
         }
         if isEmpty == true { self.configurations[resource] = nil }
-        if isEmpty == nil, let value = record.value { self.configurations[resource] = [record.name: value] }
+        if isEmpty == nil, let value { self.configurations[resource] = [record.name: value] }
     }
 
     mutating func apply(_ record: FeatureLevelRecord) throws(MetadataError) {

@@ -42,7 +42,7 @@ extension MetadataImage {
     }
 
     package func topic(named name: String) -> TopicImage? {
-        self.topicIDs[name].flatMap { self.topics[$0] }
+        self.topicIDs[name].flatMap { self.topics[$0] }.flatMap { ExactText($0.name) == ExactText(name) ? $0 : nil }
     }
 
     package func topic(id: TopicID) -> TopicImage? {

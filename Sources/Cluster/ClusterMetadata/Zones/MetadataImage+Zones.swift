@@ -6,6 +6,8 @@ package enum ZoneConfigKey {
     package static let drained = "apus.zones.drained"
     /// Of a topic: a comma-separated list of preferred zones, best first.
     package static let leaders = "apus.leader.zones"
+    /// The maximum length of these lists, which are parsed for every partition of an election.
+    package static let bytesMax = 256
 }
 
 extension MetadataImage {
@@ -34,10 +36,6 @@ extension MetadataImage {
     /// Parses a comma-separated list of zones.
     package static func zoneList(_ text: String?) -> [String] {
         guard let text, !text.isEmpty else { return [] }
-        return text.split(separator: ",").compactMap { part in
-            let visible = part.drop { $0 == " " }
-            let end = visible.lastIndex { $0 != " " }
-            return end.map { String(visible[...$0]) }
-        }
+        return text.split(separator: ",").map(\.trimmed).filter { !$0.isEmpty }
     }
 }

@@ -96,6 +96,10 @@ extension Controller {
         guard !request.logDirs.isEmpty else {
             throw ControllerError(.invalidRegistration, "No directories specified in request")
         }
+        guard request.logDirs.count <= BrokerRegistration.logDirectoriesMax else {
+            throw ControllerError(
+                .invalidRegistration, "More than \(BrokerRegistration.logDirectoriesMax) directories in request")
+        }
         guard !request.logDirs.contains(where: DirectoryID.isReserved) else {
             throw ControllerError(.invalidRegistration, "Reserved directory ID in request")
         }

@@ -58,7 +58,7 @@ extension RecordDraft {
     /// Records failed log directories of a broker. Their replicas leave all ISRs and no longer lead.
     mutating func takeOffline(directories: [KafkaUUID], of broker: NodeID, policy: PartitionPolicy) {
         guard let registration = self.image.brokers[broker] else { return }
-        let failed = registration.logDirectories.filter { directories.contains($0) }
+        let failed = registration.logDirectories.filter(Set(directories).contains)
         guard !failed.isEmpty else { return }
         let affected = self.image.partitions { partition in
             guard partition.isr.contains(broker), let directory = partition.directory(of: broker) else { return false }
@@ -76,7 +76,7 @@ extension RecordDraft {
     /// Records the cordoned log directories of a broker (KIP-1066).
     mutating func cordon(directories: [KafkaUUID]?, of broker: NodeID) {
         guard let directories, let registration = self.image.brokers[broker] else { return }
-        let cordoned = directories.sorted()
+        let cordoned = Array(directories.sorted().prefix(BrokerRegistration.logDirectoriesMax))
         guard cordoned != registration.cordonedLogDirectories else { return }
         var record = BrokerRegistrationChangeRecord()
         record.brokerId = broker

@@ -54,6 +54,7 @@ extension Controller {
                 guard seen.insert(resource).inserted else { throw Self.duplicateResource }
                 try self.checkExists(resource, in: draft.image)
                 let current = draft.image.configuration(of: resource)
+                try Self.checkDistinct(target.configs.map(\.name))
                 var changes = target.configs.map { ConfigurationChange(key: $0.name, value: $0.value) }
                 let kept = Set(target.configs.map(\.name))
                 changes += current.keys.sorted().filter { !kept.contains($0) }.map { .init(key: $0, value: nil) }
@@ -71,6 +72,13 @@ extension Controller {
 
     private static var duplicateResource: ControllerError {
         ControllerError(.invalidRequest, "Each resource must appear at most once.")
+    }
+
+    /// Only the last value of a key would be validated.
+    private static func checkDistinct(_ keys: [String]) throws(ControllerError) {
+        guard Set(keys).count == keys.count else {
+            throw ControllerError(.invalidRequest, "Error due to duplicate config keys")
+        }
     }
 
     /// A config with its new value; nil deletes it.
@@ -91,10 +99,7 @@ extension Controller {
         _ configs: [IncrementalAlterConfigsRequest.AlterableConfig], of resource: ConfigResource,
         current: [String: String]
     ) throws(ControllerError) -> [ConfigurationChange] {
-        let names = configs.map(\.name)
-        guard Set(names).count == names.count else {
-            throw ControllerError(.invalidRequest, "Error due to duplicate config keys")
-        }
+        try Self.checkDistinct(configs.map(\.name))
         var changes: [ConfigurationChange] = []
         for config in configs {
             guard let operation = Operation(rawValue: config.configOperation) else {
@@ -165,12 +170,12 @@ extension Controller {
     private func checkExists(_ resource: ConfigResource, in image: MetadataImage) throws(ControllerError) {
         switch resource.kind {
         case .topic:
-            guard image.topicIDs[resource.name] != nil else {
+            guard image.topic(named: resource.name) != nil else {
                 throw ControllerError(
                     .unknownTopicOrPartition, "The topic '\(resource.name)' does not exist.")
             }
         case .broker where !resource.name.isEmpty:
-            guard let number = Int32(resource.name) else {
+            guard let number = Int32(resource.name), "\(number)" == resource.name else {
                 throw ControllerError(.invalidRequest, "Invalid broker name \(resource.name)")
             }
             let node = NodeID(number)
@@ -200,8 +205,12 @@ extension Controller {
         }
     }
 
-    /// Values in the log have a 16-bit length.
+    /// Values in the log have a 16-bit length. Lists of zones must be much shorter.
     static func valueTooLong(_ configuration: [String: String]) -> ControllerError? {
+        for key in [ZoneConfigKey.leaders, ZoneConfigKey.drained]
+        where configuration[key]?.utf8.count ?? 0 > ZoneConfigKey.bytesMax {
+            return ControllerError(.invalidConfig, "\(key) must not be longer than \(ZoneConfigKey.bytesMax) bytes.")
+        }
         guard configuration.values.contains(where: { $0.utf8.count > Int(Int16.max) }) else { return nil }
         return ControllerError(
             .invalidConfig,
@@ -215,11 +224,13 @@ extension Controller {
     /// there is such a partition, the others are cleared one by one instead of with a single record.
     private static func appendClearedELRs(to draft: inout RecordDraft) {
         guard draft.image.isELREnabled else { return }
+        let image = draft.image
+        lazy var all = image.partitions { !$0.eligibleLeaders.isEmpty || !$0.lastKnownEligibleLeaders.isEmpty }
+        lazy var byTopic = Dictionary(grouping: all, by: \.topicID)
         for case .config(let config) in draft.records where config.name == PartitionPolicy.minInsyncReplicasKey {
             let isTopic = config.resourceType == ConfigResource.Kind.topic.rawValue
             let topic = isTopic ? draft.image.topic(named: config.resourceName)?.id : nil
-            let keeping = draft.image.partitions { !$0.eligibleLeaders.isEmpty || !$0.lastKnownEligibleLeaders.isEmpty }
-                .filter { topic == nil || $0.topicID == topic }
+            let keeping = topic.map { byTopic[$0] ?? [] } ?? all
             guard keeping.contains(where: { draft.image.partition($0)?.isr.isEmpty == true }) else {
                 var record = ClearElrRecord()
                 if isTopic { record.topicName = config.resourceName }

@@ -20,17 +20,19 @@ extension Controller {
         }
         var draft = self.draft(at: context.appendOffset)
         var explanations = ErrorExplanations()
+        var answered: Set<TopicPartition> = []
         for topic in self.electionTargets(request) {
             var result = ElectLeadersResponse.ReplicaElectionResult()
             result.topic = topic.topic
             let missing =
                 draft.image.topic(named: topic.topic) == nil
                 ? ControllerError(.unknownTopicOrPartition, "No such topic as \(topic.topic)") : nil
-            var answered: Set<PartitionIndex> = []
             for partition in topic.partitions {
                 guard draft.records.count < RecordDraft.userRecordsMax else { break }
                 // A partition that is named again is answered once.
-                guard answered.insert(partition).inserted else { continue }
+                guard answered.insert(TopicPartition(topic: topic.topic, partition: partition)).inserted else {
+                    continue
+                }
                 let error = missing ?? self.elect(election, topic: topic.topic, partition: partition, in: &draft)
                 if request.topicPartitions == nil, error?.code == .electionNotNeeded { continue }
                 var answer = ElectLeadersResponse.PartitionResult()

@@ -115,7 +115,7 @@ extension Controller {
         var response = ListPartitionReassignmentsResponse()
         response.errorMessage = nil
         let wanted = request.topics.map { topics in
-            Dictionary(topics.map { ($0.name, Set($0.partitionIndexes)) }, uniquingKeysWith: { $0.union($1) })
+            Dictionary(grouping: topics, by: \.name).mapValues { Set($0.flatMap(\.partitionIndexes)) }
         }
         let moving = Dictionary(grouping: image.partitions(where: \.isReassigning), by: \.topicID)
         for id in moving.keys.sorted() {

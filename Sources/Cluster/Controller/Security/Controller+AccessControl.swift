@@ -36,8 +36,10 @@ extension Controller {
     }
 
     /// The maximum number of ACLs in the response to DeleteAcls. Each filter returns all ACLs that it matches, even if
-    /// others match them too.
+    /// others match them too. An ACL counts once more for every 512 bytes.
     private static let matchesMax = 50_000
+    /// The maximum number of different filters times the number of ACLs.
+    private static let comparisonsMax = 20_000_000
 
     /// DeleteAcls, key 31, versions 1-3: deletes the ACLs that match the filters.
     ///
@@ -55,9 +57,14 @@ extension Controller {
         for filter in request.filters.map(AccessControlFilter.init) {
             let result = results[filter] ?? Self.remove(entries.filter { filter.matches($0.value) }, from: &removed)
             results[filter] = result
-            matchCount += result.matchingAcls.count
-            guard matchCount <= Self.matchesMax else {
-                let tooMany = Self.refusal("The filters match more than \(Self.matchesMax) acls in total.")
+            for acl in result.matchingAcls {
+                matchCount += 1 + (acl.resourceName.utf8.count + acl.principal.utf8.count + acl.host.utf8.count) / 512
+            }
+            guard matchCount <= Self.matchesMax, results.count * entries.count <= Self.comparisonsMax else {
+                let tooMany = Self.refusal(
+                    matchCount > Self.matchesMax
+                        ? "The filters match more than \(Self.matchesMax) acls in total."
+                        : "Too many filters in one request.")
                 response.filterResults = request.filters.map { _ in tooMany }
                 return CommandResult(records: [], response: response)
             }

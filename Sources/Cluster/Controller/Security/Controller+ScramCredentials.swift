@@ -97,7 +97,13 @@ extension Controller {
         if upsertion.iterations > ScramCredential.iterationsMax {
             throw ControllerError(.unacceptableCredential, "Too many iterations")
         }
+        if upsertion.salt.count > Self.saltBytesMax {
+            throw ControllerError(.unacceptableCredential, "Salt is too long")
+        }
     }
+
+    /// The salt is sent to clients before they are authenticated.
+    private static let saltBytesMax = 1024
 
     private static func check(user: String, mechanism: Int8) throws(ControllerError) {
         if user.isEmpty { throw ControllerError(.unacceptableCredential, "Username must not be empty") }

@@ -83,6 +83,8 @@ extension Controller {
             }
             states = assigned
         } else {
+            // Throttled topics do not count for the limit above, so they must not cause work.
+            try self.charge(0, to: &charge)
             states = try self.placedPartitions(
                 count: additional, replicationFactor: factor, preference: preference, present: topic.partitions,
                 in: draft.image)

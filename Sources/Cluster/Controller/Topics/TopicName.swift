@@ -1,7 +1,9 @@
+import ApusCore
+
 /// Kafka's rules for topic names.
 package enum TopicName {
     /// The maximum length, so that `name-partition.uuid-delete` is a valid file name.
-    static let lengthMax = 249
+    static let lengthMax = TopicPartition.topicLengthMax
     /// The topic of the metadata log. It cannot be created.
     package static let clusterMetadata = "__cluster_metadata"
 

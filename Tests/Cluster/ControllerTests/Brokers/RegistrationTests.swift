@@ -153,6 +153,7 @@ struct RegistrationTests {
             (.invalidRegistration, { $0.brokerId = -2 }),
             (.brokerIDNotRegistered, { $0.isMigratingZkBroker = true }),
             (.invalidRegistration, { $0.logDirs = [] }),
+            (.invalidRegistration, { $0.logDirs = (0...256).map { KafkaUUID(high: 99, low: $0) } }),
             (.invalidRegistration, { $0.logDirs = [DirectoryID.unassigned] }),
             (.invalidRegistration, { $0.logDirs += $0.logDirs }),
             (.invalidRegistration, { $0.logDirs = [TestController.directory(of: 0)] }),
@@ -169,20 +170,6 @@ struct RegistrationTests {
                 try test.run { $0.registerBroker(asked, context: $1) }
                     == CommandResult(records: [], response: self.response(code)))
         }
-    }
-
-    @Test("The time to compare the log directories of two brokers is linear")
-    func manyDirectories() throws {
-        var test = try TestController()
-        let start = ContinuousClock.now
-        for broker: NodeID in [0, 1] {
-            var request = TestController.registration(broker)
-            request.logDirs = (0..<50_000).map { KafkaUUID(high: 0xd1 + UInt64(broker.rawValue), low: $0) }
-            let asked = request
-            #expect(try test.run { $0.registerBroker(asked, context: $1) }.response.errorCode == .noError)
-        }
-        // This takes less than a second. Comparing each directory with each other one takes minutes.
-        #expect(ContinuousClock.now - start < .seconds(10))
     }
 
     @Test("An unregistered broker is removed")

@@ -184,4 +184,11 @@ struct ConfigurationTests {
             }
         }
     }
+
+    @Test("Controllers and brokers read a value without the spaces around it")
+    func spaces() throws {
+        var image = MetadataImage()
+        try image.apply(config(2, "t", "min.insync.replicas", " 1 "), at: 0, epoch: 0)
+        #expect(image.dynamicValue(topic: "t", key: "min.insync.replicas") == "1")
+    }
 }
