@@ -25,7 +25,8 @@ FRAME_BYTES = 512 * 1024
 @pytest.fixture(scope="module")
 def secured(apus, request):
     folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-abuse-"))
-    cluster = SecuredCluster(apus, folder, free_port(), extra=["connection.failed.authentication.delay.ms=500"])
+    cluster = SecuredCluster(apus, folder, free_port(), extra=["connection.failed.authentication.delay.ms=500",
+                                                               "connections.max.reauth.ms=600000"])
     cluster.start()
     yield cluster
     cluster.stop()
@@ -98,6 +99,10 @@ def test_silent_and_slow_clients_lose_their_connections_in_time(secured):
             stack.enter_context(greedy[-1].socket)
             assert log_in(greedy[-1]) == 0
             greedy[-1].socket.sendall(struct.pack(">i", 90 << 20) + bytes(1000))
+        # A re-authentication has the same time as a login.
+        renewing = Raw(secured.port)
+        assert log_in(renewing) == 0 and renewing.handshake("PLAIN", 1)[0] == (7, 0)
+        silent.append(stack.enter_context(renewing.socket))
         position, longest = 0, 0
         while time.monotonic() - begin < HANDSHAKE_SECONDS - 5:
             for connection, message in slow:
@@ -136,6 +141,16 @@ def test_a_request_before_the_login_has_a_limited_size(secured, tls):
         connection.settimeout(20)
         connection.sendall(b"\0")
         assert connection.recv(1) == b""
+
+
+def test_a_request_during_a_re_authentication_has_a_limited_size(secured):
+    raw, renewed = Raw(secured.port), Raw(secured.port)
+    assert log_in(raw) == 0 and raw.handshake("PLAIN", 1)[0] == (7, 0)
+    raw.socket.sendall(struct.pack(">i", FRAME_BYTES + 1))
+    assert raw.receive() is None
+    assert log_in(renewed) == log_in(renewed) == 0
+    renewed.send(METADATA + bytes(FRAME_BYTES))
+    assert renewed.receive() is not None
 
 
 def test_guessing_passwords_is_slow_and_does_not_delay_others(secured):

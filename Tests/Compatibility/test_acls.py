@@ -135,6 +135,24 @@ def test_changes_are_logged_with_the_deciding_rule(cluster, admin, apus):
         assert change in logged, "\n".join(map(str, logged))
 
 
+def test_a_change_cannot_hide_behind_failures(cluster, admin):
+    create_topic(admin, NewTopic("hidden", 1, 3))
+    admin.delete_topics([f"decoy-{number:0240}" for number in range(20)] + ["hidden"])["hidden"].result(20)
+    assert [outcome for _, api, resources, outcome, _ in changes(cluster) if api == "DeleteTopics" and "topic:hidden" in resources] == [
+        "succeeded,UNKNOWN_TOPIC_OR_PARTITION"]
+
+
+def test_a_subject_is_written_as_in_java(cluster, admin):
+    certificate(cluster.folder, "carol", r"/DC=org/street=Main 1/O=a\, b=c#;/OU= x +UID=u/serialNumber=42/CN=carol/emailAddress=c@d")
+    # From X500Principal.getName of Java 17.
+    name = r"1.2.840.113549.1.9.1=#1603634064,CN=carol,2.5.4.5=#13023432,OU=\ x\ +UID=u,O=a\, b\=c\#\;,STREET=Main 1,DC=org"
+    acl = AclBinding(ResourceType.TOPIC, "orders", ResourcePatternType.LITERAL, f"User:{name}", "*", AclOperation.DESCRIBE,
+                     AclPermissionType.ALLOW)
+    admin.create_acls([acl])[acl].result(10)
+    carol = AdminClient(settings(cluster, "carol"))
+    wait_until(lambda: "orders" in carol.list_topics(timeout=10).topics, 3, "the ACL applies")
+
+
 def test_a_forwarded_request_is_judged_by_its_sender(cluster, admin):
     alice = AdminClient(settings(cluster, "alice"))
     with pytest.raises(Exception, match="TOPIC_AUTHORIZATION_FAILED"):

@@ -170,7 +170,8 @@ def stores(apus, request):
             subprocess.run(["openssl", "pkcs12", "-export", "-in", "node.crt", "-inkey", "node.key", "-out", "node.p12",
                             "-passout", "pass:store-s3cret"], check=True, capture_output=True, cwd=folder)
             return ["ssl.keystore.type=JKS", f"ssl.keystore.location={folder}/node.p12",
-                    "ssl.keystore.password=store-s3cret", f"apus.http.listener=127.0.0.1:{port + 250}"]
+                    "ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "ssl.keystore.password=store-s3cret ",
+                    f"apus.http.listener=127.0.0.1:{port + 250}"]
         if node == 1:
             def inline(name):
                 # A backslash at the end of a line joins it with the next one, so the PEM text has no line breaks.
@@ -213,6 +214,10 @@ def test_only_the_configured_protocols_and_ciphers_are_negotiated(stores):
         handshake(stores, 2, context)
         with pytest.raises((ssl.SSLError, ConnectionResetError)):
             handshake(stores, 1, context)
+    # Node 0 has no suite for TLS 1.2.
+    assert handshake(stores, 0, usual)[0] == "TLSv1.3"
+    with pytest.raises((ssl.SSLError, ConnectionResetError)):
+        handshake(stores, 0, other)
 
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=lambda version: version.name)

@@ -3,6 +3,7 @@
 import base64
 import http.server
 import json
+import ssl
 import subprocess
 import threading
 import urllib.parse
@@ -27,6 +28,7 @@ class Provider(http.server.BaseHTTPRequestHandler):
 
     def answer(self, status, body):
         self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body.encode())
 
@@ -44,7 +46,12 @@ class Provider(http.server.BaseHTTPRequestHandler):
 @pytest.fixture
 def provider(tmp_path):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Provider) as server:
-        server.issuer, server.url = Issuer(tmp_path), f"http://127.0.0.1:{server.server_port}"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "provider.key", "-out", "provider.pem",
+                        "-subj", "/CN=provider", "-addext", "subjectAltName=IP:127.0.0.1"], check=True, capture_output=True, cwd=tmp_path)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(tmp_path / "provider.pem", tmp_path / "provider.key")
+        server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+        server.issuer, server.url = Issuer(tmp_path), f"https://127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
         yield server
         server.shutdown()
@@ -67,7 +74,8 @@ def signed(apus, tmp_path, provider):
     """Tokens for controllers come from the provider, and tokens for brokers from a file."""
     (tmp_path / "token.jwt").write_text(provider.issuer.token("node")[0] + "\n")
     keys, tokens, file = urls = [f"{provider.url}/keys", f"{provider.url}/token", f"file://{tmp_path}/token.jwt"]
-    cluster = make_cluster(apus, tmp_path, "OAuthBearerValidatorCallbackHandler", jaas(MODULE, clientId="node", scope=SCOPE), [
+    trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": tmp_path / "provider.pem"}
+    cluster = make_cluster(apus, tmp_path, "OAuthBearerValidatorCallbackHandler", jaas(MODULE, clientId="node", scope=SCOPE, **trust), [
         f"sasl.login.callback.handler.class={OAUTH}.OAuthBearerLoginCallbackHandler", "sasl.oauthbearer.expected.audience=kafka",
         f"sasl.oauthbearer.jwks.endpoint.url={keys}", f"sasl.oauthbearer.token.endpoint.url={tokens}",
         f"sasl.oauthbearer.client.credentials.client.secret={SECRET}",
@@ -95,6 +103,16 @@ def test_nodes_log_in_with_signed_tokens_and_renew_them(signed, monkeypatch):
     logs = "".join(log(signed, node) for node in range(3))
     # Every token begins with this text.
     assert SECRET not in logs and "eyJhbGci" not in logs
+
+
+def test_a_provider_with_another_certificate_is_not_trusted(signed, apus, tmp_path, monkeypatch):
+    allow(monkeypatch, *signed.urls)
+    (tmp_path / "provider.pem").write_text((signed.folder / "ca.pem").read_text())
+    with subprocess.Popen([apus, "server", signed.folder / "0" / "server.properties"], stderr=subprocess.PIPE, text=True) as node:
+        try:
+            assert "certificate" in next(line for line in node.stderr if "cannot be read" in line)
+        finally:
+            node.kill()
 
 
 def test_urls_that_are_not_allowed_and_other_handlers_stop_the_start(signed, apus, monkeypatch):

@@ -28,10 +28,11 @@ static inline int apus_http_begin(void) { return (int)curl_global_init(CURL_GLOB
 /// Downloads a document by HTTP or HTTPS. Does not follow redirects. Returns NULL for success, otherwise an error
 /// message.
 ///
+/// If `authorities` is not empty, only the certificates in this PEM text are trusted.
 /// If `form` is not empty, it is sent with POST, and with `user` and `password` for basic authentication.
 static inline const char *apus_http_fetch(
-    const char *url, const char *form, const char *user, const char *password, long timeout_milliseconds,
-    apus_http_document *document) {
+    const char *url, const char *authorities, const char *form, const char *user, const char *password,
+    long timeout_milliseconds, apus_http_document *document) {
     CURL *request = curl_easy_init();
     if (request == NULL) return "out of memory";
     curl_easy_setopt(request, CURLOPT_URL, url);
@@ -42,6 +43,14 @@ static inline const char *apus_http_fetch(
     curl_easy_setopt(request, CURLOPT_TIMEOUT_MS, timeout_milliseconds);
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, apus_http_receive);
     curl_easy_setopt(request, CURLOPT_WRITEDATA, document);
+    struct curl_blob trusted = {(void *)authorities, strlen(authorities), CURL_BLOB_COPY};
+    if (trusted.len > 0) {
+        curl_easy_setopt(request, CURLOPT_CAPATH, NULL);
+        if (curl_easy_setopt(request, CURLOPT_CAINFO_BLOB, &trusted) != CURLE_OK) {
+            curl_easy_cleanup(request);
+            return "this build of libcurl cannot use a trust store";
+        }
+    }
     struct curl_slist *headers = NULL;
     if (form[0] != 0) {
         headers = curl_slist_append(NULL, "Accept: application/json");

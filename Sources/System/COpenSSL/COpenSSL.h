@@ -117,6 +117,28 @@ static inline BIO_METHOD *apus_tls_bio_method(void) {
 
 // MARK: Sessions
 
+/// Limits the TLS versions of the sessions of a context. Returns 1 for success.
+static inline int apus_tls_versions(SSL_CTX *context, int oldest, int latest) {
+    return SSL_CTX_set_min_proto_version(context, oldest) && SSL_CTX_set_max_proto_version(context, latest);
+}
+
+/// The certificates that the sessions of a context trust as PEM text, which the caller frees; NULL if there are none or
+/// memory is exhausted.
+static inline char *apus_tls_trusted_pem(SSL_CTX *context) {
+    BIO *memory = BIO_new(BIO_s_mem());
+    if (memory == NULL) return NULL;
+    STACK_OF(X509) *certificates = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+    for (int index = 0; index < sk_X509_num(certificates); index++) {
+        PEM_write_bio_X509(memory, sk_X509_value(certificates, index));
+    }
+    sk_X509_pop_free(certificates, X509_free);
+    char *bytes = NULL;
+    long count = BIO_get_mem_data(memory, &bytes);
+    char *text = count > 0 ? strndup(bytes, (size_t)count) : NULL;
+    BIO_free(memory);
+    return text;
+}
+
 /// Creates a session over `pipe`, which must outlive it.
 static inline SSL *apus_tls_session(SSL_CTX *context, const BIO_METHOD *method, apus_tls_pipe *pipe, int is_server) {
     SSL *session = SSL_new(context);
@@ -174,21 +196,77 @@ static inline void apus_tls_shutdown(SSL *session) {
     ERR_clear_error();
 }
 
-/// Writes the subject of a certificate in RFC 2253 format, truncated to `capacity`. Returns its length, or -1 if memory
-/// is exhausted.
-static inline int apus_tls_subject(X509 *certificate, char *text, int capacity) {
-    int length = -1;
-    BIO *memory = BIO_new(BIO_s_mem());
-    if (memory != NULL) {
-        // Non-ASCII characters are not escaped.
-        unsigned long flags = XN_FLAG_RFC2253 & ~(unsigned long)ASN1_STRFLGS_ESC_MSB;
-        if (X509_NAME_print_ex(memory, X509_get_subject_name(certificate), 0, flags) >= 0) {
-            length = BIO_read(memory, text, capacity);
-            if (length < 0) length = 0;
-        }
-        BIO_free(memory);
+/// The keyword of RFC 2253 for an attribute; NULL if it has none.
+static inline const char *apus_tls_keyword(int attribute) {
+    switch (attribute) {
+    case NID_streetAddress: return "STREET";
+    case NID_commonName:
+    case NID_countryName:
+    case NID_localityName:
+    case NID_stateOrProvinceName:
+    case NID_organizationName:
+    case NID_organizationalUnitName:
+    case NID_domainComponent:
+    case NID_userId: return OBJ_nid2sn(attribute);
+    default: return NULL;
     }
-    return length;
+}
+
+/// Writes the value of an attribute with the escapes of Java.
+static inline void apus_tls_write_escaped(BIO *out, const unsigned char *bytes, int count) {
+    int first = 0, last = count - 1;
+    while (first < count && (bytes[first] == ' ' || bytes[first] == '\r')) first++;
+    while (last >= 0 && (bytes[last] == ' ' || bytes[last] == '\r')) last--;
+    for (int index = 0; index < count; index++) {
+        if (bytes[index] == 0) {
+            BIO_puts(out, "\\00");
+            continue;
+        }
+        if (index < first || index > last || strchr(",=+<>#;\"\\", bytes[index]) != NULL) BIO_puts(out, "\\");
+        BIO_write(out, bytes + index, 1);
+    }
+}
+
+/// Writes `KEYWORD=text`, or `OID=#hex` with the encoded value. Returns 1 for success.
+static inline int apus_tls_write_attribute(BIO *out, const X509_NAME_ENTRY *entry) {
+    const char *keyword = apus_tls_keyword(OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry)));
+    const ASN1_STRING *value = X509_NAME_ENTRY_get_data(entry);
+    unsigned char *bytes = NULL;
+    int count = keyword == NULL ? -1 : ASN1_STRING_to_UTF8(&bytes, value);
+    if (count >= 0) {
+        BIO_printf(out, "%s=", keyword);
+        apus_tls_write_escaped(out, bytes, count);
+    } else {
+        char number[256];
+        OBJ_obj2txt(number, sizeof number, X509_NAME_ENTRY_get_object(entry), 1);
+        BIO_printf(out, "%s=#", keyword == NULL ? number : keyword);
+        count = i2d_ASN1_PRINTABLE(value, &bytes);
+        for (int index = 0; index < count; index++) BIO_printf(out, "%02x", bytes[index]);
+    }
+    OPENSSL_free(bytes);
+    return count >= 0;
+}
+
+/// Writes the subject of a certificate like Java's `X500Principal.getName`, truncated to `capacity`. ACLs of Kafka contain
+/// this form of RFC 2253, and that of OpenSSL differs. Returns its length, or -1 if memory is exhausted.
+static inline int apus_tls_subject(X509 *certificate, char *text, int capacity) {
+    BIO *memory = BIO_new(BIO_s_mem());
+    if (memory == NULL) return -1;
+    const X509_NAME *name = X509_get_subject_name(certificate);
+    int is_complete = 1;
+    // The parts of the name are reversed, but not the attributes within a part.
+    for (int end = X509_NAME_entry_count(name), start = end; end > 0; end = start) {
+        int part = X509_NAME_ENTRY_set(X509_NAME_get_entry(name, end - 1));
+        while (start > 0 && X509_NAME_ENTRY_set(X509_NAME_get_entry(name, start - 1)) == part) start--;
+        for (int index = start; index < end; index++) {
+            if (index > start) BIO_puts(memory, "+");
+            is_complete &= apus_tls_write_attribute(memory, X509_NAME_get_entry(name, index));
+        }
+        if (start > 0) BIO_puts(memory, ",");
+    }
+    int length = BIO_read(memory, text, capacity);
+    BIO_free(memory);
+    return !is_complete ? -1 : length < 0 ? 0 : length;
 }
 
 /// Writes the subject of the peer's certificate. Returns its length, or -1 if the peer has none.

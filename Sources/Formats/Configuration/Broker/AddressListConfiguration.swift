@@ -22,7 +22,7 @@ package struct AddressListConfiguration: Hashable, Sendable {
             let isForClients = configuration.listeners.isForClients(listener)
             func list(_ key: String) -> [String] {
                 guard isForClients || configuration.hasOwnValue(key, listener: listener) else { return [] }
-                return Self.entries(configuration.value(key, listener: listener) ?? "")
+                return ConfigValue.entries(configuration.value(key, listener: listener))
             }
             self.listeners[listener.name] = Lists(allowed: list(Self.allowKey), denied: list(Self.denyKey))
         }
@@ -31,9 +31,9 @@ package struct AddressListConfiguration: Hashable, Sendable {
         for name in Set(names) {
             guard let text = layers.text(name) else { continue }
             if let account = Self.accountAllowKeys.member(in: name) {
-                self.accounts[Self.decoded(account), default: Lists()].allowed = Self.entries(text)
+                self.accounts[Self.decoded(account), default: Lists()].allowed = ConfigValue.entries(text)
             } else if let account = Self.accountDenyKeys.member(in: name) {
-                self.accounts[Self.decoded(account), default: Lists()].denied = Self.entries(text)
+                self.accounts[Self.decoded(account), default: Lists()].denied = ConfigValue.entries(text)
             }
         }
     }
@@ -43,11 +43,6 @@ package struct AddressListConfiguration: Hashable, Sendable {
         let plain = ListenerConfig.suffix(of: name) ?? name
         return plain == self.allowKey || plain == self.denyKey || self.accountAllowKeys.member(in: name) != nil
             || self.accountDenyKeys.member(in: name) != nil
-    }
-
-    /// The entries of a list.
-    package static func entries(_ text: String) -> [String] {
-        text.split(separator: ",").map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
     }
 
     /// The name of an account in a key. Characters that `kafka-configs` does not accept in a key are percent-encoded, as

@@ -82,9 +82,10 @@ package struct BrokerConfiguration: Hashable, Sendable {
     /// With a `mechanism`, `listener.name.<name>.<mechanism>.<config>` takes precedence, as for `sasl.jaas.config`.
     package func value(_ name: String, listener: ListenerEndpoint, mechanism: String? = nil) -> String? {
         precondition(ConfigTable.broker[name] != nil, "undeclared config \(name)")
-        let prefix = listener.configPrefix
-        if let mechanism, let text = self.layers.text("\(prefix)\(mechanism.lowercased()).\(name)") { return text }
-        return self.layers.text(prefix + name) ?? self.settings[name].text
+        let text =
+            mechanism.flatMap { self.mechanismValue(name, listener: listener, mechanism: $0) }
+            ?? self.layers.text(listener.configPrefix + name) ?? self.settings[name].text
+        return text?.trimmed
     }
 
     /// `broker.id` is the old name of `node.id` and is used if `node.id` is not set.

@@ -68,6 +68,9 @@ struct BrokerConfigurationCheck {
         for (low, high) in pairs where self.settings.integer(low) > self.settings.integer(high) {
             throw self.conflict(low, "it must not be greater than \(high), which is \(self.settings.integer(high))")
         }
+        if self.settings.integer("broker.heartbeat.interval.ms") < 1 {
+            throw self.conflict("broker.heartbeat.interval.ms", "it must be positive")
+        }
         for name in ["log.retention.ms", "log.retention.minutes", "log.retention.hours"] {
             guard let value = self.settings.optionalInteger(name) else { continue }
             if value == 0 { throw self.conflict(name, "it must be positive, or -1 to keep records forever") }

@@ -36,7 +36,7 @@ struct ListenerSource {
         let key = "listener.security.protocol.map"
         var map: [String: SecurityProtocol] = [:]
         for entry in (self.settings.string(key) ?? "").split(separator: ",") {
-            let parts = entry.split(separator: ":", omittingEmptySubsequences: false).map(Self.trim)
+            let parts = entry.split(separator: ":", omittingEmptySubsequences: false).map(\.trimmed)
             guard parts.count == 2, !parts[0].isEmpty, let securityProtocol = SecurityProtocol(name: parts[1]) else {
                 let names = SecurityProtocol.allCases.map(\.name).joined(separator: ", ")
                 throw self.conflict(key, "'\(entry)' is not of the form NAME:PROTOCOL with one of \(names)")
@@ -55,9 +55,5 @@ struct ListenerSource {
             }
         }
         return map
-    }
-
-    private static func trim(_ text: Substring) -> String {
-        String(text.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
     }
 }

@@ -1,3 +1,5 @@
+import ApusCore
+
 /// A declared config with its name, type, default and validator.
 package struct ConfigKey: Hashable, Sendable {
     package var name: String
@@ -33,8 +35,14 @@ package struct ConfigKey: Hashable, Sendable {
         return value
     }
 
+    /// Leading zeros could make a number very long, and a default is repeated for each resource that is described.
+    private static let numberBytesMax = 64
+
     private func convert(_ text: String) throws(ConfigValueError) -> ConfigValue {
-        let trimmed = Self.trim(text)
+        let trimmed = text.trimmed
+        if [.int, .short, .long, .double].contains(self.type), trimmed.utf8.count > Self.numberBytesMax {
+            throw .invalid(text, for: self.name, "Not a number of type \(self.type.name)")
+        }
         switch self.type {
         case .boolean:
             switch trimmed.lowercased() {
@@ -56,7 +64,7 @@ package struct ConfigKey: Hashable, Sendable {
         case .list:
             if trimmed.isEmpty { return .list([]) }
             let parts = trimmed.split(separator: ",", omittingEmptySubsequences: false)
-            return .list(parts.map { Self.trim(String($0)) })
+            return .list(parts.map(\.trimmed))
         }
     }
 
@@ -67,15 +75,6 @@ package struct ConfigKey: Hashable, Sendable {
             throw .invalid(written, for: self.name, "Not a number of type \(self.type.name)")
         }
         return .integer(number)
-    }
-
-    private static func trim(_ text: String) -> String {
-        let isVisible = { (scalar: Unicode.Scalar) in scalar.value > 0x20 }
-        let scalars = text.unicodeScalars
-        guard let first = scalars.firstIndex(where: isVisible), let last = scalars.lastIndex(where: isVisible) else {
-            return ""
-        }
-        return String(scalars[first...last])
     }
 }
 

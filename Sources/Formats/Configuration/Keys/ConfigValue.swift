@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The parsed value of a config.
 package enum ConfigValue: Hashable, Sendable {
     /// Not set, and without a default.
@@ -20,6 +22,11 @@ package enum ConfigValue: Hashable, Sendable {
         case .string(let value): value
         case .list(let values): values.joined(separator: ",")
         }
+    }
+
+    /// The entries of a list without the whitespace around them. Empty ones are left out.
+    package static func entries(_ text: String?) -> [String] {
+        (text ?? "").split(separator: ",").map(\.trimmed).filter { !$0.isEmpty }
     }
 
     /// The value as shown in Kafka's error messages: lists have brackets.

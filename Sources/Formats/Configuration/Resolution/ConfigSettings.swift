@@ -82,20 +82,21 @@ extension ConfigSettings {
     static func read(_ layers: ConfigLayers, table: ConfigTable) -> (settings: ConfigSettings, refused: [String]) {
         var values: [String: ConfigValue] = [:]
         var refused: [String] = []
-        for key in table.keys {
-            guard let text = layers.text(key.name) else {
-                values[key.name] = key.defaultValue
-                continue
-            }
+        func value(of name: String, _ key: ConfigKey) -> ConfigValue {
+            guard let text = layers.text(name) else { return key.defaultValue }
             do throws(ConfigValueError) {
-                values[key.name] = try key.parse(text)
+                return try key.parse(text)
             } catch {
-                values[key.name] = key.defaultValue
                 let shown = key.isSensitive ? "[hidden]" : text
                 let detail = error.detail.map { "; \($0)" } ?? ""
-                refused.append(
-                    "\(layers.origin(key.name)): \(key.name)=\(shown): expected \(key.expectation)\(detail)")
+                refused.append("\(layers.origin(name)): \(name)=\(shown): expected \(key.expectation)\(detail)")
+                return key.defaultValue
             }
+        }
+        for key in table.keys { values[key.name] = value(of: key.name, key) }
+        // The values of single listeners are only checked here.
+        for name in layers.properties.effective.map(\.key) {
+            if let key = ListenerConfig.suffix(of: name).flatMap({ table[$0] }) { _ = value(of: name, key) }
         }
         return (ConfigSettings(values: values), refused)
     }

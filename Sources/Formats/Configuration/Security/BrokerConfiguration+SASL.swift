@@ -4,7 +4,7 @@ extension BrokerConfiguration {
     /// The text of `listener.name.<listener>.<mechanism>.<name>`.
     package func mechanismValue(_ name: String, listener: ListenerEndpoint, mechanism: String) -> String? {
         precondition(ConfigTable.broker[name] != nil, "undeclared config \(name)")
-        return self.layers.text("\(listener.configPrefix)\(mechanism.lowercased()).\(name)")
+        return self.layers.text("\(listener.configPrefix)\(mechanism.lowercased()).\(name)")?.trimmed
     }
 
     /// Whether `name` is set for `listener` itself.

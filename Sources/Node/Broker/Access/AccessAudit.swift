@@ -55,17 +55,21 @@ final class AccessAudit: Sendable {
 
     /// Logs that a request to change the cluster succeeded or failed.
     func note(_ change: ClusterChangeSummary, errors: [ErrorCode], by caller: CallerIdentity, api: APIKey) {
-        guard let subjects = change.subjects, self.log.isEnabled(.info) else { return }
+        guard !change.isEmpty, self.log.isEnabled(.info) else { return }
         let failures = Set(errors).filter { $0 != .noError }.map { "\($0)" }.sorted()
-        let limit = failures.isEmpty ? self.changes : self.failedChanges
+        let hasSuccess = errors.contains(.noError)
+        let limit = hasSuccess ? self.changes : self.failedChanges
         guard let suppressed = limit.admit(now: self.clock.monotonic) else { return }
-        let outcome = failures.isEmpty ? "succeeded" : failures.joined(separator: ",")
-        var fields: LogFields = [
-            "principal": LogValue(caller.subject.principal), "address": LogValue(caller.subject.host),
-            "api": LogValue(api), "resources": LogValue(subjects), "outcome": LogValue(outcome),
-            "rule": LogValue(change.rules),
-        ]
-        fields.add(omitted: suppressed, as: "changes_left_out")
-        self.log.log(.info, "change", fields)
+        let outcome = ((hasSuccess ? ["succeeded"] : []) + failures).joined(separator: ",")
+        for (index, subjects) in change.lines(isComplete: hasSuccess).enumerated() {
+            var fields: LogFields = [
+                "principal": LogValue(caller.subject.principal), "address": LogValue(caller.subject.host),
+                "api": LogValue(api), "resources": LogValue(subjects),
+                "outcome": LogValue(outcome.isEmpty ? "unchanged" : outcome),
+                "rule": LogValue(change.rules),
+            ]
+            if index == 0 { fields.add(omitted: suppressed, as: "changes_left_out") }
+            self.log.log(.info, "change", fields)
+        }
     }
 }

@@ -31,7 +31,7 @@ extension AddressRules {
     /// An error message if a list in `values` has an invalid entry, otherwise nil.
     static func refusal(of values: [String: String]) -> String? {
         for (name, text) in values.sorted(by: { $0.key < $1.key }) where AddressListConfiguration.isList(name) {
-            for entry in AddressListConfiguration.entries(text) where AddressNetwork(entry) == nil {
+            for entry in ConfigValue.entries(text) where AddressNetwork(entry) == nil {
                 return "Invalid value \(text) for configuration \(name): \(self.complaint(entry))"
             }
         }

@@ -9,23 +9,58 @@ protocol ClusterChange {
     var subjects: [String] { get }
 }
 
-/// The log line for one such request, without its outcome.
-struct ClusterChangeSummary: Sendable {
-    /// The maximum number of resources in a line.
-    static let subjectsMax = 10
-    /// The maximum length of a resource in characters.
-    private static let subjectLengthMax = 100
+/// A response whose first error code belongs to the whole request. That it is none does not mean that anything changed.
+private protocol SummarizedResponse {}
 
-    /// The changed resources; nil if the request changes nothing.
-    let subjects: String?
+extension OffsetDeleteResponse: SummarizedResponse {}
+extension ElectLeadersResponse: SummarizedResponse {}
+extension AlterPartitionReassignmentsResponse: SummarizedResponse {}
+extension UpdateFeaturesResponse: SummarizedResponse {}
+
+/// What is logged about one such request, without its outcome.
+struct ClusterChangeSummary: Sendable {
+    /// The maximum number of resources whose rules are logged.
+    static let subjectsMax = 10
+    /// The size of the resources in a line, well below that at which the log cuts a value.
+    private static let lineBytesMax = 1500
+    /// The maximum length of a resource in bytes: enough for a topic with a principal.
+    private static let subjectBytesMax = 512
+
+    /// The changed resources; empty if the request changes nothing.
+    private let subjects: [String]
     /// The rules that allowed or denied the change.
     let rules: String
 
     init(_ subjects: [String], rules: String) {
-        var text = subjects.prefix(Self.subjectsMax).map { String($0.prefix(Self.subjectLengthMax)) }
-        if subjects.count > text.count { text.append("and \(subjects.count - text.count) more") }
-        self.subjects = subjects.isEmpty ? nil : text.joined(separator: ",")
+        self.subjects = subjects
         self.rules = rules
+    }
+
+    var isEmpty: Bool { self.subjects.isEmpty }
+
+    /// The resources of each line. A request that changed something names all of them, so that it cannot hide one behind
+    /// others.
+    func lines(isComplete: Bool) -> [String] {
+        var lines: [String] = []
+        var room = 0
+        for (index, subject) in self.subjects.enumerated() {
+            let text = String(decoding: subject.utf8.prefix(Self.subjectBytesMax), as: UTF8.self)
+            let size = text.utf8.reduce(1) { $0 + Self.escapedSizeMax(of: $1) }
+            if size <= room {
+                lines[lines.count - 1] += ",\(text)"
+            } else if isComplete || lines.isEmpty {
+                lines.append(text)
+                room = Self.lineBytesMax
+            } else {
+                return ["\(lines[0]),and \(self.subjects.count - index) more"]
+            }
+            room -= size
+        }
+        return lines
+    }
+
+    private static func escapedSizeMax(of byte: UInt8) -> Int {
+        (UInt8(ascii: "#")...UInt8(ascii: "~")).contains(byte) && byte != UInt8(ascii: "\\") ? 1 : 6
     }
 }
 
@@ -44,6 +79,7 @@ extension Request {
     func note(_ change: ClusterChangeSummary, response: some KafkaResponse) {
         var errors: [ErrorCode] = []
         response.reportErrors { errors.append($0) }
+        if response is any SummarizedResponse, errors.count > 1, errors.first == .noError { errors.removeFirst() }
         self.caller.identity.access.noteChange(change, errors: errors, by: self.caller.identity, api: self.apiKey)
     }
 }

@@ -26,7 +26,8 @@ struct DescribeAclsHandler: Sendable {
         response.errorMessage = nil
         for entry in self.metadata.current.image.accessControl.entries.values.filter(filter.matches).sorted() {
             if let last = response.resources.last, last.resourceType == entry.resourceType.rawValue,
-                last.patternType == entry.patternType.rawValue, last.resourceName == entry.resourceName
+                last.patternType == entry.patternType.rawValue,
+                ExactText(last.resourceName) == ExactText(entry.resourceName)
             {
                 response.resources[response.resources.count - 1].acls.append(.init(entry))
                 continue

@@ -24,6 +24,9 @@ struct FetchAccess {
         }
     }
 
+    /// Whether the caller claims to be a follower without the right to.
+    var deniesAll: Bool { self.scope == .nothing }
+
     /// The authorization error for a partition; nil if the caller is authorized.
     mutating func denial(of key: FetchPartitionKey, for request: Request, services: BrokerServices) -> ErrorCode? {
         switch self.scope {

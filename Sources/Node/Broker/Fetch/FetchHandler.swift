@@ -28,7 +28,10 @@ struct FetchHandler: Sendable {
         {
             throw RequestError(.invalidField, "replica \(replicaID) must fetch on the inter-broker listener")
         }
-        var reader = FetchReader(message: message, version: request.apiVersion, replicaID: replicaID)
+        // A client that only claims to be a follower gets none of its privileges.
+        let access = FetchAccess(request, isFollower: replicaID >= 0)
+        var reader = FetchReader(
+            message: message, version: request.apiVersion, replicaID: access.deniesAll ? -1 : replicaID)
         if request.throttle != nil { reader.limit(byQuotasOf: request) }
         var loop = self.services.loops.servingLoop(of: request.loop)
         let requested = FetchPartitions(message, version: request.apiVersion)
@@ -54,19 +57,20 @@ struct FetchHandler: Sendable {
         if partitions.count > Self.partitionsMax { loop = self.services.loops.largeRequests }
         guard loop.loop.isInEventLoop else {
             loop.loop.execute { [loop, reader, partitions] in
-                self.begin(request, reader, context, partitions, on: loop)
+                self.begin(request, reader, access, context, partitions, on: loop)
             }
             return
         }
-        self.begin(request, reader, context, partitions, on: loop)
+        self.begin(request, reader, access, context, partitions, on: loop)
     }
 
     private func begin(
-        _ request: Request, _ reader: FetchReader, _ context: FetchContext, _ partitions: [FetchSessionPartition],
-        on loop: ServingLoop
+        _ request: Request, _ reader: FetchReader, _ access: FetchAccess, _ context: FetchContext,
+        _ partitions: [FetchSessionPartition], on loop: ServingLoop
     ) {
         WaitingFetch(
-            request, services: self.services, loop: loop, reader: reader, context: context, partitions: partitions
+            request, services: self.services, loop: loop, reader: reader, access: access, context: context,
+            partitions: partitions
         ).begin()
     }
 
@@ -87,11 +91,16 @@ struct FetchReader {
     let rack: String?
     let version: Int16
 
+    /// A paused connection notices only by a response that its client has gone.
+    private static let waitMax = Interval.seconds(120)
+
     init(message: FetchRequest, version: Int16, replicaID: NodeID) {
         self.replicaID = replicaID
         self.brokerEpoch = message.replicaState.replicaEpoch
+        // A session would keep the names in memory.
+        let hasValidNames = message.topics.allSatisfy { $0.topic.utf8.count <= TopicPartition.topicLengthMax }
         self.session = FetchSessionRequest(
-            metadata: version >= 7
+            metadata: version >= 7 && hasValidNames
                 ? FetchSessionMetadata(sessionID: message.sessionId, epoch: message.sessionEpoch) : .sessionless,
             usesTopicIDs: version >= 13, isFollower: replicaID >= 0)
         if replicaID >= 0 {
@@ -99,7 +108,7 @@ struct FetchReader {
         } else {
             self.isolation = message.isolationLevel == 1 ? .lastStable : .highWatermark
         }
-        self.maxWait = .milliseconds(Int64(max(0, message.maxWaitMs)))
+        self.maxWait = min(.milliseconds(Int64(max(0, message.maxWaitMs))), Self.waitMax)
         self.minBytes = Int(max(0, message.minBytes))
         self.maxBytes = Int(max(0, message.maxBytes))
         self.rack = message.rackId.isEmpty ? nil : message.rackId

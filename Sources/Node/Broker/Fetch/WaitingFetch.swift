@@ -29,6 +29,7 @@ final class WaitingFetch {
     private var id: FetchWaiterID?
     private var tokens: [(partition: Partition, token: FetchWaitToken)] = []
     private var timer: TimerID?
+    private var lastRound: UInt64?
     /// Whether the response will be sent soon to report a new high watermark to the follower.
     private var isHurried = false
     /// The next step when another thread has read the pending records; nil if there are none.
@@ -44,8 +45,8 @@ final class WaitingFetch {
     }
 
     init(
-        _ request: Request, services: BrokerServices, loop: ServingLoop, reader: FetchReader, context: FetchContext,
-        partitions: [FetchSessionPartition]
+        _ request: Request, services: BrokerServices, loop: ServingLoop, reader: FetchReader, access: FetchAccess,
+        context: FetchContext, partitions: [FetchSessionPartition]
     ) {
         var request = request.withoutBytes()
         if reader.isFollower { request.throttle = nil }
@@ -55,7 +56,7 @@ final class WaitingFetch {
         self.reader = reader
         self.context = context
         self.partitions = partitions
-        self.access = FetchAccess(request, isFollower: reader.isFollower)
+        self.access = access
         self.replicas.reserveCapacity(partitions.count)
         self.replies.reserveCapacity(partitions.count)
         self.findReplicas()
@@ -87,6 +88,7 @@ final class WaitingFetch {
             return
         }
         let id = self.registered()
+        self.request.connection.endWhenClosed(ConnectionFetches.Waiter(id: id, loop: self.loop))
         self.isHurried = self.hasHighWatermarkToTell
         self.schedule(after: self.isHurried ? min(Self.highWatermarkPatience, self.waitMax) : self.waitMax)
         // If a partition has changed since the read or has too many waiting fetches, read again immediately.
@@ -108,8 +110,15 @@ final class WaitingFetch {
         return id
     }
 
-    /// A partition has changed. Reads again, then responds or continues to wait.
-    func wake() {
+    /// Partitions have changed. Reads all of them, but only once in each round of the loop.
+    func wake(inRound round: UInt64) {
+        guard round != self.lastRound else { return }
+        self.lastRound = round
+        self.wake()
+    }
+
+    /// Reads again, then responds or continues to wait.
+    private func wake() {
         guard self.id != nil, self.afterPending == nil else { return }
         self.cancelWaits()
         if case .incremental(let turn) = self.context {
@@ -150,7 +159,7 @@ final class WaitingFetch {
     }
 
     /// Responds with the data available now.
-    private func answerSoon() {
+    func answerSoon() {
         guard self.afterPending == nil else { return self.afterPending = .answer }
         self.cancelWaits()
         self.read(isFirst: false, then: .answer)

@@ -6,6 +6,7 @@ import Groups
 import KafkaProtocol
 import RegularExpressions
 import Replicas
+import Telemetry
 
 /// The consumer group protocol (KIP-848).
 ///
@@ -42,7 +43,7 @@ struct ConsumerGroupHandler: Sendable {
             return
         }
         // Compiling a regular expression may take some milliseconds.
-        self.calls.services.storageWork.perform {
+        self.calls.services.compute {
             if RegularExpression(pattern) == nil {
                 let text = "SubscribedTopicRegex `\(pattern.prefix(100))` is not a valid regular expression."
                 Self.refuse(waiting, .invalidRegularExpression, text)
@@ -83,12 +84,14 @@ struct ConsumerGroupHandler: Sendable {
     /// Matches regular expressions with all topics that the caller may describe, and passes the result to the group. If
     /// the result is lost, the group requests it again.
     private func resolve(_ patterns: [String], of group: String, _ request: Request) {
-        self.calls.services.storageWork.perform {
-            let image = self.calls.services.metadata.current.image
-            let names = image.topicIDs.sortedKeys()
-            let resolved = patterns.map { pattern in
-                let expression = RegularExpression(pattern)
-                let topics = names.filter { expression?.matches($0) == true && request.mayList(.topic, $0) }
+        let image = self.calls.services.metadata.current.image
+        self.calls.services.patterns.find(patterns, in: { image.topicIDs.sortedKeys() }, by: \.self) { matches in
+            guard let matches else {
+                return self.calls.services.log.warn(
+                    "the regular expressions of a group take too long to match", ["group": LogValue(group)])
+            }
+            let resolved = zip(patterns, matches).map { pattern, names in
+                let topics = (names ?? []).filter { request.mayList(.topic, $0) }
                 return ResolvedTopicPattern(expression: pattern, topics: topics)
             }
             self.calls.askAdmitted(

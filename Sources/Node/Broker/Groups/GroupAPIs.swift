@@ -26,7 +26,9 @@ enum GroupAPIs {
             ServedAPI(.deleteGroups, 0...2, largeRequests: large) { try administration.delete($0) },
             ServedAPI(.offsetDelete, 0...0, largeRequests: large) { try administration.deleteOffsets($0) },
             ServedAPI(.consumerGroupHeartbeat, 0...1) { try consumers.heartbeat($0) },
-            ServedAPI(.consumerGroupDescribe, 0...1) { try consumers.describe($0) },
+            ServedAPI(.consumerGroupDescribe, 0...1, isAnsweredAlone: true, largeRequests: large) {
+                try consumers.describe($0)
+            },
         ]
     }
 }

@@ -14,10 +14,11 @@ struct GroupAdministrationHandler: Sendable {
 
     /// Lists the groups of all coordinators on this broker.
     func list(_ request: Request) throws {
-        var message = try request.decode(ListGroupsRequest.self)
-        // Every coordinator compares its groups with the filters.
-        message.statesFilter = message.statesFilter.withoutRepetitions
-        message.typesFilter = message.typesFilter.withoutRepetitions
+        // Every coordinator compares its groups with the filters. There are only a few states and types, with short names.
+        var message = try request.limited(toElements: 1000).decode(ListGroupsRequest.self)
+        let shortened = { (name: String) in String(decoding: name.utf8.prefix(32), as: UTF8.self) }
+        message.statesFilter = message.statesFilter.map(shortened)
+        message.typesFilter = message.typesFilter.map(shortened)
         let partitions = self.calls.shards.activePartitions
         let waiting = request.withoutBytes()
         let collected = CollectedParts<ListGroupsResponse>(count: partitions.count) { answers in

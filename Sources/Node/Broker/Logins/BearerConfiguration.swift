@@ -21,13 +21,14 @@ struct BearerConfiguration {
     private static let unsigned = "\(package)internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
     private static let handlerKey = "sasl.server.callback.handler.class"
 
-    /// - Parameter module: the listener's JAAS entry, which contains the options for unsecured tokens.
+    /// - Parameter module: the listener's JAAS entry, which contains the trust store for the issuer, or the options
+    ///   for unsecured tokens.
     func rules(_ module: LoginModule?) throws(StartError) -> BearerRules {
         let mechanism = Mechanism.oauthBearer.rawValue
         let key = "\(self.listener.configPrefix)\(mechanism.lowercased()).\(Self.handlerKey)"
         switch self.configuration.mechanismValue(Self.handlerKey, listener: self.listener, mechanism: mechanism) {
         case Self.signed?:
-            return try self.signedRules()
+            return try self.signedRules(module?.options ?? [:])
         case Self.unsigned?:
             self.log.warn(
                 "unsigned tokens are accepted: any client can authenticate as any user",
@@ -49,9 +50,7 @@ struct BearerConfiguration {
         return text?.isEmpty == true ? nil : text
     }
 
-    private func list(_ name: String) -> [String] {
-        (self[name] ?? "").split(separator: ",").map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
-    }
+    private func list(_ name: String) -> [String] { ConfigValue.entries(self[name]) }
 
     private func integer(_ name: String) throws(StartError) -> Int64 {
         guard let text = self[name], let value = Int64(text), value >= 0 else {
@@ -60,8 +59,8 @@ struct BearerConfiguration {
         return value
     }
 
-    private func signedRules() throws(StartError) -> BearerRules {
-        var rules = BearerRules(.required(try self.keySource()))
+    private func signedRules(_ options: [String: String]) throws(StartError) -> BearerRules {
+        var rules = BearerRules(.required(try self.keySource(options)))
         rules.subjectClaim = self["sasl.oauthbearer.sub.claim.name"] ?? "sub"
         rules.issuer = self["sasl.oauthbearer.expected.issuer"]
         rules.audiences = self.list("sasl.oauthbearer.expected.audience")
@@ -88,11 +87,12 @@ struct BearerConfiguration {
 
     private static let urlKey = "sasl.oauthbearer.jwks.endpoint.url"
 
-    private func keySource() throws(StartError) -> KeySource {
+    private func keySource(_ options: [String: String]) throws(StartError) -> KeySource {
         guard let url = self[Self.urlKey] else {
             throw self.error("\(Self.urlKey) is missing: it is the URL of the issuer's key set")
         }
-        let endpoint = try IssuerEndpoint(url, key: Self.urlKey, of: self.listener, javaOptions: self.javaOptions)
+        let endpoint = try IssuerEndpoint(
+            url, key: Self.urlKey, of: self.listener, options: options, javaOptions: self.javaOptions)
         // A missing file at startup is a configuration error, but an issuer may be temporarily unavailable.
         if endpoint.isFile, VerificationKeySet(try endpoint.read()) == nil {
             throw self.error("\(url) is not a JWK set")

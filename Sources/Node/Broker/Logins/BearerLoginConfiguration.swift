@@ -49,7 +49,8 @@ struct BearerLoginConfiguration {
         guard let url = self[Self.urlKey] else {
             throw self.error("\(Self.urlKey) is missing: it is the URL from which this node gets its token")
         }
-        let endpoint = try IssuerEndpoint(url, key: Self.urlKey, of: self.listener, javaOptions: self.javaOptions)
+        let endpoint = try IssuerEndpoint(
+            url, key: Self.urlKey, of: self.listener, options: self.options, javaOptions: self.javaOptions)
         if endpoint.isFile {
             // A missing file at startup is a configuration error.
             _ = try endpoint.read()

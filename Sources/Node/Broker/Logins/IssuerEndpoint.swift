@@ -2,6 +2,7 @@ import CCurl
 import Configuration
 import FileSystem
 import KafkaPrimitives
+import Networking
 
 /// An allowed URL of an identity provider, from which a node reads key sets or tokens.
 struct IssuerEndpoint: Sendable {
@@ -13,15 +14,21 @@ struct IssuerEndpoint: Sendable {
     }
 
     let url: String
+    /// The trusted certificates for HTTPS as PEM text; empty for those of the system.
+    private let authorities: String
 
     private static let allowedProperty = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
     private static let bytesMax = 1 << 20
     private static let timeoutMilliseconds = 10_000
     private static let beginning = apus_http_begin()
 
-    /// - Parameter key: the config that contains the URL.
+    /// - Parameters:
+    ///   - key: the config that contains the URL.
+    ///   - options: those of the JAAS entry, which may have `ssl.truststore.*` settings.
     /// - Throws: if `javaOptions` do not allow the URL (CVE-2025-27817).
-    init(_ url: String, key: String, of listener: ListenerEndpoint, javaOptions: String) throws(StartError) {
+    init(
+        _ url: String, key: String, of listener: ListenerEndpoint, options: [String: String], javaOptions: String
+    ) throws(StartError) {
         let allowed = JavaOption.value(of: Self.allowedProperty, in: javaOptions) ?? ""
         guard allowed.split(separator: ",").contains(Substring(url)) else {
             throw StartError(
@@ -29,7 +36,16 @@ struct IssuerEndpoint: Sendable {
                 "listener \(listener.name): \(key)=\(url): the URL is not allowed; add it to "
                     + "-D\(Self.allowedProperty)= in KAFKA_OPTS")
         }
+        let tls = try TLSSettings(options: options, listener: listener).tls()
+        guard tls.identity == nil else {
+            throw StartError(.listener, "listener \(listener.name): a key store for \(url) is not supported")
+        }
         self.url = url
+        do {
+            self.authorities = try tls.trust.pemText()
+        } catch {
+            throw StartError(.listener, "listener \(listener.name): the trust store for \(url): \(error)")
+        }
     }
 
     var isFile: Bool { self.url.hasPrefix("file:") }
@@ -43,7 +59,7 @@ struct IssuerEndpoint: Sendable {
         let bytes = [UInt8](unsafeUninitializedCapacity: Self.bytesMax) { room, count in
             var document = apus_http_document(bytes: room.baseAddress, capacity: room.count, count: 0)
             failure = apus_http_fetch(
-                self.url, form.text, form.user, form.password, Self.timeoutMilliseconds, &document
+                self.url, self.authorities, form.text, form.user, form.password, Self.timeoutMilliseconds, &document
             )
             .map { String(cString: $0) }
             count = document.count

@@ -110,6 +110,7 @@ final class LoginHandler: FrameHandler {
         let now = connection.loop.now
         guard now >= state.renewableAt else { return false }
         state.renewableAt = now + Self.renewalIntervalMin
+        connection.beginReauthentication()
         state.underWay = ServerLogin(self.policy, renewing: done, denial: self.denial(of: connection))
         return true
     }

@@ -61,8 +61,7 @@ extension LoginPolicy {
         bearer: (LoginModule?) throws(StartError) -> BearerRules
     ) throws(StartError) {
         let name = "sasl.enabled.mechanisms"
-        let names = (configuration.value(name, listener: listener) ?? "").split(separator: ",")
-            .map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
+        let names = ConfigValue.entries(configuration.value(name, listener: listener))
         var entries: [Entry] = []
         for text in names {
             guard let mechanism = Mechanism(rawValue: text) else {

@@ -166,7 +166,7 @@ package struct ServerLogin: Sendable {
             return self.refuse(failure, entry, request)
         case .success(let loggedIn, let last):
             let login = Renewed(mechanism: entry.mechanism, name: loggedIn.name)
-            if let renewed = self.renewed, renewed != login {
+            if let renewed = self.renewed, ExactText(renewed.name) != ExactText(login.name) {
                 let text =
                     "Cannot change principals during re-authentication from User.\(renewed.name): User.\(login.name)"
                 return self.refuse(LoginFailure(text, answer: text), entry, request)

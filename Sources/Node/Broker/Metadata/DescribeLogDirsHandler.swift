@@ -15,7 +15,7 @@ struct DescribeLogDirsHandler: Sendable {
         let message = try request.decode(DescribeLogDirsRequest.self)
         // Selects from the replicas of this broker, so repeated and unknown names do not enlarge the response.
         let wanted = message.topics.map { topics in
-            Dictionary(topics.map { ($0.topic, Set($0.partitions)) }, uniquingKeysWith: { $0.union($1) })
+            Dictionary(grouping: topics, by: \.topic).mapValues { Set($0.flatMap(\.partitions)) }
         }
         let selected = self.replicas.all.filter { partition in
             let name = partition.topicPartition

@@ -57,10 +57,12 @@ struct MetadataHandler: Sendable {
             self.answer(request, message, listing, names: listing.view.image.topicIDs.sortedKeys()[...], after: [])
             return
         }
-        // Duplicate topics are answered once.
+        // Duplicate topics are answered once. The name of a topic with an id is ignored.
         var named: Set<NamedTopic> = []
-        var topics = wanted.filter { named.insert(NamedTopic(name: $0.name, id: $0.topicId)).inserted }
-            .map { listing.topic($0) }
+        var topics = wanted.filter {
+            named.insert(NamedTopic(name: $0.topicId == .zero ? $0.name : nil, id: $0.topicId)).inserted
+        }
+        .map { listing.topic($0) }
         if !suspected.isEmpty, loop.now < request.receivedAt + Self.electionWaitMax,
             topics.contains(where: { $0.partitions.contains { $0.errorCode == .leaderNotAvailable } })
         {

@@ -46,11 +46,11 @@ enum BrokerAPIs {
             ServedAPI(.describeLogDirs, DescribeLogDirsRequest.validVersions, largeRequests: whole) {
                 try DescribeLogDirsHandler(replicas: services.replicas, store: store).handle($0)
             },
-            ServedAPI(.describeAcls, DescribeAclsRequest.validVersions) {
+            ServedAPI(.describeAcls, DescribeAclsRequest.validVersions, largeRequests: whole) {
                 try DescribeAclsHandler(metadata: services.metadata).handle($0)
             },
-            DescribeScramCredentialsHandler(metadata: services.metadata).api,
-            DescribeClientQuotasHandler(metadata: services.metadata).api,
+            DescribeScramCredentialsHandler(metadata: services.metadata).api.handling(whole),
+            DescribeClientQuotasHandler(metadata: services.metadata).api.handling(whole),
             ServedAPI(.describeCluster, DescribeClusterRequest.validVersions) {
                 try DescribeClusterHandler(broker: services).handle($0)
             },

@@ -4,22 +4,35 @@ import Networking
 
 /// The TLS configuration of a listener from Kafka's `ssl.*` settings.
 struct TLSSettings {
-    let configuration: BrokerConfiguration
-    let listener: ListenerEndpoint
+    private let listener: ListenerEndpoint
+    private let value: (_ name: String) -> String?
+    /// Whether `ssl.client.auth` applies.
+    private let mayAskClients: Bool
+
+    init(configuration: BrokerConfiguration, listener: ListenerEndpoint) {
+        self.listener = listener
+        self.value = { configuration.value($0, listener: listener) }
+        // A client that authenticates with SASL needs no certificate, unless the setting of this listener requires one.
+        self.mayAskClients =
+            !listener.securityProtocol.usesSASL || configuration.hasOwnValue("ssl.client.auth", listener: listener)
+    }
+
+    /// The settings for connections to an identity provider, which are options of the listener's JAAS entry.
+    init(options: [String: String], listener: ListenerEndpoint) {
+        self.listener = listener
+        self.value = { options[$0] }
+        self.mayAskClients = false
+    }
 
     /// - Throws: if settings are contradictory or not supported. The messages are Kafka's where it has them.
     func tls() throws(StartError) -> TLSConfiguration {
         var tls = TLSConfiguration()
         tls.identity = try self.identity()
         tls.trust = try self.trust()
-        // A client that authenticates with SASL needs no certificate, unless the setting of this listener requires one.
-        let key = "ssl.client.auth"
-        let isAsked =
-            !self.listener.securityProtocol.usesSASL
-            || self.configuration.hasOwnValue(key, listener: self.listener)
-        if isAsked, let text = self[key],
-            let wanted = TLSConfiguration.ClientAuthentication(rawValue: text.lowercased())
-        {
+        if self.mayAskClients, let text = self["ssl.client.auth"] {
+            guard let wanted = TLSConfiguration.ClientAuthentication(rawValue: text.lowercased()) else {
+                throw self.error("ssl.client.auth=\(text): expected required, requested or none")
+            }
             tls.clientAuthentication = wanted
         }
         let names = self.list("ssl.enabled.protocols")
@@ -32,18 +45,16 @@ struct TLSSettings {
         if versions == [.tls12] { tls.versionMax = .tls12 }
         if versions == [.tls13] { tls.versionMin = .tls13 }
         tls.cipherSuites = self.list("ssl.cipher.suites")
-        tls.checksHost = self["ssl.endpoint.identification.algorithm"]?.lowercased() == "https"
+        tls.checksHost = self["ssl.endpoint.identification.algorithm"] != nil
         return tls
     }
 
     private subscript(name: String) -> String? {
-        let text = self.configuration.value(name, listener: self.listener)
+        let text = self.value(name)
         return text?.isEmpty == true ? nil : text
     }
 
-    private func list(_ name: String) -> [String] {
-        (self[name] ?? "").split(separator: ",").map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
-    }
+    private func list(_ name: String) -> [String] { ConfigValue.entries(self[name]) }
 
     private func error(_ reason: String) -> StartError {
         StartError(.listener, "listener \(self.listener.name): \(reason)")

@@ -30,6 +30,12 @@ extension ProduceCall {
         }
         let client = TransactionClient.produce(version: self.version)
         let producer = TransactionalProducer(id: batch.header.producerID, epoch: batch.header.producerEpoch)
+        // As in Kafka. Each further producer would take a request to the coordinator.
+        guard produce.producer ?? producer == producer else {
+            outcome.errorCode = .invalidProducerIDMapping
+            return produce.refused(place, outcome)
+        }
+        produce.producer = producer
         let admission = ProduceAdmission(
             partition: partition.id, transactionalID: transactionalID, producer: producer)
         let appended = { (answer: TransactionGate.Answer) in

@@ -13,7 +13,7 @@ import Telemetry
 
 /// Produce, key 0, versions 0-13: appends one batch to each partition.
 ///
-/// Versions 0-2: messages with magic 0 and 1, which are converted to one batch with magic 2 (`LegacyBatches`). 1:
+/// Versions 0-2: messages with magic 0 and 1, which are converted to one batch with magic 2. 1:
 /// throttle time. 2: log append time. 3: one batch with magic 2 per partition. 4: KAFKA_STORAGE_ERROR. 5: log start
 /// offset. 7: zstd. 8: record errors. 10: current leader. 11: TRANSACTION_ABORTABLE. 12: the leader adds partitions to
 /// transactions (KIP-890). 13: topic ids.
@@ -23,54 +23,26 @@ struct ProduceHandler: Sendable {
 
     static let versions: ClosedRange<Int16> = 0...13
 
+    /// The client id of Kafka's tools that repair internal topics.
+    private static let administratorID = "__admin_client"
+
     typealias Outcome = ProduceResponse.PartitionProduceResponse
 
     func handle(_ request: Request) throws {
         // Stays on the loop of its connection, so that batches stay in order. Many partitions take several turns.
         let message = try request.limited(toElements: RequestDispatcher.elementsMax).decode(ProduceRequest.self)
-        guard request.apiVersion >= 3 else { return self.convert(message, of: request) }
-        self.append(message, of: request)
-    }
-
-    /// Converts messages of old formats to batches, then appends them.
-    ///
-    /// Large requests are converted on another thread. The next requests of the connection wait meanwhile, so that
-    /// messages stay in order.
-    private func convert(_ message: ProduceRequest, of request: Request) {
-        let loop = self.services.loops.servingLoop(of: request.connection.loop)
-        guard LegacyBatches.size(of: message) > Self.convertedOnLoopMax else {
-            let batches = LegacyBatches(of: message, services: self.services, scratch: loop.confined.scratch)
-            return self.append(message, of: request, legacy: batches)
-        }
-        request.connection.holdRequests()
-        self.services.compute {
-            let batches = LegacyBatches(of: message, services: self.services, scratch: CompressionScratch())
-            loop.loop.execute { self.append(message, of: request, legacy: batches, isHolding: true) }
-        }
-    }
-
-    /// The maximum size of old messages that are converted on a data loop, in bytes. For less, another thread is not
-    /// worthwhile.
-    private static let convertedOnLoopMax = 16 * 1024
-
-    /// The client id of Kafka's tools that repair internal topics.
-    private static let administratorID = "__admin_client"
-
-    /// - Parameter isHolding: whether the next requests of the connection already wait for this one.
-    private func append(
-        _ message: ProduceRequest, of request: Request, legacy: LegacyBatches? = nil, isHolding: Bool = false
-    ) {
         let loop = self.services.loops.servingLoop(of: request.connection.loop)
         let call = ProduceCall(
             services: self.services, gate: self.gate, loop: loop, version: request.apiVersion, acks: message.acks,
+            requestBytes: request.frame.count,
             deadline: loop.loop.now + .milliseconds(Int64(max(0, message.timeoutMs))),
             transactionalID: message.transactionalId, urgency: self.urgency(of: request, message),
-            mayWriteInternalTopics: request.caller.clientID == Self.administratorID, legacy: legacy)
+            mayWriteInternalTopics: request.caller.clientID == Self.administratorID)
         let produce = WaitingProduce(
             request, services: self.services, loop: loop, response: Self.places(for: message))
         let turn = Turn(
             first: WaitingProduce.Place(topic: 0, partition: 0), denial: Self.transactionDenial(message, request),
-            isHolding: isHolding)
+            isHolding: false)
         self.append(message, turn, call, for: produce, request)
     }
 
@@ -83,9 +55,9 @@ struct ProduceHandler: Sendable {
             linger: self.services.configuration.replication.linger)
     }
 
-    /// The size of checked records, in decompressed bytes, after which other connections of the loop are served.
+    /// The number of received and decompressed bytes after which other connections of the loop are served.
     private static let decompressedBytesMax = 8 << 20
-    /// The number of partitions after which other connections of the loop are served. Real clients send fewer.
+    /// The number of partitions and rejected records after which other connections of the loop are served.
     private static let partitionsMax = 5000
 
     /// The state of a request between two turns on its loop.
@@ -106,7 +78,8 @@ struct ProduceHandler: Sendable {
     ) {
         let first = turn.first
         let scratch = call.loop.confined.scratch
-        let limit = scratch.decompressedBytes + Self.decompressedBytesMax
+        var limit = scratch.decompressedBytes + Self.decompressedBytesMax
+        let countLimit = produce.rejectionCount + Self.partitionsMax
         var triedCount = 0
         for topicIndex in first.topic..<message.topicData.count {
             let topic = message.topicData[topicIndex]
@@ -115,7 +88,7 @@ struct ProduceHandler: Sendable {
             let start = topicIndex == first.topic ? first.partition : 0
             for partitionIndex in start..<topic.partitionData.count {
                 let place = WaitingProduce.Place(topic: topicIndex, partition: partitionIndex)
-                guard scratch.decompressedBytes < limit, triedCount < Self.partitionsMax else {
+                guard scratch.decompressedBytes < limit, triedCount + produce.rejectionCount < countLimit else {
                     if !turn.isHolding { request.connection.holdRequests() }
                     let next = Turn(first: place, denial: turn.denial, isHolding: true)
                     _ = call.loop.loop.schedule(after: .zero) {
@@ -124,6 +97,7 @@ struct ProduceHandler: Sendable {
                     return
                 }
                 triedCount += 1
+                limit -= topic.partitionData[partitionIndex].records.count
                 if let denial {
                     produce.refused(place, Self.refusal(denial, topic.partitionData[partitionIndex].index))
                     continue
@@ -148,15 +122,14 @@ struct ProduceHandler: Sendable {
     /// Transactional records require permission to write with the transactional id. This depends on the records,
     /// because a request without the id must not bypass the check (CVE-2018-17196).
     private static func transactionDenial(_ message: ProduceRequest, _ request: Request) -> ErrorCode? {
-        // Older message formats have no transactions, and other fields at this place.
-        guard request.apiVersion >= 3 else { return nil }
         let isTransactional = message.topicData.contains { topic in
             topic.partitionData.contains { partition in
                 guard case .bytes(let bytes) = partition.records, bytes.count >= RecordBatchHeader.size else {
                     return false
                 }
-                return bytes.withUnsafeBytes { $0.baseAddress.map { RecordBatchHeader(reading: $0).isTransactional } }
-                    ?? false
+                let header = withExtendedLifetime(bytes) { RecordBatchHeader(reading: bytes.pointer) }
+                // Older message formats have no transactions, and other fields at this place.
+                return header.magic == RecordBatchHeader.currentMagic && header.isTransactional
             }
         }
         guard isTransactional else { return nil }
@@ -198,13 +171,12 @@ struct ProduceCall {
     let loop: ServingLoop
     let version: Int16
     let acks: Int16
+    let requestBytes: Int
     let deadline: Instant
     let transactionalID: String?
     let urgency: AppendUrgency
     /// Records of other clients could prevent a coordinator from loading an internal topic.
     let mayWriteInternalTopics: Bool
-    /// The converted batches, if the request has an old message format.
-    let legacy: LegacyBatches?
 
     /// Validates and appends the batch of one partition, and reports the result to `produce`.
     ///
@@ -232,17 +204,9 @@ struct ProduceCall {
         }
         do throws(RecordError) {
             let time = self.services.clock.wall
-            if let legacy = self.legacy {
-                guard let batch = try legacy.batch(at: place) else {
-                    // A message set without messages is not an error.
-                    produce.refused(place, outcome)
-                    return nil
-                }
-                self.append(LeaderBatch(batch), to: partition, for: produce, at: place, outcome)
-                return nil
-            }
             switch try self.checked(data.records, validator: partition.validator, time: time) {
             case .ready(let batch): self.append(checked: batch, to: partition, for: produce, at: place, outcome)
+            case .empty: produce.refused(place, outcome)
             case .slow(let work):
                 return SlowBatch(work: work, partition: partition, place: place, outcome: outcome)
             }
@@ -290,7 +254,10 @@ struct ProduceCall {
         var outcome = given
         outcome.errorCode = error.code.errorCode
         outcome.errorMessage = error.message
-        outcome.recordErrors = error.rejections.map { rejection in
+        // The reasons are much larger than compressed records, so their limit applies to the whole request.
+        let room = max(0, RecordError.rejectionCountMax - produce.rejectionCount)
+        produce.rejectionCount += error.rejections.count
+        outcome.recordErrors = error.rejections.prefix(room).map { rejection in
             var record = ProduceResponse.BatchIndexAndErrorMessage()
             record.batchIndex = rejection.index
             record.batchIndexErrorMessage = rejection.message
@@ -302,12 +269,15 @@ struct ProduceCall {
     private enum Checked {
         case ready(LeaderBatch)
         case slow(SlowBatch.Work)
+        /// A message set without messages, which is not an error.
+        case empty
     }
 
     /// Validates a batch with the rules of its topic, unless that would take too long on this loop.
     private func checked(
         _ records: RecordsPayload, validator: BatchValidator, time: Timestamp
     ) throws(RecordError) -> Checked {
+        guard self.version >= 3 else { return try self.converted(records, validator: validator, time: time) }
         guard case .bytes(let bytes) = records else {
             throw RecordError(.invalidRecord, "the request has no records for the partition")
         }
@@ -325,6 +295,24 @@ struct ProduceCall {
         } catch {
             guard error.code == .decompressedTooLarge else { throw error }
             return .slow(.validate(bytes, validator, version: self.version, time: time))
+        }
+    }
+
+    /// The same for messages of the old formats, which may have to be compressed again.
+    private func converted(
+        _ records: RecordsPayload, validator: BatchValidator, time: Timestamp
+    ) throws(RecordError) -> Checked {
+        guard case .bytes(let bytes) = records else { return .empty }
+        let slow = Checked.slow(.convert(bytes, validator, time: time))
+        guard bytes.isEmpty || self.requestBytes <= SlowBatch.compressedOnLoopMax else { return slow }
+        do throws(RecordError) {
+            let batch = try validator.validate(
+                legacy: bytes, now: time, scratch: self.loop.confined.scratch,
+                decompressedBytesMax: SlowBatch.compressedOnLoopMax)
+            return batch.map { .ready(LeaderBatch($0)) } ?? .empty
+        } catch {
+            guard error.code == .decompressedTooLarge else { throw error }
+            return slow
         }
     }
 

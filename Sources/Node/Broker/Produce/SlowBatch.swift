@@ -13,6 +13,8 @@ struct SlowBatch {
         /// Validate the records of a request with this version at this time.
         case validate(ByteSlice, BatchValidator, version: Int16, time: Timestamp)
         case rewrite(BatchRewrite)
+        /// Validate messages of the old formats at this time, and convert them.
+        case convert(ByteSlice, BatchValidator, time: Timestamp)
     }
 
     let work: Work
@@ -35,6 +37,11 @@ extension SlowBatch.Work {
             switch self {
             case .rewrite(let rewrite):
                 return .success(LeaderBatch(try rewrite.run(scratch: scratch)))
+            case .convert(let bytes, let validator, let time):
+                guard let batch = try validator.validate(legacy: bytes, now: time, scratch: scratch) else {
+                    throw RecordError(.corruptBatch, "the request has no complete message for the partition")
+                }
+                return .success(LeaderBatch(batch))
             case .validate(let bytes, let validator, let version, let time):
                 switch try validator.validate(produced: bytes, version: version, now: time, scratch: scratch) {
                 case .append(let batch): return .success(LeaderBatch(batch))
@@ -44,5 +51,13 @@ extension SlowBatch.Work {
         } catch {
             return .failure(error)
         }
+    }
+}
+
+extension LeaderBatch {
+    /// Creates the batch to be appended, with the timestamp type of the topic.
+    init(_ batch: ValidatedBatch) {
+        self.init(
+            header: batch.patch(baseOffset: 0, leaderEpoch: 0).header(for: batch.batch), records: batch.batch.records)
     }
 }

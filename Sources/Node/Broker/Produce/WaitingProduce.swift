@@ -5,6 +5,7 @@ import KafkaProtocol
 import Networking
 import Replicas
 import Replication
+import StateMachine
 
 /// A produce request that is being processed. It collects the results of its partitions, some of which may wait for
 /// their replicas.
@@ -23,6 +24,10 @@ final class WaitingProduce {
     private var timer: TimerID?
     /// The waiting partitions, which must be notified when the request times out.
     private var waiting: [Partition] = []
+    /// The producer of the first transactional batch.
+    var producer: TransactionalProducer?
+    /// The number of records for which a reason of their rejection was made.
+    var rejectionCount = 0
 
     /// The position of a partition's result in the response.
     struct Place {

@@ -149,10 +149,8 @@ package struct Request: Sendable {
 
     /// Sends a response that is already encoded, including the header.
     func respond(frame: ByteSlice) {
-        var writer = ByteWriter(capacity: frame.count)
-        writer.writeRaw(frame)
         self.metrics.answered(self, size: frame.count)
-        self.connection.respond(self.slot, writer)
+        self.connection.respond(self.slot, frame)
     }
 
     /// Closes the client's connection without a response and logs `reason`. Thread-safe.

@@ -51,6 +51,7 @@ package final class RequestDispatcher: FrameHandler {
     package func responseSent(_ slot: ResponseSlot, at instant: Instant, on connection: Connection) {
         guard let served = connection.served else { return }
         self.metrics.sent(slot, times: served.times, at: instant)
+        served.fetches.responseSent(slot)
         if served.slotAnsweredAlone == slot {
             served.slotAnsweredAlone = nil
             connection.releaseRequests()
@@ -60,6 +61,7 @@ package final class RequestDispatcher: FrameHandler {
     package func connectionClosed(_ connection: Connection, reason: CloseReason) {
         self.metrics.connectionClosed()
         self.report(reason, of: connection)
+        connection.served?.fetches.connectionClosed()
         self.closed(connection)
     }
 
@@ -105,7 +107,8 @@ package final class RequestDispatcher: FrameHandler {
         let clock = connection.loop.clock
         let started = clock.monotonic
         times?.begin(slot, api.key, received: request.receivedAt, started: started)
-        request.throttle = self.throttle?.whereNeeded
+        // A peer that has not authenticated itself must not use up the quota of others.
+        if served != nil { request.throttle = self.throttle?.whereNeeded }
         defer {
             let ended = clock.monotonic
             times?.handled(slot, at: ended)
@@ -115,7 +118,8 @@ package final class RequestDispatcher: FrameHandler {
             try self.apiVersions.handle(request, table: self.table)
         } else if try self.gate.admit(request) {
             let large = api.largeRequests.flatMap { frame.count > $0.loopBytesMax ? $0 : nil }
-            if api.isAnsweredAlone || large != nil { served?.answerAlone(slot, on: connection) }
+            let isSecondFetch = api.key == .fetch && served?.fetches.received(slot) == true
+            if api.isAnsweredAlone || isSecondFetch || large != nil { served?.answerAlone(slot, on: connection) }
             if let large {
                 request = request.allowedToWait
                 large.threads.perform { [request] in Self.handle(request, by: api, on: large) }

@@ -31,6 +31,12 @@ package final class ServedAPI: Sendable {
         self.largeRequests = largeRequests
         self.handle = handle
     }
+
+    /// The same API for a node that has threads for large requests.
+    func handling(_ largeRequests: LargeRequests) -> ServedAPI {
+        ServedAPI(
+            self.key, self.versions, isAnsweredAlone: self.isAnsweredAlone, largeRequests: largeRequests, self.handle)
+    }
 }
 
 /// The threads that handle the large requests of an API, which would delay the other clients of a loop.

@@ -17,6 +17,7 @@ final class ServedConnection: @unchecked Sendable {
     var isServingFollower = false
     /// When the last produce request was received.
     var producedAt: Instant?
+    var fetches = ConnectionFetches()
 
     init(openedAt: Instant) {
         self.openedAt = openedAt

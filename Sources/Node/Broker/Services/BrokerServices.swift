@@ -21,6 +21,7 @@ package final class BrokerServices: Sendable {
     package let storageWork: StorageWork
     /// Handles the largest requests one after the other.
     let requestsInTurn: WorkInTurn
+    let patterns: PatternSearch
     private let computing: BlockingPool
     package let log: Logger
     package let clock: NodeClock
@@ -48,6 +49,7 @@ package final class BrokerServices: Sendable {
         self.controller = controller
         self.storageWork = storageWork
         self.requestsInTurn = WorkInTurn(threads: storageWork)
+        self.patterns = PatternSearch(threads: storageWork, clock: loops.largeRequests.loop.clock)
         self.computing = computing
         self.log = log
         self.clock = clock

@@ -101,8 +101,9 @@ package final class ServingLoop: Sendable {
         for completion in batch.produces {
             confined.produces.removeValue(forKey: completion.waiter)?.completed(completion.error)
         }
+        let round = confined.nextWaiterNumber()
         for waiter in batch.fetches {
-            confined.fetches[waiter]?.wake()
+            confined.fetches[waiter]?.wake(inRound: round)
         }
         batch.produces.removeAll(keepingCapacity: true)
         batch.fetches.removeAll(keepingCapacity: true)

@@ -35,7 +35,8 @@ struct BrokerTokenHandlers: Sendable {
                 }
                 try request.refuse(ExpireDelegationTokenRequest.self, with: Self.notAllowed)
             },
-            DescribeTokensHandler(metadata: self.metadata, tokens: self.tokens).api,
+            DescribeTokensHandler(metadata: self.metadata, tokens: self.tokens).api
+                .handling(.always(self.forwarded.services)),
         ]
     }
 }

@@ -9,7 +9,7 @@ enum TransactionAPIs {
         let markers = WriteTxnMarkersHandler(services: services, writer: transactions.writer)
         let producers = DescribeProducersHandler(services: services)
         let description = DescribeTransactionsHandler(transactions: transactions)
-        let listing = ListTransactionsHandler(transactions: transactions)
+        let listing = ListTransactionsHandler(transactions: transactions, patterns: services.patterns)
         let large = LargeRequests.proportional(services)
         return [
             ServedAPI(.addPartitionsToTxn, AddPartitionsToTxnRequest.validVersions, largeRequests: large) {
@@ -18,7 +18,9 @@ enum TransactionAPIs {
             ServedAPI(.addOffsetsToTxn, AddOffsetsToTxnRequest.validVersions) { try offsets.handle($0) },
             ServedAPI(.endTxn, EndTxnRequest.validVersions) { try end.handle($0) },
             ServedAPI(.writeTxnMarkers, WriteTxnMarkersRequest.validVersions) { try markers.handle($0) },
-            ServedAPI(.describeProducers, DescribeProducersRequest.validVersions) { try producers.handle($0) },
+            ServedAPI(.describeProducers, DescribeProducersRequest.validVersions, largeRequests: .always(services)) {
+                try producers.handle($0)
+            },
             ServedAPI(.describeTransactions, DescribeTransactionsRequest.validVersions, isAnsweredAlone: true) {
                 try description.handle($0)
             },

@@ -2,7 +2,6 @@ import ApusCore
 import Authorization
 import KafkaProtocol
 import LogStorage
-import RegularExpressions
 import Replicas
 import Transactions
 
@@ -115,6 +114,7 @@ struct DescribeTransactionsHandler: Sendable {
 /// Version 1: filter by duration. 2: an RE2 expression that must match the whole id.
 struct ListTransactionsHandler: Sendable {
     let transactions: TransactionService
+    let patterns: PatternSearch
 
     func handle(_ request: Request) throws {
         let message = try request.decode(ListTransactionsRequest.self)
@@ -124,26 +124,13 @@ struct ListTransactionsHandler: Sendable {
             states: message.stateFilters.isEmpty ? nil : states,
             producerIDs: message.producerIdFilters.isEmpty ? nil : Set(message.producerIdFilters),
             durationMilliseconds: message.durationFilter)
-        var pattern: RegularExpression?
-        if let text = message.transactionalIdPattern, !text.isEmpty {
-            pattern = RegularExpression(text)
-            guard pattern != nil else {
-                var response = ListTransactionsResponse()
-                response.errorCode = .invalidRegularExpression
-                request.respond(response)
-                return
-            }
-        }
+        let pattern = message.transactionalIdPattern ?? ""
         let partitions = self.transactions.shards.activePartitions
-        let collected = CollectedParts<CoordinatorReply<TransactionAnswer>>(count: partitions.count) {
-            [pattern] replies in
+        let collected = CollectedParts<CoordinatorReply<TransactionAnswer>>(count: partitions.count) { replies in
             var response = Self.response(replies)
-            response.transactionStates.removeAll { state in
-                pattern?.matches(state.transactionalId) == false
-                    || !request.mayList(.transactionalID, state.transactionalId)
-            }
+            response.transactionStates.removeAll { !request.mayList(.transactionalID, $0.transactionalId) }
             response.unknownStateFilters = unknown
-            request.respond(response)
+            if pattern.isEmpty { request.respond(response) } else { self.answer(request, response, matching: pattern) }
         }
         for (index, partition) in partitions.enumerated() {
             self.transactions.shards.run(partition) { machine, call, context in
@@ -151,6 +138,15 @@ struct ListTransactionsHandler: Sendable {
             } reply: {
                 collected.add($0, at: index)
             }
+        }
+    }
+
+    private func answer(_ request: Request, _ all: ListTransactionsResponse, matching pattern: String) {
+        self.patterns.find([pattern], in: { all.transactionStates }, by: \.transactionalId) { matches in
+            var response = all
+            response.transactionStates = matches?[0] ?? []
+            if matches?[0] == nil { response.errorCode = .invalidRegularExpression }
+            request.respond(response)
         }
     }
 

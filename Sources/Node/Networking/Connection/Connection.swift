@@ -41,6 +41,9 @@ package final class Connection: @unchecked Sendable {
     private var muteEnd: (instant: Instant, timer: TimerID)?
     private let pipelineMax: Int
     private let frameBytesMax: Int
+    /// The limits of a login: the size of its frames and its duration.
+    private let loginFrameBytesMax: Int
+    private let handshakeMax: Interval
 
     /// The maximum frame size before authentication: the default of Kafka's `sasl.server.max.receive.size`.
     package static let unauthenticatedFrameBytesMax = 512 * 1024
@@ -63,22 +66,22 @@ package final class Connection: @unchecked Sendable {
         self.accepted = listener.accepted
         self.pipelineMax = configuration.pipelineMax
         self.frameBytesMax = configuration.frameBytesMax
+        self.loginFrameBytesMax = min(configuration.unauthenticatedFrameBytesMax, configuration.frameBytesMax)
+        self.handshakeMax = configuration.handshakeMax
         self.stage = ConnectionStage(
             usesTLS: configuration.security.usesTLS, usesSASL: configuration.security.usesSASL)
         self.socket = FramedSocket(
             wire: accepted.wire, lane: lane,
             limits: FramedSocket.Limits(
-                frameBytesMax: configuration.security.usesSASL
-                    ? min(configuration.unauthenticatedFrameBytesMax, configuration.frameBytesMax)
-                    : configuration.frameBytesMax,
+                frameBytesMax: configuration.security.usesSASL ? self.loginFrameBytesMax : self.frameBytesMax,
                 unsentBytesMax: configuration.unsentBytesMax, idleMax: configuration.idleMax),
             tls: accepted.tls)
     }
 
     /// Starts to serve the peer. Call it once on the loop.
-    func begin(handshakeMax: Interval) {
+    func begin() {
         self.loop.assertInEventLoop()
-        self.socket.begin(owner: self, handshakeMax: handshakeMax)
+        self.socket.begin(owner: self, handshakeMax: self.handshakeMax)
         guard !self.socket.isClosed else { return }
         // The lists of addresses may have changed since the listener checked them, and before that change could close
         // this connection.
@@ -101,10 +104,14 @@ package final class Connection: @unchecked Sendable {
         case .beginAuthentication:
             self.authenticator?.connectionOpened(self)
         case .reportOpened:
-            self.socket.limits.frameBytesMax = self.frameBytesMax
-            self.socket.handshakeEnded()
+            self.liftLoginLimits()
             self.handler.connectionOpened(self)
         }
+    }
+
+    private func liftLoginLimits() {
+        self.socket.limits.frameBytesMax = self.frameBytesMax
+        self.socket.handshakeEnded()
     }
 
     /// The size of received frames, without TLS overhead. Only on the loop.
@@ -220,10 +227,17 @@ extension Connection {
         }
     }
 
+    /// The peer begins to re-authenticate. The limits of a login apply until `authenticated`. Only on the loop.
+    package func beginReauthentication() {
+        self.socket.limits.frameBytesMax = self.loginFrameBytesMax
+        self.socket.handshakeBegan(timeout: self.handshakeMax)
+    }
+
     /// The peer is authenticated, or has re-authenticated, and the following frames are requests. Only on the loop.
     package func authenticated(as principal: PeerPrincipal) {
         self.loop.assertInEventLoop()
         self.principal = principal
+        if self.isOpen { self.liftLoginLimits() }
         self.progress(self.stage.authenticated())
     }
 

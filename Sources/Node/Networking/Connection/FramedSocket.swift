@@ -63,6 +63,8 @@ final class FramedSocket: @unchecked Sendable {
     private var lastActivity: Instant
     /// Set until TLS and authentication are complete.
     private var handshakeDeadline: Instant?
+    /// Set from the first re-authentication on.
+    private var renewalTimeout: Interval?
 
     private var receive = ReceiveBuffer()
     private var receiveSize = ReceiveSize()
@@ -113,6 +115,13 @@ final class FramedSocket: @unchecked Sendable {
         if self.lane.isClosed { self.close(.shutdown) }
         // The client sends first.
         if self.tls != nil { self.readSoon() }
+    }
+
+    /// The peer authenticates itself again. The socket is closed unless `handshakeEnded` is called in time.
+    func handshakeBegan(timeout: Interval) {
+        self.renewalTimeout = timeout
+        self.handshakeDeadline = self.lane.loop.now + timeout
+        self.lane.deadlineChanged(self)
     }
 
     /// TLS and authentication are complete. From now on, only the idle timeout applies.
@@ -327,7 +336,11 @@ extension FramedSocket {
     /// The idle timeout or the handshake timeout has expired.
     func expire() {
         if let deadline = self.handshakeDeadline, deadline <= self.lane.loop.now {
-            self.close(.handshakeTimeout)
+            // The responses of a re-authentication wait behind those to earlier requests.
+            guard let timeout = self.renewalTimeout, self.owner?.isBusy == true else {
+                return self.close(.handshakeTimeout)
+            }
+            self.handshakeDeadline = self.lane.loop.now + timeout
         } else if self.owner?.isBusy == true {
             self.lastActivity = self.lane.loop.now
         } else {

@@ -157,7 +157,7 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
                 return
             }
             let connection = Connection(accepted: socket, lane: lane, listener: context)
-            connection.begin(handshakeMax: configuration.handshakeMax)
+            connection.begin()
         }
         if !isQueued {
             accepted.remove()

@@ -37,7 +37,7 @@ final class TLSContext: @unchecked Sendable {
         case .required: apus_tls_verify_peer(raw, 2)
         }
         if !isServer || configuration.clientAuthentication != .none { try self.trust(configuration.trust) }
-        try self.setCiphers(configuration.cipherSuites)
+        try self.setCiphers(of: configuration)
     }
 
     deinit {
@@ -126,9 +126,9 @@ extension TLSContext {
     private static let renegotiationSignal = "TLS_EMPTY_RENEGOTIATION_INFO_SCSV"
 
     /// Sets the cipher suites. OpenSSL has separate functions for TLS 1.3 and older versions. Java's older names start
-    /// with `SSL_`.
-    private func setCiphers(_ given: [String]) throws(TLSError) {
-        let names = given.map { $0.hasPrefix("SSL_") ? "TLS_\($0.dropFirst(4))" : $0 }
+    /// with `SSL_`. A version without a suite in the list is disabled, because it would use its default suites.
+    private func setCiphers(of configuration: TLSConfiguration) throws(TLSError) {
+        let names = configuration.cipherSuites.map { $0.hasPrefix("SSL_") ? "TLS_\($0.dropFirst(4))" : $0 }
             .filter { $0 != Self.renegotiationSignal }
         guard !names.isEmpty else { return }
         let newer = names.filter { $0.hasPrefix("TLS_AES_") || $0.hasPrefix("TLS_CHACHA20_") }
@@ -137,6 +137,11 @@ extension TLSContext {
             let found = apus_tls_cipher_name(name).map { String(cString: $0) } ?? "(NONE)"
             guard found != "(NONE)" else { throw TLSError(reason: "unknown cipher suite \(name)") }
             older.append(found)
+        }
+        let oldest = Self.number(older.isEmpty ? .tls13 : configuration.versionMin)
+        let latest = Self.number(newer.isEmpty ? .tls12 : configuration.versionMax)
+        guard oldest <= latest, apus_tls_versions(self.raw, oldest, latest) == 1 else {
+            throw TLSError(reason: "ssl.cipher.suites has no suite for the versions in ssl.enabled.protocols")
         }
         if !newer.isEmpty, SSL_CTX_set_ciphersuites(self.raw, newer.joined(separator: ":")) != 1 {
             throw Self.failure("setting the cipher suites \(newer.joined(separator: ", "))")
@@ -179,5 +184,21 @@ extension TLSContext {
             bytes += chunk[..<count]
         }
         throw TLSError(reason: "\(path) is too large for a key or certificate file")
+    }
+}
+
+extension TLSConfiguration.Trust {
+    /// The certificates as PEM text, for other libraries; empty for those of the system. Blocks on the disk.
+    package func pemText() throws(TLSError) -> String {
+        guard self != .system else { return "" }
+        var configuration = TLSConfiguration()
+        configuration.trust = self
+        let context = try TLSContext(configuration, isServer: false)
+        defer { withExtendedLifetime(context) {} }
+        guard let text = apus_tls_trusted_pem(context.raw) else {
+            throw TLSContext.failure("exporting the trusted certificates")
+        }
+        defer { free(text) }
+        return String(cString: text)
     }
 }

@@ -101,15 +101,7 @@ enum ScramMessage {
 
     /// The parts between the commas, including empty ones.
     private static func parts(of bytes: [UInt8]) -> [ArraySlice<UInt8>] {
-        var parts: [ArraySlice<UInt8>] = []
-        parts.reserveCapacity(4)
-        var start = 0
-        for index in bytes.indices where bytes[index] == UInt8(ascii: ",") {
-            parts.append(bytes[start..<index])
-            start = index + 1
-        }
-        parts.append(bytes[start...])
-        return parts
+        bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
     }
 
     static func value(_ attribute: Unicode.Scalar, _ part: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {

@@ -41,4 +41,18 @@ import Testing
             try self.tls("ssl.truststore.location=/store\nssl.truststore.password=secret").trust
                 == .pkcs12File(path: "/store", password: "secret"))
     }
+
+    @Test("A space or a mistake in the setting of a listener does not turn client certificates off")
+    func clientAuthentication() throws {
+        #expect(try self.tls("listener.name.ssl.ssl.client.auth=required ").clientAuthentication == .required)
+        #expect(throws: ConfigurationError.self) { try self.tls("listener.name.ssl.ssl.client.auth=require") }
+    }
+
+    @Test("Stores that could not be read are read again once, although their files have not changed")
+    func retry() throws {
+        var files = StoreFiles(try self.tls("ssl.truststore.location=/missing"))
+        #expect((1...40).filter { _ in files.takeChange() } == [])
+        files.retryLater()
+        #expect((1...40).filter { _ in files.takeChange() } == [15])
+    }
 }
