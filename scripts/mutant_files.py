@@ -170,7 +170,8 @@ def weave_file(path: str, text: str, mutants: list[Mutant]) -> str:
     for body in sorted(variants, key=lambda body: -body.declaration):
         lines[body.declaration:body.last + 1] = woven(lines, body, variants[body])
     if variants and not any(line.endswith("import ApusCore") for line in lines):
-        lines.insert(0, "import ApusCore")
+        # Not every target depends on ApusCore.
+        lines.append(ACTIVE_SOURCE.replace("package enum", "private enum").replace("package static", "static"))
     return "\n".join(lines)
 
 
