@@ -1,14 +1,18 @@
 """Replicas move to other brokers while clients write, and tools see where they are and how large they are."""
 
 import json
+import time
 import uuid
 
 import pytest
 from confluent_kafka import Consumer, Producer
 from confluent_kafka import TopicPartition as Place
+from confluent_kafka.admin import AdminClient
 from kafka import KafkaAdminClient, TopicPartition
 
 from cluster import KAFKA, kafka_tool, wait_until
+from test_semantics import offset, send
+from wire import batch
 
 RECORDS = 300
 
@@ -71,6 +75,17 @@ def test_replicas_move_to_another_broker_while_clients_write(cluster, admin, top
     wait_until(lambda: folders(cluster, topic) == {1, 2}, 20, "broker 0 deletes its replicas")
     produce(cluster, topic, 0, 2 * RECORDS)
     assert read(cluster, topic, 0, 3 * RECORDS) == list(range(3 * RECORDS))
+
+
+def test_a_new_replica_copies_a_log_that_starts_within_a_batch(cluster, admin, topic):
+    for _ in range(2):
+        assert send(cluster, topic, batch([b"record"] * 10, timestamp=int(time.time() * 1000))).error_code == 0
+    client = AdminClient({"bootstrap.servers": cluster.plain})
+    [deletion] = client.delete_records([Place(topic, 0, 5)]).values()
+    assert deletion.result(20).low_watermark == 5
+    admin.alter_partition_reassignments({TopicPartition(topic, 0): [2]})
+    wait_until(lambda: placement(admin, topic)[0] == ([2], [2]), 5, "the replica moved")
+    wait_until(lambda: [offset(cluster, topic, end).offset for end in (-2, -1)] == [5, 20], 5, "it has the same offsets")
 
 
 def test_a_reassignment_that_cannot_be_done_is_rejected(admin, topic):

@@ -117,8 +117,34 @@ extension PartitionLog {
     package func appendAsFollower(
         _ bytes: ByteSlice, leaderEpoch: LeaderEpoch? = nil, now: Timestamp
     ) throws(LogError) -> AppendResult {
-        let (count, lastGap) = try self.checkReplicated(bytes, leaderEpoch: leaderEpoch)
-        return try self.changing { () throws(LogError) in
+        let startOffset = self.logStartOffset
+        let base = self.baseOfBatchAroundStart(bytes) ?? self.logEndOffset
+        let (count, lastGap) = try self.checkReplicated(bytes, from: base, leaderEpoch: leaderEpoch)
+        if count > 0, base < self.logEndOffset { try self.truncateFully(startingAt: base, now: now) }
+        let result = try self.append(replicated: bytes, count: count, lastGap: lastGap, now: now)
+        _ = try self.advanceLogStart(to: startOffset)
+        return result
+    }
+
+    /// The base offset of the first batch, if the log is empty and starts within that batch; otherwise nil.
+    ///
+    /// DeleteRecords can put the leader's log start offset there, and a new replica begins at that offset. Its segment must
+    /// begin with the whole batch, which blocks on the disk once.
+    private func baseOfBatchAroundStart(_ bytes: ByteSlice) -> Offset? {
+        guard self.segments.count == 1, self.active.size == 0, bytes.count >= RecordBatchHeader.size else { return nil }
+        let header = withExtendedLifetime(bytes) { RecordBatchHeader(reading: bytes.pointer) }
+        guard header.magic == RecordBatchHeader.currentMagic, header.baseOffset >= 0,
+            header.baseOffset < self.logEndOffset,
+            self.logEndOffset - header.baseOffset <= Int64(header.lastOffsetDelta)
+        else { return nil }
+        return header.baseOffset
+    }
+
+    /// Appends the first `count` bytes, which `checkReplicated` has accepted.
+    private func append(
+        replicated bytes: ByteSlice, count: Int, lastGap: Offset?, now: Timestamp
+    ) throws(LogError) -> AppendResult {
+        try self.changing { () throws(LogError) in
             if let lastGap { try self.noteCopiedGaps(to: lastGap) }
             var result = AppendResult(
                 outcomes: [], previousEndOffset: self.logEndOffset, logEndOffset: self.logEndOffset, rolled: false)
@@ -158,10 +184,10 @@ extension PartitionLog {
     /// Validates all complete batches. Returns the total size of those to append, and the offset of the last one that
     /// follows a gap.
     private func checkReplicated(
-        _ bytes: ByteSlice, leaderEpoch: LeaderEpoch?
+        _ bytes: ByteSlice, from base: Offset, leaderEpoch: LeaderEpoch?
     ) throws(LogError) -> (size: Int, lastGap: Offset?) {
         var scanner = LogEntryScanner(bytes)
-        var expected = self.logEndOffset
+        var expected = base
         var lastGap: Offset?
         var size = 0
         var latestEpoch = self.epochs.latest ?? .unknown

@@ -402,4 +402,20 @@ struct CompactionTests {
         #expect(throws: LogError.self) { try fixture.open() }
         #expect(try fixture.fileNames.contains("00000000000000000001.log"))
     }
+
+    @Test("is copied by a new replica from a start within a batch, also across a crash")
+    func startWithinBatch() throws {
+        let leader = try Self.fixture().open()
+        try leader.put(["a": "1", "b": "1", "c": "1"])
+        let bytes = try #require(try leader.read(from: 2, maxBytes: .max, minOneBatch: true, endOffset: 3).bytes)
+        let fixture = try Self.fixture()
+        let follower = try fixture.open()
+        try follower.truncateFully(startingAt: 2)
+        _ = try follower.appendAsFollower(bytes, now: fixture.now)
+        #expect(throws: LogError.self) { try follower.appendAsFollower(bytes, now: fixture.now) }
+        for log in [follower, try fixture.open(recoveryPoint: 2, logStartOffset: 2)] {
+            #expect([log.logStartOffset, log.logEndOffset] == [2, 3])
+            #expect(try log.records().last == KeyedRecord(2, "c", "1"))
+        }
+    }
 }
