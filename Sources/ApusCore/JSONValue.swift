@@ -197,7 +197,8 @@ extension JSONValue {
             var bytes: [UInt8] = []
             while let byte = self.rest.popFirst() {
                 switch byte {
-                case UInt8(ascii: "\""): return String(validating: bytes, as: UTF8.self)
+                case UInt8(ascii: "\""):
+                    return String(validating: bytes, as: UTF8.self).flatMap { $0.hasTooManyMarks ? nil : $0 }
                 case UInt8(ascii: "\\"):
                     guard let scalar = self.escaped() else { return nil }
                     bytes += String(Character(scalar)).utf8

@@ -104,6 +104,11 @@ def test_a_long_name_is_not_repeated_for_many_partitions(node):
     assert stays_small(node)
 
 
+def test_a_name_with_thousands_of_combining_marks_is_not_hashed(node):
+    assert ask(node, FIND_COORDINATOR, 0, text("a\u0301\u0316" * 1000)) is not None
+    assert ask(node, FIND_COORDINATOR, 0, text("a" + "\u0301" * 8000 + "\u0316" * 8000)) is None
+
+
 def test_a_group_is_deleted_in_batches_that_its_topic_accepts(node):
     await_coordinator(node)
     for partition in range(10):

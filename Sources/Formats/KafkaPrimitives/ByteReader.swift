@@ -15,6 +15,8 @@ public struct ByteReader {
     public var elementsLeft = Int.max
     /// How many times an element counts; see `weighElements`.
     @usableFromInline var elementWeight = 1
+    /// Whether strings with too many combining marks are rejected. Stored records must stay readable with them.
+    @usableFromInline var checksMarks = false
 
     /// The maximum number of elements of an array.
     public static let arrayCountMax = 1_000_000
@@ -24,6 +26,14 @@ public struct ByteReader {
     @inlinable
     public init(_ slice: ByteSlice) {
         self.init(slice: slice, base: slice.pointer, position: 0)
+    }
+
+    /// Creates a reader for what a client has sent.
+    @inlinable
+    public init(untrusted slice: ByteSlice, elementsMax: Int = .max) {
+        self.init(slice)
+        self.elementsLeft = elementsMax
+        self.checksMarks = true
     }
 
     @usableFromInline
@@ -219,6 +229,7 @@ extension ByteReader {
         if length > ByteWriter.stringBytesMax / 3, value.utf8.count > ByteWriter.stringBytesMax {
             throw self.failure(.invalidLength)
         }
+        if self.checksMarks, value.hasTooManyMarks { throw self.failure(.tooManyMarks) }
         return value
     }
 

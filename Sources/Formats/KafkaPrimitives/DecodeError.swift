@@ -17,6 +17,8 @@ public struct DecodeError: Error, Hashable, Sendable, CustomStringConvertible {
         case trailingBytes
         /// The arrays have more elements than the caller has allowed.
         case tooManyElements
+        /// A string has too many combining marks in a row.
+        case tooManyMarks
     }
 
     public var code: Code

@@ -219,8 +219,7 @@ extension ClassicGroup {
         var topics: Set<String> = []
         var elementsLeft = ByteReader.arrayCountMax
         for member in self.members.values {
-            var reader = ByteReader(member.metadata(for: self.protocolName))
-            reader.elementsLeft = elementsLeft
+            var reader = ByteReader(untrusted: member.metadata(for: self.protocolName), elementsMax: elementsLeft)
             defer { elementsLeft = reader.elementsLeft }
             do throws(DecodeError) {
                 // All versions begin with the fields of version 0.

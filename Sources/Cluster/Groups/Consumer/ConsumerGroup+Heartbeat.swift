@@ -62,7 +62,13 @@ extension ConsumerGroup {
 
     // MARK: - Admission
 
+    /// Members choose their ids, which are hashed for each of their partitions.
+    private static let memberIDBytesMax = 1024
+
     func checkRoom(for memberID: String, _ configuration: GroupConfiguration) throws(GroupRefusal) {
+        guard memberID.utf8.count <= Self.memberIDBytesMax else {
+            throw GroupRefusal(.invalidRequest, "MemberId is too long.")
+        }
         guard self.members.count >= configuration.consumerMemberCountMax, self.members[memberID] == nil else { return }
         throw GroupRefusal(
             .groupMaxSizeReached,

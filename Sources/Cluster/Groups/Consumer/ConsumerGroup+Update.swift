@@ -44,10 +44,7 @@ extension ConsumerGroup {
         if known == nil || update.hasNewSubscription {
             if let known { subscriptions.remove(known) }
             subscriptions.add(update.after)
-            guard subscriptions.names.count <= max(SubscriptionCounts.namesMax, self.subscriptions.names.count) else {
-                throw GroupRefusal(
-                    .invalidRequest, "A group may subscribe to \(SubscriptionCounts.namesMax) topic names at most.")
-            }
+            try subscriptions.checkGrowth(from: self.subscriptions)
         }
         let pattern = self.notePattern(&update, subscriptions, environment.topics, &turn)
         let mustRenew = update.hasNewNames || pattern == .resolved

@@ -30,6 +30,7 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest, Equatable {
         self.groupId = try reader.readString(compact: true)
         reader.weighElements(by: self.groupId)
         self.memberId = try reader.readString(compact: true)
+        reader.weighElements(by: self.memberId)
         self.memberEpoch = try reader.readInt32()
         self.instanceId = try reader.readNullableString(compact: true)
         self.rackId = try reader.readNullableString(compact: true)

@@ -34,6 +34,7 @@ public struct JoinGroupRequest: KafkaRequest, Equatable {
             self.rebalanceTimeoutMs = try reader.readInt32()
         }
         self.memberId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.memberId)
         if version >= 5 {
             self.groupInstanceId = try reader.readNullableString(compact: flexible)
         }

@@ -25,6 +25,7 @@ public struct LeaveGroupRequest: KafkaRequest, Equatable {
         reader.weighElements(by: self.groupId)
         if version <= 2 {
             self.memberId = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.memberId)
         }
         if version >= 3 {
             if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {

@@ -32,6 +32,7 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
         if version >= 1 {
             self.generationIdOrMemberEpoch = try reader.readInt32()
             self.memberId = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.memberId)
         }
         if version >= 7 {
             self.groupInstanceId = try reader.readNullableString(compact: flexible)

@@ -142,6 +142,7 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
             reader.weighElements(by: self.groupId)
             if version >= 9 {
                 self.memberId = try reader.readNullableString(compact: true)
+                reader.weighElements(by: self.memberId)
                 self.memberEpoch = try reader.readInt32()
             }
             if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {

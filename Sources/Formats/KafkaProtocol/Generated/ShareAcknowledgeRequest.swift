@@ -25,6 +25,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
         self.groupId = try reader.readNullableString(compact: true)
         reader.weighElements(by: self.groupId)
         self.memberId = try reader.readNullableString(compact: true)
+        reader.weighElements(by: self.memberId)
         self.shareSessionEpoch = try reader.readInt32()
         if version >= 2 {
             self.isRenewAck = try reader.readBoolean()

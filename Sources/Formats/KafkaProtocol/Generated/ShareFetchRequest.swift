@@ -33,6 +33,7 @@ public struct ShareFetchRequest: KafkaRequest {
         self.groupId = try reader.readNullableString(compact: true)
         reader.weighElements(by: self.groupId)
         self.memberId = try reader.readNullableString(compact: true)
+        reader.weighElements(by: self.memberId)
         self.shareSessionEpoch = try reader.readInt32()
         self.maxWaitMs = try reader.readInt32()
         self.minBytes = try reader.readInt32()

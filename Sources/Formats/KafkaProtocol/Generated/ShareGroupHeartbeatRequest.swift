@@ -23,6 +23,7 @@ public struct ShareGroupHeartbeatRequest: KafkaRequest {
         self.groupId = try reader.readString(compact: true)
         reader.weighElements(by: self.groupId)
         self.memberId = try reader.readString(compact: true)
+        reader.weighElements(by: self.memberId)
         self.memberEpoch = try reader.readInt32()
         self.rackId = try reader.readNullableString(compact: true)
         if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {

@@ -36,6 +36,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         self.groupId = try reader.readString(compact: true)
         reader.weighElements(by: self.groupId)
         self.memberId = try reader.readString(compact: true)
+        reader.weighElements(by: self.memberId)
         self.memberEpoch = try reader.readInt32()
         self.endpointInformationEpoch = try reader.readInt32()
         self.instanceId = try reader.readNullableString(compact: true)

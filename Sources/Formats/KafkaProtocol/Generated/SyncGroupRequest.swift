@@ -30,6 +30,7 @@ public struct SyncGroupRequest: KafkaRequest, Equatable {
         reader.weighElements(by: self.groupId)
         self.generationId = try reader.readInt32()
         self.memberId = try reader.readString(compact: flexible)
+        reader.weighElements(by: self.memberId)
         if version >= 3 {
             self.groupInstanceId = try reader.readNullableString(compact: flexible)
         }

@@ -37,6 +37,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
         if version >= 3 {
             self.generationIdOrMemberEpoch = try reader.readInt32()
             self.memberId = try reader.readString(compact: flexible)
+            reader.weighElements(by: self.memberId)
             self.groupInstanceId = try reader.readNullableString(compact: flexible)
         }
         if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {

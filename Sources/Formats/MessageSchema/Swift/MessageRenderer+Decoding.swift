@@ -77,7 +77,7 @@ extension MessageRenderer {
 
     /// Whether a field of a request names the resource to which the arrays of its structure belong.
     private func namesElements(_ field: FieldDefinition, in structure: MessageLayout.Structure) -> Bool {
-        self.message.kind == .request && (field.entityType != nil || field.name == "ResourceName")
+        self.message.kind == .request && (field.entityType != nil || ["ResourceName", "MemberId"].contains(field.name))
             && structure.fields.contains { $0.type.isArray }
     }
 

@@ -43,7 +43,7 @@ package struct EnvelopeHandler: Sendable {
     /// Decodes the principal in the format of Kafka's `DefaultKafkaPrincipalBuilder`: a version followed by the fields
     /// of that version.
     private static func principal(_ bytes: ByteSlice?) throws(DecodeError) -> DefaultPrincipalData {
-        var reader = ByteReader(bytes ?? .empty)
+        var reader = ByteReader(untrusted: bytes ?? .empty)
         let version = try reader.readInt16()
         return try DefaultPrincipalData(from: &reader, version: version)
     }
@@ -52,7 +52,7 @@ package struct EnvelopeHandler: Sendable {
         _ message: EnvelopeRequest, from identity: CallerIdentity, in request: Request, _ envelope: Envelope
     ) {
         do throws(DecodeError) {
-            var reader = ByteReader(message.requestData)
+            var reader = ByteReader(untrusted: message.requestData)
             let key = try reader.readInt16()
             let version = try reader.readInt16()
             guard let api = self.table[key] else {

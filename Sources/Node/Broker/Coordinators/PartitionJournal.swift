@@ -79,7 +79,10 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                     [try marker.batch(at: self.services.clock.wall, scratch: self.home.confined.scratch)],
                     transactionVersion: marker.transactionVersion)
             }
-            return self.append(try self.batches(of: records, isAtomic: isAtomic), transactionVersion: 0)
+            guard let batches = try self.batches(of: records, isAtomic: isAtomic) else {
+                return .refused(.recordListTooLarge)
+            }
+            return self.append(batches, transactionVersion: 0)
         } catch {
             self.services.log.error(
                 "cannot encode a coordinator record",
@@ -89,8 +92,6 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     }
 
     private func append(_ batches: [LeaderBatch], transactionVersion: Int16) -> JournalAppend {
-        let limit = self.partition.validator.rules.messageBytesMax
-        guard batches.allSatisfy({ $0.header.sizeInBytes <= limit }) else { return .refused(.recordListTooLarge) }
         var first: Offset?
         for (index, batch) in batches.enumerated() {
             let reply = self.append(batch, transactionVersion, isLast: index == batches.count - 1)
@@ -134,10 +135,12 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
 
     // MARK: - Batches
 
-    /// Splits records into batches. Records of a transaction are in separate batches.
-    private func batches(of records: [Record], isAtomic: Bool) throws -> [LeaderBatch] {
+    /// Splits records into batches. Records of a transaction are in separate batches. Returns nil as soon as a batch is
+    /// too large for the topic.
+    private func batches(of records: [Record], isAtomic: Bool) throws -> [LeaderBatch]? {
         let time = self.services.clock.wall
-        let bytesMax = min(Self.batchBytes, self.partition.validator.rules.messageBytesMax)
+        let limit = self.partition.validator.rules.messageBytesMax
+        let bytesMax = min(Self.batchBytes, limit)
         var batches: [LeaderBatch] = []
         var start = 0
         while start < records.count {
@@ -150,6 +153,7 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                 guard isAtomic || next == start || builder.uncompressedSize + size <= bytesMax else { break }
                 builder.append(timestamp: time, key: record.key, value: record.value)
                 next += 1
+                guard builder.uncompressedSize <= limit else { return nil }
             }
             batches.append(try LeaderBatch(sealing: builder, scratch: self.home.confined.scratch))
             start = next

@@ -225,7 +225,7 @@ struct LoginRequest {
     private let rest: ByteReader
 
     init(_ frame: ByteSlice) throws(DecodeError) {
-        var reader = ByteReader(frame)
+        var reader = ByteReader(untrusted: frame)
         self.key = APIKey(rawValue: try reader.readInt16())
         self.version = try reader.readInt16()
         self.correlationID = try reader.readInt32()

@@ -87,8 +87,7 @@ package struct Request: Sendable {
     ///
     /// - Throws: `DecodeError` if the body is invalid. The connection is then closed.
     func decode<Message: KafkaRequest>(_: Message.Type) throws(DecodeError) -> Message {
-        var reader = ByteReader(self.body)
-        reader.elementsLeft = self.elementsMax
+        var reader = ByteReader(untrusted: self.body, elementsMax: self.elementsMax)
         return try Message(from: &reader, version: self.apiVersion)
     }
 

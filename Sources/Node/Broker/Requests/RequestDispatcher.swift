@@ -80,7 +80,7 @@ package final class RequestDispatcher: FrameHandler {
     }
 
     private func dispatch(_ frame: ByteSlice, _ slot: ResponseSlot, _ connection: Connection) throws {
-        var reader = ByteReader(frame)
+        var reader = ByteReader(untrusted: frame)
         let key = try reader.readInt16()
         let version = try reader.readInt16()
         let isVersionQuery = key == APIKey.apiVersions.rawValue

@@ -47,7 +47,9 @@ package struct BearerServer: Sendable {
         let found = fields.split(separator: self.separator).filter { $0.starts(with: prefix) }
         guard found.count == 1 else { return nil }
         let parts = found[0].dropFirst(prefix.count).split(separator: UInt8(ascii: " "))
-        guard parts.count == 2, String(decoding: parts[0], as: UTF8.self).lowercased() == "bearer" else { return nil }
+        guard parts.count == 2, String(decoding: parts[0].prefix(16), as: UTF8.self).lowercased() == "bearer" else {
+            return nil
+        }
         return parts[1]
     }
 }

@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The messages of SCRAM (RFC 5802, section 7): attributes with one-letter names, separated by commas.
 enum ScramMessage {
     /// The maximum size of a client's message. User names and nonces are short.
@@ -18,7 +20,9 @@ enum ScramMessage {
 
         /// Returns nil if `bytes` are invalid or require channel binding, which is not supported.
         init?(_ bytes: [UInt8]) {
-            guard bytes.count <= ScramMessage.bytesMax else { return nil }
+            guard bytes.count <= ScramMessage.bytesMax, !String(decoding: bytes, as: UTF8.self).hasTooManyMarks else {
+                return nil
+            }
             let parts = ScramMessage.parts(of: bytes)
             guard parts.count >= 4, parts[0].elementsEqual([UInt8(ascii: "n")]) else { return nil }
             if !parts[1].isEmpty {
@@ -135,7 +139,7 @@ enum ScramMessage {
             }
             rest = rest.dropFirst(2)
         }
-        return String(validating: bytes, as: UTF8.self)
+        return bytes.count <= self.bytesMax ? String(validating: bytes, as: UTF8.self) : nil
     }
 
     /// Encodes `name` for a message.

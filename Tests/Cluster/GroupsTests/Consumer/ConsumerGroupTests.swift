@@ -284,4 +284,17 @@ struct ConsumerGroupTests {
             #expect(try harness.beat(request).errorCode == code)
         }
     }
+
+    @Test("A group has a limited number of regular expressions, and no very long member ids")
+    func inventedPatterns() throws {
+        let harness = GroupHarness()
+        let codes = try (0...100).map { number in
+            var request = GroupHarness.joinRequest(consumer: "m\(number)")
+            request.subscribedTopicRegex = ".*|\(number)"
+            return try harness.beat(request).errorCode
+        }
+        #expect(codes == Array(repeating: .noError, count: 100) + [.invalidRequest])
+        let long = GroupHarness.joinRequest(consumer: String(repeating: "m", count: 2000))
+        #expect(try harness.beat(long).errorCode == .invalidRequest)
+    }
 }

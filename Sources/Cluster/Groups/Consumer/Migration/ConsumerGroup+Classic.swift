@@ -139,12 +139,17 @@ extension ConsumerGroup {
         _ leaving: [LeaveGroupRequest.MemberIdentity], _ environment: inout ConsumerEnvironment, _ turn: inout Turn
     ) -> [LeaveGroupResponse.MemberResponse] {
         var gone: [String: ConsumerMember] = [:]
+        var goneInstances: Set<String?> = []
         let responses = leaving.map { identity in
             var response = LeaveGroupResponse.MemberResponse()
             response.memberId = identity.memberId
             response.groupInstanceId = identity.groupInstanceId
             do throws(GroupRefusal) {
                 let isNamedByInstance = identity.memberId.isEmpty
+                // A short instance id may stand for a long member id, which is looked up only once.
+                if isNamedByInstance, !goneInstances.insert(identity.groupInstanceId).inserted {
+                    throw GroupRefusal(.unknownMemberID)
+                }
                 let id = isNamedByInstance ? identity.groupInstanceId.flatMap { self.instances[$0] } : identity.memberId
                 let member = try self.anyMember(id ?? "", identity.groupInstanceId)
                 guard gone.updateValue(member, forKey: member.id) == nil else { throw GroupRefusal(.unknownMemberID) }
@@ -246,7 +251,7 @@ extension ClassicMember.SupportedProtocol {
 extension ByteSlice {
     /// The subscription in a member's metadata; nil if the metadata has another format.
     var subscription: ConsumerProtocolSubscription? {
-        var reader = ByteReader(self)
+        var reader = ByteReader(untrusted: self, elementsMax: 2 * SubscriptionCounts.namesMax)
         do throws(DecodeError) {
             let version = try reader.readInt16()
             guard version >= 0 else { return nil }
@@ -262,7 +267,7 @@ extension ByteSlice {
     /// The consumer assignment computed by a classic group leader; nil if it has another format.
     var consumerAssignment: ConsumerProtocolAssignment? {
         guard !self.isEmpty else { return ConsumerProtocolAssignment() }
-        var reader = ByteReader(self)
+        var reader = ByteReader(untrusted: self)
         do throws(DecodeError) {
             let version = try reader.readInt16()
             guard version >= 0 else { return nil }

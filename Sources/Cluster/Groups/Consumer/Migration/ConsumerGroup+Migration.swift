@@ -38,6 +38,10 @@ extension ConsumerGroup {
         guard classic.members.count <= configuration.consumerMemberCountMax else {
             throw Self.cannotUpgrade(classic, "the group size exceeds the consumer group maximum size")
         }
+        let size = classic.members.values.reduce(0) { size, member in
+            member.protocols.reduce(size + member.assignment.count) { $0 + $1.metadata.count }
+        }
+        guard size <= Self.upgradeBytesMax else { throw Self.cannotUpgrade(classic, "its metadata is too large") }
         var members: [ConsumerMember] = []
         for member in classic.members.values.sorted(by: { $0.id < $1.id }) {
             members.append(try ConsumerMember(member, of: classic, topics.image))
@@ -53,6 +57,9 @@ extension ConsumerGroup {
         for record in records { self.apply(record) }
         turn.records += records
     }
+
+    /// The conversion is one batch, which has 1 MiB by default. Each heartbeat would try a larger one again.
+    private static let upgradeBytesMax = 2 << 20
 
     private static func cannotUpgrade(_ group: ClassicGroup, _ reason: String) -> GroupRefusal {
         GroupRefusal(.groupIDNotFound, "Cannot upgrade classic group \(group.id) to consumer group because \(reason).")

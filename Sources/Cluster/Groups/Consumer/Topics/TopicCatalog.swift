@@ -72,6 +72,20 @@ struct SubscriptionCounts: Equatable, Sendable {
 
     /// Every change of a member works on all names of its group, and clients can invent them.
     static let namesMax = 50_000
+    /// Each regular expression is stored with all topics that it matches.
+    private static let patternsMax = 100
+
+    /// Throws if the subscriptions have grown beyond their limits.
+    func checkGrowth(from old: SubscriptionCounts) throws(GroupRefusal) {
+        guard self.names.count <= max(Self.namesMax, old.names.count),
+            self.patterns.count <= max(Self.patternsMax, old.patterns.count)
+        else {
+            throw GroupRefusal(
+                .invalidRequest,
+                "A group may subscribe to \(Self.namesMax) topic names and \(Self.patternsMax) regular expressions at most."
+            )
+        }
+    }
 
     mutating func add(_ member: ConsumerMember) {
         for name in member.metadata.subscribedTopicNames { self.names[name, default: 0] += 1 }
