@@ -53,7 +53,7 @@ enum CompactionStep: Sendable {
     /// The compaction continues. The step read and wrote this many bytes.
     case goesOn(bytes: Int, isBehind: Bool)
     case isFinished(CompactionFigures)
-    /// The log was closed or truncated meanwhile. This is not an error; the next compaction starts again.
+    /// The log was closed or truncated meanwhile, or is no longer compacted. This is not an error.
     case isOvertaken
 }
 
@@ -61,7 +61,7 @@ extension Partition {
     /// The dirty part of the log; nil if the topic is not compacted or the log has failed.
     func compactionNeed(time: Timestamp) throws(LogError) -> CompactionNeed? {
         try self.withState { (state) throws(LogError) in
-            guard state.log.configuration.cleanupPolicy.contains(.compact), !state.log.isFailed else { return nil }
+            guard state.log.isCompactable else { return nil }
             return try state.log.compactionNeed(lastStableOffset: state.lastStableOffset, now: time)
         }
     }
@@ -123,7 +123,8 @@ extension Partition {
             try replacement.synchronize()
         }
         guard progress.isFinished else {
-            let logEndOffset = self.withState { $0.log.logEndOffset }
+            let (isCurrent, logEndOffset) = self.withState { ($0.log.isCurrent(ticket), $0.log.logEndOffset) }
+            guard isCurrent else { return .isOvertaken }
             return .goesOn(bytes: progress.bytes, isBehind: pass.isBehind(logEndOffset: logEndOffset))
         }
         let endOffset = pass.endOffset

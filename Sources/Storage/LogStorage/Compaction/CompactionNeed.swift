@@ -57,7 +57,7 @@ package struct CompactionNeed: Hashable, Sendable {
         }
         guard configuration.compactionLagMaxMilliseconds != .max else { return }
         for segment in segments.dropLast()
-        where segment.endOffset > self.dirtyStart && segment.firstTimestamp > 0 && segment.firstTimestamp <= now {
+        where segment.endOffset > self.dirtyStart && segment.hasFirstTimestamp(before: now) {
             let delay = now - segment.firstTimestamp - configuration.compactionLagMaxMilliseconds
             self.delayMilliseconds = max(self.delayMilliseconds, delay)
         }

@@ -43,7 +43,7 @@ extension PartitionLog {
             // The oldest dirty record is usually in the first dirty segment. Checking others would cost a read each.
             if hasLagMax, isFirstDirty, index + 1 < self.segments.count, outline.endOffset > self.compactedEnd {
                 outline.firstTimestamp = try segment.timestampOfFirstBatch()
-                isFirstDirty = segment.size == 0
+                isFirstDirty = !outline.hasFirstTimestamp(before: now)
             }
             outlines.append(outline)
         }
@@ -63,7 +63,7 @@ extension PartitionLog {
         lastStableOffset: Offset, durableEnd: Offset, now: Timestamp
     ) throws(LogError) -> CompactionTicket? {
         let need = try self.compactionNeed(lastStableOffset: lastStableOffset, durableEnd: durableEnd, now: now)
-        guard need.dirtyBytes > 0, !self.isFailed else { return nil }
+        guard need.dirtyBytes > 0, self.isCompactable else { return nil }
         var segments: [ClosedSegment] = []
         for (index, segment) in self.segments.enumerated() where segment.baseOffset < need.endOffset {
             segments.append(ClosedSegment(segment, endOffset: self.endOffset(ofSegment: index)))
@@ -76,18 +76,21 @@ extension PartitionLog {
             cache: self.cache, changes: self.closedSegmentChanges, now: now)
     }
 
-    /// Whether the segments of a compaction are unchanged.
+    /// Whether the log may be compacted. A change of `cleanup.policy` also ends a running compaction.
+    package var isCompactable: Bool { !self.isFailed && self.configuration.cleanupPolicy.contains(.compact) }
+
+    /// Whether a compaction may go on: its segments are unchanged, and the log is still compacted.
     package func isCurrent(_ ticket: CompactionTicket) -> Bool {
-        !self.isFailed && ticket.changes == self.closedSegmentChanges
+        self.isCompactable && ticket.changes == self.closedSegmentChanges
     }
 
-    /// Replaces segments by their compacted version. Returns false and does nothing if the old segments have changed.
+    /// Replaces segments by their compacted version. Returns false and does nothing if the compaction is not current.
     ///
     /// When it returns, the files are renamed in the page cache; `SegmentReplacement.synchronize` makes this durable.
     /// After a crash at any point, the log has either the old segments or the new one: the new files are first renamed
     /// to `.swap`, then the old ones to `.deleted`, then the new ones to their final names.
     package func replace(_ replacement: SegmentReplacement) throws(LogError) -> Bool {
-        guard replacement.changes == self.closedSegmentChanges, !self.isFailed,
+        guard replacement.changes == self.closedSegmentChanges, self.isCompactable,
             let first = self.segments.firstIndex(where: { $0.log === replacement.sources.first })
         else { return false }
         let range = first..<first + replacement.sources.count

@@ -49,3 +49,8 @@ enum SegmentGrouping {
         return groups
     }
 }
+
+extension SegmentOutline {
+    /// Whether the age of the first batch is known. Old producers send no time, and the clocks of others are ahead.
+    func hasFirstTimestamp(before now: Timestamp) -> Bool { self.firstTimestamp > 0 && self.firstTimestamp <= now }
+}

@@ -118,7 +118,7 @@ extension PartitionLog {
         _ bytes: ByteSlice, leaderEpoch: LeaderEpoch? = nil, now: Timestamp
     ) throws(LogError) -> AppendResult {
         let startOffset = self.logStartOffset
-        let base = self.baseOfBatchAroundStart(bytes) ?? self.logEndOffset
+        let base = try self.baseOfBatchAroundStart(bytes) ?? self.logEndOffset
         let (count, lastGap) = try self.checkReplicated(bytes, from: base, leaderEpoch: leaderEpoch)
         if count > 0, base < self.logEndOffset { try self.truncateFully(startingAt: base, now: now) }
         let result = try self.append(replicated: bytes, count: count, lastGap: lastGap, now: now)
@@ -130,11 +130,16 @@ extension PartitionLog {
     ///
     /// DeleteRecords can put the leader's log start offset there, and a new replica begins at that offset. Its segment must
     /// begin with the whole batch, which blocks on the disk once.
-    private func baseOfBatchAroundStart(_ bytes: ByteSlice) -> Offset? {
-        guard self.segments.count == 1, self.active.size == 0, bytes.count >= RecordBatchHeader.size else { return nil }
-        let header = withExtendedLifetime(bytes) { RecordBatchHeader(reading: bytes.pointer) }
-        guard header.magic == RecordBatchHeader.currentMagic, header.baseOffset >= 0,
-            header.baseOffset < self.logEndOffset,
+    private func baseOfBatchAroundStart(_ bytes: ByteSlice) throws(LogError) -> Offset? {
+        guard self.segments.count == 1, self.active.size == 0, self.logEndOffset > 0 else { return nil }
+        let header: RecordBatchHeader?
+        do throws(RecordError) {
+            var scanner = LogEntryScanner(bytes)
+            header = try scanner.next()?.asBatch(scratch: CompressionScratch()).header
+        } catch {
+            throw LogError(.corruptBatch, "\(error)")
+        }
+        guard let header, header.baseOffset >= 0, header.baseOffset < self.logEndOffset,
             self.logEndOffset - header.baseOffset <= Int64(header.lastOffsetDelta)
         else { return nil }
         return header.baseOffset

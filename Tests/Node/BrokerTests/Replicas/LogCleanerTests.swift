@@ -161,4 +161,57 @@ import Testing
         #expect(try test.storedRecords(of: "deleted").isEmpty)
         #expect(try test.storedRecords(of: "kept").count == 30)
     }
+
+    /// A node that compacts 64 KiB every ten seconds, and topics with two closed segments of 200 kB with a single key.
+    private func startSlowly(
+        _ seed: UInt64, topics: [String], policy: String = "compact", threads: Int = 1
+    ) throws -> TestNode {
+        let test = try self.start(
+            seed,
+            [
+                "log.cleaner.io.max.bytes.per.second": "6500", "log.cleaner.io.buffer.size": "65536",
+                "log.cleaner.threads": "\(threads)", "log.initial.task.delay.ms": "0",
+                "log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "5000",
+            ])
+        for topic in topics {
+            #expect(
+                try test.createTopic(topic, ["cleanup.policy": policy, "internal.segment.bytes": "205000"]) == .noError)
+            try test.put((0..<41).map { _ in ("key", String(repeating: "x", count: 10_000)) }, to: topic)
+        }
+        return test
+    }
+
+    private func isRewriting(_ topic: String, _ test: TestNode) -> Bool {
+        test.disk.files(under: "/data/\(topic)-0").contains { $0.hasSuffix(".cleaned") }
+    }
+
+    @Test("a running compaction removes nothing more when the topic is no longer compacted")
+    func policyReverted() throws {
+        let test = try self.startSlowly(8, topics: ["table"])
+        #expect(test.machine.run(for: .seconds(200)) { self.isRewriting("table", test) })
+        #expect(try test.alterTopic("table", "cleanup.policy", to: "delete") == .noError)
+        _ = test.machine.run(for: .seconds(300)) { false }
+        #expect(try test.storedRecords(of: "table").count == 41)
+        #expect(!self.isRewriting("table", test))
+    }
+
+    @Test("with both policies, retention waits for a running compaction and applies after it")
+    func retentionAfterCompaction() throws {
+        let test = try self.startSlowly(9, topics: ["table"], policy: "compact,delete")
+        #expect(test.machine.run(for: .seconds(200)) { self.isRewriting("table", test) })
+        #expect(try test.alterTopic("table", "retention.ms", to: "1000") == .noError)
+        _ = test.machine.run(for: .seconds(5)) { false }
+        #expect(try test.storedRecords(of: "table").count == 41)
+        #expect(test.run(for: .seconds(300), until: "table", hasAtMost: 0))
+    }
+
+    @Test("each cleaner thread compacts another log", arguments: [1, 2])
+    func threads(count: Int) throws {
+        let test = try self.startSlowly(10, topics: ["a", "b"], threads: count)
+        let areBoth = test.machine.run(for: .seconds(400)) {
+            self.isRewriting("a", test) && self.isRewriting("b", test)
+        }
+        #expect(areBoth == (count == 2))
+        for topic in ["a", "b"] { #expect(test.run(for: .seconds(400), until: topic, hasAtMost: 2)) }
+    }
 }

@@ -139,12 +139,20 @@ final class TestNode: @unchecked Sendable {
 
     /// Changes the dynamic configuration of a broker, or the cluster default if no broker is given.
     func alterBroker(_ key: String, to value: String, broker: String = "") throws -> ErrorCode {
+        try self.alter(resourceType: 4, broker, key, to: value)
+    }
+
+    func alterTopic(_ topic: String, _ key: String, to value: String) throws -> ErrorCode {
+        try self.alter(resourceType: 2, topic, key, to: value)
+    }
+
+    private func alter(resourceType: Int8, _ name: String, _ key: String, to value: String) throws -> ErrorCode {
         var config = IncrementalAlterConfigsRequest.AlterableConfig()
         config.name = key
         config.value = value
         var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
-        resource.resourceType = 4
-        resource.resourceName = broker
+        resource.resourceType = resourceType
+        resource.resourceName = name
         resource.configs = [config]
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]

@@ -418,4 +418,20 @@ struct CompactionTests {
             #expect(try log.records().last == KeyedRecord(2, "c", "1"))
         }
     }
+
+    @Test(
+        "is overdue although its first dirty batch has no usable time",
+        arguments: [-1, 1_900_000_000_000] as [Timestamp])
+    func overdueAfterTimeless(first: Timestamp) throws {
+        let log = try Self.fixture().open()
+        // One batch in each segment.
+        log.configuration.segmentBytes = 100
+        log.configuration.compactionLagMaxMilliseconds = 1000
+        for writer in [BatchWriter(timestamp: first), BatchWriter(timestamp: 1_700_000_000_000)] {
+            _ = try log.appendAsLeader([try writer.batch([("a", "1")])], leaderEpoch: 0, now: 1_700_000_000_000)
+        }
+        try log.put(["a": "2"])
+        let need = try log.compactionNeed(lastStableOffset: 3, now: 1_700_000_003_000)
+        #expect(need.delayMilliseconds == 2000)
+    }
 }

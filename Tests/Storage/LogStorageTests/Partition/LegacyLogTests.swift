@@ -108,4 +108,18 @@ struct LegacyLogTests {
         let bytes = writer.finish()
         #expect(bytes.isEmpty)
     }
+
+    @Test("are compacted on a replica that started within a compressed message", arguments: [0, 1] as [Int8])
+    func startWithinMessage(magic: Int8) throws {
+        var fixture = try LogFixture(SimulatedFileSystem())
+        fixture.configuration.cleanupPolicy = .compact
+        let log = try fixture.open()
+        try log.truncateFully(startingAt: 45)
+        _ = try log.appendAsFollower(try self.messages(from: 40, magic: magic, codec: .gzip), now: fixture.now)
+        try log.put(["k9": "new"])
+        try log.endSegment()
+        #expect(try log.compact())
+        #expect(log.logStartOffset == 45)
+        #expect(try self.offsets(log, from: 45).suffix(5) == [45, 46, 47, 48, 50])
+    }
 }
