@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import Groups
 import KafkaPrimitives
 import KafkaProtocol
@@ -178,5 +179,39 @@ struct MigrationTests {
         harness.advance(.seconds(1))
         #expect(
             harness.synced(harness.sync("g", joined.memberId, generation: joined.generationId))?.errorCode == .noError)
+    }
+
+    @Test("A classic member with the longest generated id stays in its group after the conversion")
+    func longClientID() throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        let call = harness.join(Harness.joinRequest("g"), version: 3, clientID: String(repeating: "c", count: 5000))
+        harness.advance(.seconds(4))
+        let member = try #require(harness.joined(call)).memberId
+        #expect(member.utf8.count == 1037)
+        _ = harness.sync("g", member, generation: 1, assignments: [member: Self.assignment([0, 1, 2, 3]).array])
+        #expect(try harness.beat(Harness.joinRequest(consumer: "a")).errorCode == .noError)
+        #expect(try Self.rejoin(harness, member, owned: []).errorCode == .noError)
+    }
+
+    @Test(
+        "The size of a group that is converted depends on the largest batch of the offsets topic",
+        arguments: [(nil, ErrorCode.groupIDNotFound), ("8000000", .noError)] as [(String?, ErrorCode)])
+    func largeGroup(batchBytesMax: String?, code: ErrorCode) throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        var config = ConfigRecord()
+        (config.resourceType, config.resourceName) = (2, "__consumer_offsets")
+        (config.name, config.value) = ("max.message.bytes", batchBytesMax)
+        var image = harness.image
+        try image.apply(.config(config), at: 100, epoch: 0)
+        harness.publish(image)
+        var request = Harness.joinRequest("g", member: try harness.memberID("g"), protocols: ["range", "large"])
+        request.protocols[1].metadata = ByteSlice([UInt8](repeating: 0, count: 3 << 20))
+        _ = harness.join(request)
+        harness.advance(.seconds(4))
+        let assignments: KeyValuePairs = [request.memberId: Self.assignment([0, 1, 2, 3]).array]
+        #expect(harness.synced(harness.sync("g", request.memberId, generation: 1, assignments: assignments)) != nil)
+        #expect(try harness.beat(Harness.joinRequest(consumer: "a")).errorCode == code)
     }
 }

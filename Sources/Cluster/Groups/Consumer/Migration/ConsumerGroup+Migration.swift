@@ -41,7 +41,9 @@ extension ConsumerGroup {
         let size = classic.members.values.reduce(0) { size, member in
             member.protocols.reduce(size + member.assignment.count) { $0 + $1.metadata.count }
         }
-        guard size <= Self.upgradeBytesMax else { throw Self.cannotUpgrade(classic, "its metadata is too large") }
+        guard size / 2 <= Self.batchBytesMax(topics.image) else {
+            throw Self.cannotUpgrade(classic, "its metadata exceeds max.message.bytes of \(InternalTopic.offsets)")
+        }
         var members: [ConsumerMember] = []
         for member in classic.members.values.sorted(by: { $0.id < $1.id }) {
             members.append(try ConsumerMember(member, of: classic, topics.image))
@@ -58,8 +60,10 @@ extension ConsumerGroup {
         turn.records += records
     }
 
-    /// The conversion is one batch, which has 1 MiB by default. Each heartbeat would try a larger one again.
-    private static let upgradeBytesMax = 2 << 20
+    /// The conversion is one batch. Each heartbeat would try again to write one that is far too large.
+    private static func batchBytesMax(_ image: MetadataImage) -> Int {
+        image.configuration(of: .topic(InternalTopic.offsets))["max.message.bytes"].flatMap { Int($0) } ?? 1 << 20
+    }
 
     private static func cannotUpgrade(_ group: ClassicGroup, _ reason: String) -> GroupRefusal {
         GroupRefusal(.groupIDNotFound, "Cannot upgrade classic group \(group.id) to consumer group because \(reason).")
