@@ -1,6 +1,7 @@
 """A local cluster with three nodes, with and without TLS, for tests with real clients."""
 
 import collections
+import contextlib
 import functools
 import json
 import os
@@ -90,6 +91,18 @@ def alter_broker(cluster, name, value, node=None):
     with Wire(cluster.port + (node or 0)) as wire:
         [answer] = wire.ask(IncrementalAlterConfigsRequest, 1, resources=[resource], validate_only=False).responses
     assert answer.error_code == 0, answer
+
+
+@contextlib.contextmanager
+def paused(process):
+    """Stops a child process for the duration of the block."""
+    process.send_signal(signal.SIGSTOP)
+    try:
+        # On a busy machine, its threads keep running for a while after the signal was sent.
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
 
 
 def is_listening(port):
@@ -224,6 +237,21 @@ class Cluster:
         """The broker ids in a Metadata response."""
         listing = subprocess.run(["kcat", "-b", self.plain, "-L", "-J", "-m", "5"], capture_output=True, text=True)
         return {broker["id"] for broker in json.loads(listing.stdout)["brokers"]} if listing.stdout else set()
+
+    def await_topic(self, name):
+        """Waits until every node knows a topic that was just created."""
+        for node in self.processes:
+            wait_until(lambda: knows_topic(self.port + node, name), 20, f"broker {node} knows {name}")
+
+    def is_in_sync(self, topic):
+        """Whether every node knows that all replicas of a topic are in sync. After `start`, that may take a moment."""
+        wanted = MetadataRequest.MetadataRequestTopic(name=topic)
+        for node in self.processes:
+            with Wire(self.port + node) as wire:
+                [answer] = wire.ask(MetadataRequest, 9, topics=[wanted], allow_auto_topic_creation=False).topics
+            if answer.error_code or any(len(one.isr_nodes) < len(one.replica_nodes) for one in answer.partitions):
+                return False
+        return True
 
     def kill(self, node):
         self.processes[node].send_signal(signal.SIGKILL)

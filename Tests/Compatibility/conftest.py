@@ -36,7 +36,11 @@ def cluster(apus, request):
     """A cluster that all tests share. If a test fails, its directory is kept, and the output contains its path."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-compatibility-"))
     print(f"cluster in {folder}")
-    cluster = Cluster(apus, folder, free_port())
+    cluster = Cluster(apus, folder, free_port(), extra=[
+        # Leaders must not move back during a later test because an earlier one has restarted a node.
+        "leader.imbalance.check.interval.seconds=86400",
+        # On a busy machine, the markers of a transaction take longer than the default of 100 ms.
+        "add.partitions.to.txn.retry.backoff.max.ms=5000"])
     cluster.start()
     yield cluster
     codes = cluster.stop()

@@ -60,9 +60,15 @@ def resident_bytes(cluster):
     return int(status.split("VmRSS:")[1].split()[0]) * 1024
 
 
+def is_any_readable(connections, seconds=0):
+    poll = select.poll()
+    for connection in connections:
+        poll.register(connection, select.POLLIN)
+    return bool(poll.poll(seconds * 1000))
+
+
 def is_closed(connection):
-    readable, _, _ = select.select([connection], [], [], 0)
-    if not readable:
+    if not is_any_readable([connection]):
         return False
     try:
         return connection.recv(65536) == b""
@@ -110,7 +116,7 @@ def test_silent_and_slow_clients_lose_their_connections_in_time(secured):
             position += 1
             longest = max(longest, seconds_to_serve(secured))
             # A closed connection is readable.
-            assert select.select(silent, [], [], 0.1)[0] == []
+            assert not is_any_readable(silent, 0.1)
         assert position < len(hello), "the slow clients do not finish their handshake"
         assert longest < 2, "another client is served at once"
         # A connection takes about 10 KB.
@@ -163,11 +169,10 @@ def test_guessing_passwords_is_slow_and_does_not_delay_others(secured):
         # The next guess is in the same packet. It must not be processed.
         request = struct.pack(">hhih", 36, 1, 9, -1) + struct.pack(">i", len(token)) + token
         right = struct.pack(">hhih", 36, 1, 10, -1) + struct.pack(">i", len(plain("alice"))) + plain("alice")
+        last = time.monotonic()
         raw.socket.sendall(struct.pack(">i", len(request)) + request + struct.pack(">i", len(right)) + right)
         guessing.append(raw)
-    last = time.monotonic()
-    if last - begin < 0.5:
-        assert not any(is_closed(raw.socket) for raw in guessing)
+    assert not is_any_readable([raw.socket for raw in guessing]) or time.monotonic() - begin >= 0.5
     assert seconds_to_serve(secured) < 2
     for raw in guessing:
         answer = raw.receive()

@@ -199,8 +199,12 @@ def test_configs_that_are_refused(node, kind, name, configs, error):
 
 def test_a_node_reads_its_snapshot_of_large_records(node, tmp_path):
     def largest_snapshot():
-        return max((entry.stat().st_size for entry in os.scandir(tmp_path / "data" / "__cluster_metadata-0")
-                    if entry.name.endswith(".checkpoint")), default=0)
+        try:
+            return max((entry.stat().st_size for entry in os.scandir(tmp_path / "data" / "__cluster_metadata-0")
+                        if entry.name.endswith(".checkpoint")), default=0)
+        except FileNotFoundError:
+            # The node has just deleted an older one.
+            return 0
 
     for first in range(0, 1100, 50):
         acls = [b"\2" + text(f"{number}{LONG}") + b"\3" + text("User:" + LONG) + text(LONG) + b"\3\3"

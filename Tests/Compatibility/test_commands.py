@@ -25,6 +25,7 @@ def settings(cluster, tmp_path):
 def test_everything_over_tls_by_a_file_of_settings(cluster, settings):
     topic, to = f"tls-{uuid.uuid4().hex[:8]}", ["--bootstrap-server", cluster.tls, "--command-config", settings]
     apus(cluster, "topics", "create", "--topic", topic, "--partitions", "2", *to)
+    cluster.await_topic(topic)
     assert topic in apus(cluster, "topics", "list", *to)
     lines = [f"record {number}" for number in range(500)]
     apus(cluster, "produce", "--topic", topic, *to, input="\n".join(lines) + "\n")

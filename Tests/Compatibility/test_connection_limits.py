@@ -37,7 +37,7 @@ def quotas(cluster, apus):
 def test_connections_above_the_rate_of_an_address_are_rejected_and_others_are_not(cluster, quotas):
     address = "127.0.0.9"
     quotas("set", "--ip", address, "connection_creation_rate=1")
-    assert address in quotas("list")
+    wait_until(lambda: address in quotas("list"), 10, "the quota is listed")
 
     def too_fast():
         served, connection, _ = answers(cluster.port, address)

@@ -3,7 +3,6 @@
 import asyncio
 import json
 import re
-import signal
 import subprocess
 import time
 import uuid
@@ -13,7 +12,7 @@ from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, KafkaError, 
 from confluent_kafka.admin import AdminClient
 from kafka.protocol.consumer import OffsetCommitRequest, OffsetFetchRequest
 
-from cluster import KAFKA, kafka_tool, wait_until
+from cluster import KAFKA, kafka_tool, paused, wait_until
 from test_clients import new_topic
 from wire import Wire
 
@@ -158,6 +157,8 @@ def test_a_commit_that_times_out_may_be_stored_later(cluster):
     consumer = make_consumer(cluster, group)
     consumer.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
     consumer.close()
+    # A commit waits only for in-sync replicas, and an earlier test may have restarted a node.
+    wait_until(lambda: cluster.is_in_sync("__consumer_offsets"), 30, "all replicas are in sync")
     admin = AdminClient({"bootstrap.servers": cluster.plain})
     coordinator = admin.describe_consumer_groups([group])[group].result(20).coordinator.id
     entry = OffsetCommitRequest.OffsetCommitRequestTopic
@@ -167,15 +168,11 @@ def test_a_commit_that_times_out_may_be_stored_later(cluster):
     def commit():
         with Wire(cluster.port + coordinator) as wire:
             return wire.ask(OffsetCommitRequest, 7, group_id=group, topics=topics).topics[0].partitions[0].error_code
-    follower = cluster.processes[(coordinator + 1) % 3]
-    follower.send_signal(signal.SIGSTOP)
-    try:
+    with paused(cluster.processes[(coordinator + 1) % 3]):
         began = time.monotonic()
         assert commit() == KafkaError.COORDINATOR_NOT_AVAILABLE
         # offsets.commit.timeout.ms
         assert time.monotonic() - began > 4.9
-    finally:
-        follower.send_signal(signal.SIGCONT)
     wait_until(lambda: committed(cluster, group, topic) == {0: 2}, 20, "the commit is replicated")
 
 
@@ -290,9 +287,10 @@ def test_the_groups_command(cluster, apus):
     assert lags() == {0: (6, 5, False), 1: (6, 5, False), 2: (10, 1, False)}
     run("delete-offsets", "--group", group, "--topic", f"{topic}:2")
     assert set(lags()) == {0, 1}
+    wait_until(lambda: cluster.is_in_sync("__consumer_offsets"), 30, "all replicas are in sync")
     run("delete", "--group", group)
     run("describe", "--group", group, code=1)
-    # The last record of the group is its tombstone.
+    # The last record of the group is its tombstone, which all in-sync replicas have.
     logs = map(str, (cluster.folder / "0" / "data").glob("__consumer_offsets-*/*.log"))
     dump = subprocess.run([apus, "dump-log", "--json", "--records", *logs], capture_output=True, text=True).stdout
     stored = [entry for entry in map(json.loads, dump.splitlines())

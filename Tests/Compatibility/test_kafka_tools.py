@@ -17,12 +17,12 @@ def topic(cluster):
     out = kafka_tool("topics", "--bootstrap-server", cluster.plain, "--create", "--topic", name, "--partitions", "3",
                      "--replication-factor", "3", "--config", "retention.ms=3600000")
     assert out.strip() == f"Created topic {name}."
+    cluster.await_topic(name)
     return name
 
 
 def test_topics(cluster, topic):
-    wait_until(lambda: topic in kafka_tool("topics", "--bootstrap-server", cluster.plain, "--list").split(), 30,
-               "every broker lists it")
+    assert topic in kafka_tool("topics", "--bootstrap-server", cluster.plain, "--list").split()
     out = kafka_tool("topics", "--bootstrap-server", cluster.plain, "--describe", "--topic", topic)
     assert "PartitionCount: 3" in out and "ReplicationFactor: 3" in out
     assert "min.insync.replicas=2" in out and "retention.ms=3600000" in out
@@ -36,7 +36,7 @@ def test_configs(cluster, topic):
     base = ["--bootstrap-server", cluster.plain, "--entity-type", "topics", "--entity-name", topic]
     out = kafka_tool("configs", *base, "--alter", "--add-config", "max.message.bytes=2000000")
     assert out.strip() == f"Completed updating config for topic {topic}."
-    out = kafka_tool("configs", *base, "--describe")
+    out = wait_until(lambda: "=2000000" in (text := kafka_tool("configs", *base, "--describe")) and text, 10, "it is set")
     assert "max.message.bytes=2000000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:max.message.bytes=2000000" in out
     assert "DEFAULT_CONFIG:message.max.bytes=1048588}" in out
     kafka_tool("configs", *base, "--alter", "--delete-config", "max.message.bytes")

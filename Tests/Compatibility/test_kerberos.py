@@ -3,7 +3,6 @@
 import os
 import pathlib
 import shutil
-import signal
 import struct
 import subprocess
 import tempfile
@@ -13,7 +12,7 @@ import urllib.request
 import pytest
 
 import kerberos
-from cluster import KAFKA, free_port, kafka_tool, wait_until
+from cluster import KAFKA, free_port, kafka_tool, paused, wait_until
 from secured import SecuredCluster
 from test_logins import Raw
 
@@ -161,8 +160,7 @@ def test_nodes_renew_their_logins(kerberized):
 
 def test_a_kdc_that_does_not_respond_delays_only_new_logins_of_nodes(kerberized, realm):
     kerberized.kill(2)
-    realm.process.send_signal(signal.SIGSTOP)
-    try:
+    with paused(realm.process):
         log = open(kerberized.folder / "2" / "server.log", "ab")
         kerberized.processes[2] = subprocess.Popen(
             [kerberized.program, "server", kerberized.folder / "2" / "server.properties"], stdout=log, stderr=log)
@@ -172,6 +170,4 @@ def test_a_kdc_that_does_not_respond_delays_only_new_logins_of_nodes(kerberized,
             log_in(raw)
             raw.send(METADATA)
             assert raw.receive() is not None and time.monotonic() - begin < 2
-    finally:
-        realm.process.send_signal(signal.SIGCONT)
     wait_until(lambda: kerberized.known_brokers() == {0, 1, 2}, 60, "the node joins when the KDC responds")

@@ -25,11 +25,11 @@ def admin(cluster):
 
 
 @pytest.fixture
-def topic(admin):
+def topic(cluster, admin):
     """A topic with the replicas of its two partitions on brokers 0 and 1."""
     name = f"moving-{uuid.uuid4().hex[:8]}"
     admin.create_topics({name: {"assignments": {0: [0, 1], 1: [1, 0]}, "configs": {"min.insync.replicas": "1"}}})
-    admin.wait_for_topics([name])
+    cluster.await_topic(name)
     yield name
     admin.delete_topics([name])
 
@@ -136,8 +136,12 @@ def test_kafkas_tools_move_replicas_and_show_log_directories(cluster, admin, top
     assert f"Successfully started partition reassignment for {topic}-0" in out
     wait_until(lambda: f"Reassignment of partition {topic}-0 is completed." in kafka_tool(
         "reassign-partitions", *base, "--verify"), 20, "the tool says that it is done")
-    out = kafka_tool("log-dirs", "--bootstrap-server", cluster.plain, "--describe", "--topic-list", topic)
-    brokers = json.loads(out.splitlines()[-1])["brokers"]
-    held = {broker["broker"]: {partition["partition"] for directory in broker["logDirs"]
-                               for partition in directory["partitions"]} for broker in brokers}
-    assert held == {0: {f"{topic}-1"}, 1: {f"{topic}-0", f"{topic}-1"}, 2: {f"{topic}-0"}}
+
+    def held():
+        out = kafka_tool("log-dirs", "--bootstrap-server", cluster.plain, "--describe", "--topic-list", topic)
+        brokers = json.loads(out.splitlines()[-1])["brokers"]
+        return {broker["broker"]: {partition["partition"] for directory in broker["logDirs"]
+                                   for partition in directory["partitions"]} for broker in brokers}
+
+    expected = {0: {f"{topic}-1"}, 1: {f"{topic}-0", f"{topic}-1"}, 2: {f"{topic}-0"}}
+    wait_until(lambda: held() == expected, 10, "only the new replicas have the partition")

@@ -3,6 +3,7 @@
 import os
 import shutil
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -59,15 +60,18 @@ def test_folders_that_nobody_knows_are_put_aside_and_removed_later(cluster):
         shutil.copytree(data / f"{name}-0", data / f"{stranger}-0")
     (data / "foreign-0" / "partition.metadata").write_text("version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAZw\n")
     os.remove(data / "nameless-0" / "partition.metadata")
-    cluster.start(2)
 
     def aside(stranger):
         return list(data.glob(f"{stranger}-0.*-stray"))
 
-    for stranger in ("foreign", "nameless"):
-        [folder] = wait_until(lambda: aside(stranger), 4, f"{stranger} is put aside")
-        assert (folder / "00000000000000000000.log").stat().st_size > 0
-        assert not (data / f"{stranger}-0").exists()
+    # The folders may be removed before the node has finished starting.
+    with ThreadPoolExecutor() as pool:
+        started = pool.submit(cluster.start, 2)
+        for stranger in ("foreign", "nameless"):
+            [folder] = wait_until(lambda: aside(stranger), 20, f"{stranger} is put aside")
+            assert (folder / "00000000000000000000.log").stat().st_size > 0
+            assert not (data / f"{stranger}-0").exists()
+        started.result()
     for stranger in ("foreign", "nameless"):
         wait_until(lambda: not aside(stranger), 20, f"{stranger} is removed")
     assert consume(cluster.plain, name, 1) == [b"kept"]

@@ -20,7 +20,8 @@ from secured import SecuredCluster
 from test_logins import Raw, plain
 
 HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
-SESSION = 3
+# Clients renew their login after 85 to 95 % of the session. A busy machine needs what is left.
+SESSION = 8
 
 
 def encode(data):
@@ -133,7 +134,7 @@ def test_past_the_end_of_a_session_only_a_renewal_is_served(sessions):
 def test_clients_and_nodes_renew_their_logins(sessions):
     """During more than two sessions no connection is closed, neither of the Java client nor between nodes."""
     out = kafka_tool("producer-perf-test", "--topic", "sessions", "--num-records", "2000", "--record-size", "10",
-                     "--throughput", "200", "--producer-props", f"bootstrap.servers={sessions.plain}", "acks=all",
+                     "--throughput", "100", "--producer-props", f"bootstrap.servers={sessions.plain}", "acks=all",
                      "retries=0", "--command-config", sessions.client_file("admin"))
     assert "2000 records sent" in out and "Exception" not in out
     for node in range(3):

@@ -476,6 +476,6 @@ def test_crashes(apus, tmp_path):
         cluster.start(lonely)
         wait_until(lambda: client.latest() == 3, 30, "the marker is written after all")
         client.epoch = 1
-        assert client.produce(b"c") == NONE, "and the next transaction may begin"
+        assert client.produce(b"c", passing=PASSING) == NONE, "and the next transaction may begin"
     finally:
         cluster.stop()

@@ -145,17 +145,18 @@ def test_a_consumer_in_another_zone_reads_a_record_soon_although_no_other_follow
                          "enable.auto.commit": False, "fetch.wait.max.ms": 5000})
     consumer.assign([TopicPartition(topic, 0, 0)])
     producer = Producer({"bootstrap.servers": zoned.plain, "acks": "all", "linger.ms": 0})
-    delays = []
-    for index in range(9):
+
+    def delay():
         start = time.monotonic()
         producer.produce(topic, b"record", partition=0)
         producer.flush(10)
         message = consumer.poll(10)
         assert message is not None and message.error() is None
-        delays.append(time.monotonic() - start)
-    consumer.close()
+        return time.monotonic() - start
+
     # The first fetches wait until the consumer uses the follower. A follower's fetch waits 500 ms by default.
-    assert sorted(delays)[4] < 0.15, delays
+    wait_until(lambda: sorted(delay() for _ in range(9))[4] < 0.15, 10, "most records arrive within 150 ms")
+    consumer.close()
 
 
 def test_bytes_are_counted_by_zone_also_for_followers_and_readers_from_elsewhere(zoned, admin):
