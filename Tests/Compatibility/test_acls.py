@@ -3,8 +3,10 @@
 import pathlib
 import shlex
 import shutil
+import ssl
 import subprocess
 import tempfile
+import uuid
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
@@ -14,6 +16,7 @@ from confluent_kafka.admin import (
 
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
 from test_certificates import certificate, log, settings
+from wire import MetadataRequest, Wire
 
 
 @pytest.fixture(scope="module")
@@ -93,6 +96,19 @@ def test_denials_are_logged_with_who_what_and_why(cluster, admin):
                and "api=" in line and "rule=" in line for line in lines), lines[:5]
 
 
+def await_acls(cluster, admin):
+    """Waits until every broker has applied all earlier changes: a broker that knows a newer topic also knows them."""
+    name = f"after-{uuid.uuid4().hex[:8]}"
+    create_topic(admin, NewTopic(name, 1, 3))
+    context = ssl.create_default_context(cafile=cluster.authority)
+    context.load_cert_chain(cluster.folder / "admin.pem")
+    for node in range(3):
+        with Wire(cluster.port + 50 + node) as wire:
+            wire.socket = context.wrap_socket(wire.socket, server_hostname="localhost")
+            wait_until(lambda: name in [topic.name for topic in wire.ask(MetadataRequest, 9, topics=None).topics], 10,
+                       f"broker {node} knows {name}")
+
+
 def changes(cluster):
     """The principal, API, resources, outcome and rule of each logged change."""
     lines = [line for node in range(3) for line in log(cluster, node).splitlines() if " resources=" in line]
@@ -124,7 +140,7 @@ def test_changes_are_logged_with_the_deciding_rule(cluster, admin, apus):
     rule = run("admin", "acls", "explain", "User:CN=alice", "delete", "topic:audited").strip().removeprefix("allowed: ")
     logged = changes(cluster)
     for change in [
-        ("User:CN=admin", "CreateAcls", "acl:TOPIC:audited:User:CN=alice", "succeeded", "super user"),
+        ("User:CN=admin", "CreateAcls", "acl:ALLOW ALL to User:CN=alice from * on TOPIC:LITERAL:audited", "succeeded", "super user"),
         ("User:CN=admin", "CreateTopics", "topic:audited", "succeeded", "super user"),
         ("User:CN=alice", "DeleteRecords", "topic:audited", "succeeded", rule),
         ("User:CN=admin", "OffsetDelete", "group:audit,topic:audited", "succeeded", "super user"),
@@ -138,8 +154,11 @@ def test_changes_are_logged_with_the_deciding_rule(cluster, admin, apus):
 def test_a_change_cannot_hide_behind_failures(cluster, admin):
     create_topic(admin, NewTopic("hidden", 1, 3))
     admin.delete_topics([f"decoy-{number:0240}" for number in range(20)] + ["hidden"])["hidden"].result(20)
-    assert [outcome for _, api, resources, outcome, _ in changes(cluster) if api == "DeleteTopics" and "topic:hidden" in resources] == [
-        "succeeded,UNKNOWN_TOPIC_OR_PARTITION"]
+    logged = [(resources, outcome) for _, api, resources, outcome, _ in changes(cluster)
+              if api == "DeleteTopics" and ("topic:hidden" in resources or "topic:decoy" in resources)]
+    # The failures take a single line.
+    assert [(resources.rsplit(",")[-1], outcome) for resources, outcome in logged] == [
+        ("topic:hidden", "succeeded"), ("and 15 more", "UNKNOWN_TOPIC_OR_PARTITION")]
 
 
 def test_a_subject_is_written_as_in_java(cluster, admin):
@@ -182,9 +201,11 @@ def test_kafka_s_own_tool_manages_acls(cluster, admin):
     rule = ["--deny-principal", "User:eve", "--operation", "Read", "--topic", "orders-", "--resource-pattern-type",
             "prefixed"]
     assert "Adding ACLs" in kafka_tool("acls", *reach, "--add", *rule)
+    await_acls(cluster, admin)
     listed = kafka_tool("acls", *reach, "--list", "--topic", "orders-eu", "--resource-pattern-type", "match")
     assert "(principal=User:eve, host=*, operation=READ, permissionType=DENY)" in listed
     kafka_tool("acls", *reach, "--remove", "--force", *rule)
+    await_acls(cluster, admin)
     assert "User:eve" not in kafka_tool("acls", *reach, "--list")
 
 
@@ -196,6 +217,7 @@ def test_our_tool_manages_and_explains_acls(cluster, admin, apus):
         return subprocess.run([apus, "acls", *arguments, *reach], check=True, capture_output=True, text=True).stdout
 
     acls("add", "--allow-principal", "User:carol", "--producer", "--topic", "returns")
+    await_acls(cluster, admin)
     assert acls("list", "--principal", "User:carol").count("User:carol") == 3
     assert acls("explain", "User:carol", "write", "topic:returns").startswith("allowed: ACL: ALLOW WRITE to User:carol")
     assert acls("explain", "User:carol", "read", "topic:returns") == "denied: no ACL allows it\n"
@@ -203,6 +225,7 @@ def test_our_tool_manages_and_explains_acls(cluster, admin, apus):
     configured = ["--server-config", str(cluster.folder / "0" / "server.properties")]
     assert acls("explain", "User:CN=admin", "read", "topic:returns", *configured) == "allowed: super user\n"
     assert acls("remove", "--topic", "returns").count("Removed: ") == 3
+    await_acls(cluster, admin)
     assert "User:carol" not in acls("list")
 
 

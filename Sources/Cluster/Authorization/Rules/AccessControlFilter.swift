@@ -55,6 +55,17 @@ package struct AccessControlFilter: Hashable, Sendable {
     }
 }
 
+extension AccessControlFilter: CustomStringConvertible {
+    /// Like an ACL, with `ANY` for the names that are not restricted.
+    package var description: String {
+        AccessControlEntry(
+            resourceType: self.resourceType, resourceName: self.resourceName ?? "ANY", patternType: self.patternType,
+            principal: self.principal ?? "ANY", host: self.host ?? "ANY", operation: self.operation,
+            permission: self.permission
+        ).description
+    }
+}
+
 // Names are compared like in authorization, byte by byte.
 extension AccessControlFilter {
     package static func == (lhs: AccessControlFilter, rhs: AccessControlFilter) -> Bool {

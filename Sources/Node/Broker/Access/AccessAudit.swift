@@ -54,19 +54,16 @@ final class AccessAudit: Sendable {
     }
 
     /// Logs that a request to change the cluster succeeded or failed.
-    func note(_ change: ClusterChangeSummary, errors: [ErrorCode], by caller: CallerIdentity, api: APIKey) {
-        guard !change.isEmpty, self.log.isEnabled(.info) else { return }
-        let failures = Set(errors).filter { $0 != .noError }.map { "\($0)" }.sorted()
-        let hasSuccess = errors.contains(.noError)
-        let limit = hasSuccess ? self.changes : self.failedChanges
+    func note(_ outcome: ChangeOutcome, rules: String, by caller: CallerIdentity, api: APIKey) {
+        guard self.log.isEnabled(.info) else { return }
+        let limit = outcome.hasSuccess ? self.changes : self.failedChanges
         guard let suppressed = limit.admit(now: self.clock.monotonic) else { return }
-        let outcome = ((hasSuccess ? ["succeeded"] : []) + failures).joined(separator: ",")
-        for (index, subjects) in change.lines(isComplete: hasSuccess).enumerated() {
+        let lines = ClusterChangeSummary.lines(of: outcome.subjects, isComplete: outcome.hasSuccess)
+        for (index, subjects) in lines.enumerated() {
             var fields: LogFields = [
                 "principal": LogValue(caller.subject.principal), "address": LogValue(caller.subject.host),
                 "api": LogValue(api), "resources": LogValue(subjects),
-                "outcome": LogValue(outcome.isEmpty ? "unchanged" : outcome),
-                "rule": LogValue(change.rules),
+                "outcome": LogValue(outcome.text), "rule": LogValue(rules),
             ]
             if index == 0 { fields.add(omitted: suppressed, as: "changes_left_out") }
             self.log.log(.info, "change", fields)

@@ -88,8 +88,8 @@ package final class AccessControl: Sendable {
     }
 
     /// Logs the outcome of a request to change the cluster.
-    func noteChange(_ change: ClusterChangeSummary, errors: [ErrorCode], by caller: CallerIdentity, api: APIKey) {
-        self.audit.note(change, errors: errors, by: caller, api: api)
+    func noteChange(_ outcome: ChangeOutcome, rules: String, by caller: CallerIdentity, api: APIKey) {
+        self.audit.note(outcome, rules: rules, by: caller, api: api)
     }
 
     /// All operations that `caller` is allowed on a resource.

@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
 import ClusterMetadata
+import Controller
 import KafkaProtocol
 
 /// A request for an administrative change of the cluster, which is logged with its result.
@@ -8,14 +9,6 @@ protocol ClusterChange {
     /// The changed resources, such as `topic:orders`. Empty if the request only validates. Never contains secrets.
     var subjects: [String] { get }
 }
-
-/// A response whose first error code belongs to the whole request. That it is none does not mean that anything changed.
-private protocol SummarizedResponse {}
-
-extension OffsetDeleteResponse: SummarizedResponse {}
-extension ElectLeadersResponse: SummarizedResponse {}
-extension AlterPartitionReassignmentsResponse: SummarizedResponse {}
-extension UpdateFeaturesResponse: SummarizedResponse {}
 
 /// What is logged about one such request, without its outcome.
 struct ClusterChangeSummary: Sendable {
@@ -27,7 +20,7 @@ struct ClusterChangeSummary: Sendable {
     private static let subjectBytesMax = 512
 
     /// The changed resources; empty if the request changes nothing.
-    private let subjects: [String]
+    let subjects: [String]
     /// The rules that allowed or denied the change.
     let rules: String
 
@@ -36,14 +29,11 @@ struct ClusterChangeSummary: Sendable {
         self.rules = rules
     }
 
-    var isEmpty: Bool { self.subjects.isEmpty }
-
-    /// The resources of each line. A request that changed something names all of them, so that it cannot hide one behind
-    /// others.
-    func lines(isComplete: Bool) -> [String] {
+    /// The resources of each line. Changed resources are all named, so that a request cannot hide one behind others.
+    static func lines(of subjects: [String], isComplete: Bool) -> [String] {
         var lines: [String] = []
         var room = 0
-        for (index, subject) in self.subjects.enumerated() {
+        for (index, subject) in subjects.enumerated() {
             let text = String(decoding: subject.utf8.prefix(Self.subjectBytesMax), as: UTF8.self)
             let size = text.utf8.reduce(1) { $0 + Self.escapedSizeMax(of: $1) }
             if size <= room {
@@ -52,7 +42,7 @@ struct ClusterChangeSummary: Sendable {
                 lines.append(text)
                 room = Self.lineBytesMax
             } else {
-                return ["\(lines[0]),and \(self.subjects.count - index) more"]
+                return ["\(lines[0]),and \(subjects.count - index) more"]
             }
             room -= size
         }
@@ -75,12 +65,13 @@ extension Request {
         ClusterChangeSummary(message.subjects, rules: self.rules(deciding: message))
     }
 
-    /// Logs a change with the error codes of its response.
+    /// Logs a change with the outcomes in its response.
     func note(_ change: ClusterChangeSummary, response: some KafkaResponse) {
-        var errors: [ErrorCode] = []
-        response.reportErrors { errors.append($0) }
-        if response is any SummarizedResponse, errors.count > 1, errors.first == .noError { errors.removeFirst() }
-        self.caller.identity.access.noteChange(change, errors: errors, by: self.caller.identity, api: self.apiKey)
+        guard !change.subjects.isEmpty else { return }
+        for outcome in ChangeOutcome.all(of: change.subjects, in: response) {
+            self.caller.identity.access.noteChange(
+                outcome, rules: change.rules, by: self.caller.identity, api: self.apiKey)
+        }
     }
 }
 
@@ -123,7 +114,7 @@ extension IncrementalAlterConfigsRequest: ClusterChange {
 }
 
 extension ConfigResource {
-    fileprivate static func text(_ type: Int8, _ name: String) -> String {
+    static func text(_ type: Int8, _ name: String) -> String {
         let kind =
             switch Kind(rawValue: type) {
             case .topic: "topic"
@@ -155,16 +146,13 @@ extension UnregisterBrokerRequest: ClusterChange {
 
 extension CreateAclsRequest: ClusterChange {
     var subjects: [String] {
-        self.creations.map { "acl:\(ResourceType(rawValue: $0.resourceType)):\($0.resourceName):\($0.principal)" }
+        self.creations.map { "acl:\(AccessControlEntry($0))" }
     }
 }
 
 extension DeleteAclsRequest: ClusterChange {
     var subjects: [String] {
-        self.filters.map {
-            "acl:\(ResourceType(rawValue: $0.resourceTypeFilter)):\($0.resourceNameFilter ?? "*"):"
-                + ($0.principalFilter ?? "*")
-        }
+        self.filters.map { "acl:\(AccessControlFilter($0))" }
     }
 }
 
