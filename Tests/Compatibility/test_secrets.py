@@ -36,12 +36,12 @@ def encodings(secret):
 @pytest.fixture(scope="module")
 def cluster(apus, request):
     folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-secrets-"))
-    cluster = SecuredCluster(apus, folder, free_port(), nodes="SCRAM-SHA-512", extra=[
+    cluster = SecuredCluster(apus, folder, free_port(), nodes="SCRAM-SHA-256", extra=[
         AUTHORIZER, "super.users=User:admin", f"delegation.token.secret.key={TOKENS}",
         f"listener.name.sasl_ssl.ssl.keystore.location={folder}/node.p12", "listener.name.sasl_ssl.ssl.keystore.type=PKCS12",
         f"listener.name.sasl_ssl.ssl.keystore.password={STORE}", f"listener.name.sasl_ssl.ssl.key.password={STORE}",
         f"unknown.password={LISTENER}", f"listener.name.unknown.sasl.jaas.config={LISTENER}"],
-        scram=[f"SCRAM-SHA-512=[name=admin,password={SECRETS['admin']}]"])
+        scram=[f"SCRAM-SHA-{bits}=[name=admin,password={SECRETS['admin']}]" for bits in (256, 512)])
     cluster.options = ["--log-level", "trace"]
     subprocess.run(["openssl", "pkcs12", "-export", "-in", "node.pem", "-out", "node.p12", "-passout", f"pass:{STORE}"],
                    check=True, capture_output=True, cwd=folder)

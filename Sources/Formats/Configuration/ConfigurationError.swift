@@ -4,6 +4,7 @@ package struct ConfigurationError: Error, Equatable, Sendable, CustomStringConve
         case malformedOverride
         case malformedEscape
         case fileTooLarge
+        case unreadableFile
         /// A required key is missing.
         case missingKey
         /// A value has the wrong type or is not allowed.

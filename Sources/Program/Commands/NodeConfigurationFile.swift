@@ -1,7 +1,5 @@
 package import CommandLineArguments
 package import Configuration
-import FileSystem
-import KafkaPrimitives
 
 /// Reads the `server.properties` of a node for commands.
 package enum NodeConfigurationFile {
@@ -11,30 +9,11 @@ package enum NodeConfigurationFile {
     package static func load(
         _ path: String, overrides: [String] = [], terminal: Terminal
     ) throws(CommandFailure) -> BrokerConfiguration {
-        let properties = try Self.properties(path, overrides: overrides)
+        let properties = try Properties(file: path, overrides: overrides)
         do {
             let configuration = try BrokerConfiguration(properties: properties)
             for warning in configuration.warnings { terminal.complain("warning: \(warning)") }
             return configuration
-        } catch {
-            throw CommandFailure("\(error)")
-        }
-    }
-
-    /// The properties of the file with `overrides`, not validated.
-    static func properties(_ path: String, overrides: [String]) throws(CommandFailure) -> Properties {
-        let bytes: ByteSlice?
-        do {
-            bytes = try PosixFileSystem().contents(of: path, maxBytes: PropertyFile.bytesMax)
-        } catch {
-            throw CommandFailure("\(path): \(error)")
-        }
-        guard let bytes else { throw CommandFailure("\(path): the file does not exist") }
-        do {
-            let text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-            var properties = try PropertyFile.parse(text, file: path)
-            for override in overrides { try properties.override(override) }
-            return properties
         } catch {
             throw CommandFailure("\(error)")
         }

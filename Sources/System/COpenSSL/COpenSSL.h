@@ -12,6 +12,7 @@
 #include <openssl/param_build.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 #include <openssl/rsa.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -408,9 +409,11 @@ done:
     return result;
 }
 
-/// Trusts a certificate authority. Servers also send its name to clients.
+/// Trusts a certificate, which need not be a root, as in Java. Servers also send its name to clients.
 static inline int apus_tls_trust(SSL_CTX *context, X509 *certificate, int is_server) {
-    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), certificate) != 1) return 0;
+    X509_STORE *store = SSL_CTX_get_cert_store(context);
+    if (X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) != 1) return 0;
+    if (X509_STORE_add_cert(store, certificate) != 1) return 0;
     return is_server ? SSL_CTX_add_client_CA(context, certificate) : 1;
 }
 
@@ -440,7 +443,14 @@ static inline int apus_tls_parse_pkcs12(
     const unsigned char *cursor = (const unsigned char *)bytes;
     PKCS12 *store = d2i_PKCS12(NULL, &cursor, count);
     if (store == NULL) return 0;
-    int result = PKCS12_parse(store, password != NULL ? password : "", key, certificate, others);
+    if (password == NULL) password = "";
+    int result = PKCS12_parse(store, password, key, certificate, others);
+    // Java before 11.0.12 and OpenSSL before 3 encrypt with RC2. Its provider adds no cipher suites to TLS.
+    if (!result && ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED
+        && OSSL_PROVIDER_try_load(NULL, "legacy", 1) != NULL) {
+        ERR_clear_error();
+        result = PKCS12_parse(store, password, key, certificate, others);
+    }
     PKCS12_free(store);
     return result;
 }

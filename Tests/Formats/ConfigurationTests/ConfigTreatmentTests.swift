@@ -41,7 +41,7 @@ struct ConfigTreatmentTests {
     func refused() throws {
         let lines = """
             remote.log.storage.system.enable=true
-            config.providers=file
+            security.providers=a
             queued.max.request.bytes=5
             create.topic.policy.class.name=com.example.Policy
             cordoned.log.dirs=/elsewhere
@@ -53,21 +53,26 @@ struct ConfigTreatmentTests {
             report.problems == [
                 "f:18: num.partitions=0: expected a 32-bit integer of at least 1",
                 "f:17: cordoned.log.dirs=/elsewhere: all directories must be in log.dirs; * means all of them",
-                "f:14: config.providers=file: variables in values are not supported",
                 "f:16: create.topic.policy.class.name=com.example.Policy: Java classes are not supported",
                 "f:15: queued.max.request.bytes=5: limiting the memory of queued requests is not supported",
                 "f:13: remote.log.storage.system.enable=true: tiered storage is not supported",
+                "f:14: security.providers=a: Java classes are not supported",
             ])
         #expect(throws: ConfigurationError(.unsupported, "")) {
-            try BrokerConfigurationTests.load(BrokerConfigurationTests.combined + "\nconfig.providers=file")
+            try BrokerConfigurationTests.load(BrokerConfigurationTests.combined + "\nsecurity.providers=a")
         }
     }
 
     @Test("A dynamic change is rejected if the start would reject it or if it requires a restart")
     func dynamic() {
         #expect(
+            BrokerConfigValidator.refusal(of: ["listener.name.a.ssl.engine.factory.class": "b"], perBroker: true)
+                == "Invalid value b for configuration listener.name.a.ssl.engine.factory.class: "
+                + "Java classes are not supported")
+        // A client must not make a node read files.
+        #expect(
             BrokerConfigValidator.refusal(of: ["config.providers": "file"], perBroker: false)
-                == "Invalid value file for configuration config.providers: variables in values are not supported")
+                == "Cannot update these configs dynamically: [config.providers]")
         #expect(
             BrokerConfigValidator.refusal(of: ["num.network.threads": "8"], perBroker: false)
                 == "Cannot update these configs dynamically: [num.network.threads]")

@@ -50,12 +50,12 @@ struct ServerCheckTests {
     @Test("all errors that prevent the start are reported at once")
     func bad() throws {
         #expect(
-            try Self.check("num.partitions=0\nconfig.providers=file")
+            try Self.check("num.partitions=0\nsecurity.providers=a")
                 == .init(
                     status: 1,
                     output: """
                         error: f:7: num.partitions=0: expected a 32-bit integer of at least 1
-                        error: f:8: config.providers=file: variables in values are not supported
+                        error: f:8: security.providers=a: Java classes are not supported
                         The node cannot start with this configuration.
 
                         """, errors: ""))

@@ -50,7 +50,7 @@ package enum BrokerConfigValidator {
             guard let key = Self.key(name), let text = values[name] else { continue }
             do {
                 let value = try key.parse(text)
-                if case .refused(let reason) = ConfigTreatment.of(key), value != key.defaultValue {
+                if case .refused(let reason) = ConfigTreatment.of(key, value: text), value != key.defaultValue {
                     return "Invalid value \(text) for configuration \(name): \(reason)"
                 }
                 if let problem = Self.connectionProblem(key.name, value) { return problem }

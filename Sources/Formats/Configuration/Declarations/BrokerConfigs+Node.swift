@@ -45,6 +45,6 @@ extension BrokerConfigs {
             "Enable feature versions that are not stable yet."),
         ConfigKey(
             "config.providers", .list, "", valid: .list(), .low, update: .clusterWide,
-            "Providers that resolve variables in values."),
+            "Providers that resolve variables in the values of the file, from files or the environment."),
     ]
 }

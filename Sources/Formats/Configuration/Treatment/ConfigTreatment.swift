@@ -1,3 +1,5 @@
+import ApusCore
+
 /// How a config is handled.
 ///
 /// Every config belongs to one of these cases: a config is never accepted without effect. `scripts/settings.py` checks
@@ -14,8 +16,8 @@ package enum ConfigTreatment: Hashable, Sendable {
     /// How a config of a node or topic is handled.
     package static func of(_ key: ConfigKey) -> ConfigTreatment {
         if let reason = Self.refused[key.name] { return .refused(reason) }
-        // The built-in OAUTHBEARER handlers can be configured by their class names.
-        if key.name == "sasl.server.callback.handler.class" || key.name == LoginCallback.key { return .honoured }
+        // These select among built-in handlers.
+        if key.name == Self.serverCallback || key.name == LoginCallback.key { return .honoured }
         if key.type == .javaClass { return .refused("Java classes are not supported") }
         if let reason = Self.meaningless[key.name] { return .meaningless(reason) }
         if let group = Self.meaninglessByPrefix.first(where: { key.name.hasPrefix($0.prefix) }) {
@@ -26,22 +28,43 @@ package enum ConfigTreatment: Hashable, Sendable {
 
     /// How a config is handled if it has this value.
     static func of(_ key: ConfigKey, value: String) -> ConfigTreatment {
-        guard key.name == LoginCallback.key, LoginCallback(rawValue: value) == nil else { return .of(key) }
-        return .refused("Java classes are not supported")
+        guard key.type == .javaClass else { return .of(key) }
+        let isBuiltIn =
+            key.name == LoginCallback.key
+            ? LoginCallback(rawValue: value.trimmed) != nil
+            : Self.builtInClasses[key.name, default: []].contains {
+                "org.apache.kafka.common.security.\($0)" == value.trimmed
+            }
+        return isBuiltIn ? .honoured : .refused("Java classes are not supported")
     }
+
+    private static let serverCallback = "sasl.server.callback.handler.class"
+
+    /// The classes of Kafka, other than the defaults, whose work a node does.
+    private static let builtInClasses: [String: [String]] = [
+        Self.serverCallback: [
+            "plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler",
+            "oauthbearer.OAuthBearerValidatorCallbackHandler",
+            "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
+        ],
+        "sasl.oauthbearer.jwt.retriever.class": [
+            "oauthbearer.ClientCredentialsJwtRetriever", "oauthbearer.FileJwtRetriever",
+        ],
+        "sasl.oauthbearer.jwt.validator.class": ["oauthbearer.BrokerJwtValidator"],
+        "ssl.engine.factory.class": ["ssl.DefaultSslEngineFactory"],
+    ]
 
     /// Configs that Kafka can change at runtime, but Apus only with a restart.
     ///
     /// Changing them at runtime is rejected, as for read-only configs.
     static func isReadAtStartOnly(_ name: String) -> Bool {
         let atStart: Set<String> = [
-            "listener.security.protocol.map", "listeners", "num.io.threads", "num.network.threads",
+            "config.providers", "listener.security.protocol.map", "listeners", "num.io.threads", "num.network.threads",
         ]
         return atStart.contains(name) || name.hasPrefix("sasl.")
     }
 
     private static let refused: [String: String] = [
-        "config.providers": "variables in values are not supported",
         "controller.quorum.auto.join.enable": "a controller does not add itself to the voters; name it in "
             + "controller.quorum.voters",
         "queued.max.request.bytes": "limiting the memory of queued requests is not supported",

@@ -37,7 +37,7 @@ struct BearerConfiguration {
         case nil:
             throw self.error("\(key) is missing; use \(Self.signed) for signed tokens")
         case let other?:
-            throw self.error("\(key)=\(other): Java classes are not supported; use \(Self.signed)")
+            throw self.error("\(key)=\(other): this handler is for another mechanism; use \(Self.signed)")
         }
     }
 

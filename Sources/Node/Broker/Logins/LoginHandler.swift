@@ -90,6 +90,7 @@ final class LoginHandler: FrameHandler {
             self.versions.receive(frame, slot: slot, on: connection)
         case .answer(let answer):
             state.underWay = login
+            if let reason = login.announcedFailure { self.noteFailure(reason, of: connection) }
             connection.respond(slot, answer)
         case .success(let success):
             if let answer = success.answer {
@@ -126,9 +127,15 @@ final class LoginHandler: FrameHandler {
         connection.authenticated(as: PeerPrincipal(name: success.login.name, usesToken: success.usesToken))
     }
 
+    /// Counts the failure once. It is logged when the connection is closed, by either side.
+    private func noteFailure(_ reason: String, of connection: Connection) {
+        guard connection.loginFailure == nil else { return }
+        connection.loginFailure = reason
+        self.metrics.failed(isRenewal: connection.loginState?.done != nil)
+    }
+
     private func refuse(_ answer: ByteSlice?, _ reason: String, _ slot: ResponseSlot, _ connection: Connection) {
-        let isRenewal = connection.loginState?.done != nil
-        self.metrics.failed(isRenewal: isRenewal)
+        self.noteFailure(reason, of: connection)
         connection.mute()
         _ = connection.loop.schedule(after: self.policy.failureDelay) {
             if let answer { connection.respond(slot, answer) }

@@ -45,9 +45,10 @@ final class LoginMetrics: ListenerObserver {
 
     func expired() { self.expirations.increment() }
 
-    /// An authenticated connection was closed.
+    /// An authenticated connection was closed, because it did not re-authenticate or failed to.
     func ended(_ connection: Connection, _ reason: CloseReason) {
-        self.write("client session expired", connection.peer, connection.listenerName, reason)
+        let event = connection.loginFailure == nil ? "client session expired" : "client authentication failed"
+        self.write(event, connection.peer, connection.listenerName, reason)
     }
 
     // MARK: Events of the listener

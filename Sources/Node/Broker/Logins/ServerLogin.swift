@@ -83,6 +83,16 @@ package struct ServerLogin: Sendable {
         }
     }
 
+    /// The reason of the refusal that will follow, if the last answer has told the client so. It may not wait for it.
+    var announcedFailure: String? {
+        guard case .exchanging(let entry, let exchange, isFramed: _) = self.stage else { return nil }
+        return exchange.announcedFailure.map { Self.reason($0, entry) }
+    }
+
+    private static func reason(_ failure: LoginFailure, _ entry: LoginPolicy.Entry) -> String {
+        "\(entry.mechanism.rawValue): \(failure)"
+    }
+
     /// - Parameter now: the wall clock, for credentials that expire.
     package mutating func receive(_ frame: ByteSlice, now: Timestamp) -> Step {
         let stage = self.stage
@@ -196,7 +206,7 @@ package struct ServerLogin: Sendable {
             failure.answer
             ?? "Authentication failed during \(kind) due to invalid credentials with SASL mechanism "
             + entry.mechanism.rawValue
-        return .refuse(request.answer(response), reason: "\(entry.mechanism.rawValue): \(failure)")
+        return .refuse(request.answer(response), reason: Self.reason(failure, entry))
     }
 
     private static func answer(_ token: [UInt8], to request: LoginRequest?, lifetime: Int64 = 0) -> ByteSlice {

@@ -213,7 +213,9 @@ extension ListenerConfiguration {
         let principalName = try security.principalName(listener)
         // On a listener with SASL, the principal is the SASL user, regardless of the certificate.
         if !self.security.usesSASL { self.principalName = principalName }
-        self.unauthenticatedFrameBytesMax = configuration.settings.int("sasl.server.max.receive.size")
+        self.unauthenticatedFrameBytesMax =
+            configuration.value("sasl.server.max.receive.size", listener: listener).flatMap { Int($0) }
+            ?? Connection.unauthenticatedFrameBytesMax
         self.frameBytesMax = configuration.network.requestBytesMax
         self.idleMax = configuration.network.connectionIdleMax
         self.backlog = Int32(clamping: configuration.network.listenBacklog)

@@ -34,6 +34,9 @@ package final class Connection: @unchecked Sendable {
     package var login: (any AnyObject & Sendable)?
     /// When the session expires unless the client re-authenticates (KIP-368). Only on the loop.
     package var sessionEnd = Instant.distantFuture
+    /// Why the peer's credentials were rejected. This is then the reason of the close, even if the peer closes first. Only
+    /// on the loop.
+    package var loginFailure: String?
     private var stage: ConnectionStage
     private var order = ResponseOrder<OutgoingMessage>()
     private var diskHoldCount = 0
@@ -295,6 +298,7 @@ extension Connection: FramedSocketOwner {
     }
 
     func socketClosed(_ reason: CloseReason) {
+        let reason = self.loginFailure.map(CloseReason.authenticationFailed) ?? reason
         self.order.removeAll()
         if let muteEnd = self.muteEnd { self.loop.cancel(muteEnd.timer) }
         self.muteEnd = nil

@@ -6,7 +6,8 @@ import ApusCore
 /// which the authentication fails.
 package struct BearerServer: Sendable {
     private let rules: BearerRules
-    private var refusal: String?
+    /// Set when the token was rejected. The authentication fails with it when the client has acknowledged that.
+    private(set) var failure: LoginFailure?
 
     package init(_ rules: BearerRules) {
         self.rules = rules
@@ -15,9 +16,7 @@ package struct BearerServer: Sendable {
     private static let separator: UInt8 = 1
 
     mutating func receive(_ bytes: [UInt8], now: Timestamp) -> ServerStep {
-        if let refusal = self.refusal {
-            return .failure(LoginFailure("the client's token is not accepted", answer: refusal))
-        }
+        if let failure = self.failure { return .failure(failure) }
         let malformed = LoginFailure("invalid OAUTHBEARER message")
         guard bytes.starts(with: Array("n,".utf8)), bytes.suffix(2) == [Self.separator, Self.separator],
             let end = bytes.firstIndex(of: Self.separator), end >= 3, bytes[end - 1] == UInt8(ascii: ",")
@@ -28,7 +27,7 @@ package struct BearerServer: Sendable {
         }
         guard let login = self.rules.check(token, now: now) else {
             let refusal = #"{"status":"invalid_token"}"#
-            self.refusal = refusal
+            self.failure = LoginFailure("the client's token is not accepted", answer: refusal)
             return .challenge(Array(refusal.utf8))
         }
         if let authorizationID, ScramMessage.name(authorizationID) != login.name {

@@ -52,6 +52,14 @@ package enum ServerExchange: Sendable {
         }
     }
 
+    /// The failure that the last challenge has announced to the client; nil if it has not.
+    package var announcedFailure: LoginFailure? {
+        switch self {
+        case .bearer(let server): server.failure
+        case .plain, .scram, .kerberos: nil
+        }
+    }
+
     /// Processes the next token of the client. Must not be called after a success or a failure.
     ///
     /// - Parameter now: the wall clock, for credentials that expire.

@@ -1,7 +1,5 @@
 import ApusCore
 import Configuration
-import FileSystem
-import KafkaPrimitives
 import Networking
 import SASL
 
@@ -13,17 +11,7 @@ struct ClientProperties {
 
     init(file: String) throws {
         self.file = file
-        do {
-            guard let bytes = try PosixFileSystem().contents(of: file, maxBytes: PropertyFile.bytesMax) else {
-                throw CommandFailure("\(file): the file does not exist")
-            }
-            let text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-            self.properties = try PropertyFile.parse(text, file: file)
-        } catch let failure as CommandFailure {
-            throw failure
-        } catch {
-            throw CommandFailure("\(file): \(error)")
-        }
+        self.properties = try Properties(file: file)
     }
 
     /// The TLS configuration, or nil without TLS.

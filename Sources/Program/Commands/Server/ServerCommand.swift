@@ -77,8 +77,7 @@ enum ServerCommand {
 /// Does not change anything or open ports, so it can be used while the node is running.
 enum ServerCheck {
     static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let properties = try NodeConfigurationFile.properties(
-            parsed.operands[0], overrides: parsed.values("--override"))
+        let properties = try Properties(file: parsed.operands[0], overrides: parsed.values("--override"))
         let report = ConfigurationReport(properties)
         var problems = report.problems
         if let configuration = report.configuration {

@@ -1,0 +1,117 @@
+import ApusCore
+
+/// Replaces variables in values, so that secrets need not be in the configuration (KIP-297, KIP-421).
+///
+/// `config.providers` lists names, and `config.providers.NAME.class` has one of Kafka's three classes for each. A variable is
+/// `${NAME:PATH:KEY}` or `${NAME:KEY}`. Text with another name is left as it is.
+package struct ConfigProviders {
+    private let file: (_ path: String) throws(ConfigurationError) -> String
+    private let environment: (_ name: String) -> String?
+
+    private struct Provider {
+        var kind: Kind
+        /// `param.allowed.paths` or `param.allowlist.pattern`.
+        var restriction: String?
+    }
+
+    private enum Kind: String {
+        /// The value of the key in the properties file at the path.
+        case file = "org.apache.kafka.common.config.provider.FileConfigProvider"
+        /// The content of the file with the name of the key in the directory at the path.
+        case directory = "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
+        case environment = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+    }
+
+    /// - Parameters:
+    ///   - file: returns the text of a file.
+    ///   - environment: returns an environment variable.
+    package init(
+        file: @escaping (_ path: String) throws(ConfigurationError) -> String,
+        environment: @escaping (_ name: String) -> String?
+    ) {
+        self.file = file
+        self.environment = environment
+    }
+
+    /// The properties with the values of their variables, and without the configs of the providers.
+    ///
+    /// - Throws: `ConfigurationError` for another class, and for a variable without a value. Kafka would use the text of that
+    ///   variable, also as a password.
+    package func resolve(_ properties: Properties) throws(ConfigurationError) -> Properties {
+        var providers: [String: Provider] = [:]
+        var ownKeys: Set<String> = []
+        for name in ConfigValue.entries(properties["config.providers"]?.value) {
+            let key = "config.providers.\(name).class"
+            guard let given = properties[key] else { throw ConfigurationError(.missingKey, "\(key) is missing") }
+            guard let kind = Kind(rawValue: given.value.trimmed) else {
+                throw ConfigurationError(
+                    .unsupported, "\(given.origin): \(key)=\(given.value): Java classes are not supported")
+            }
+            let restriction =
+                "config.providers.\(name).param.\(kind == .environment ? "allowlist.pattern" : "allowed.paths")"
+            providers[name] = Provider(kind: kind, restriction: properties[restriction]?.value.trimmed)
+            ownKeys.formUnion([key, restriction])
+        }
+        guard !providers.isEmpty else { return properties }
+        var resolved = Properties()
+        for var property in properties.effective where !ownKeys.contains(property.key) {
+            do throws(ConfigurationError) {
+                property.value = try self.resolve(property.value, providers)
+            } catch {
+                throw ConfigurationError(error.code, "\(property.origin): \(property.key): \(error.message)")
+            }
+            resolved.set(property)
+        }
+        return resolved
+    }
+
+    private func resolve(_ text: String, _ providers: [String: Provider]) throws(ConfigurationError) -> String {
+        var result = ""
+        var rest = text[...]
+        while let start = rest.firstRange(of: "${"), let end = rest[start.upperBound...].firstIndex(of: "}") {
+            let parts = rest[start.upperBound..<end].split(
+                separator: ":", maxSplits: 2, omittingEmptySubsequences: false
+            )
+            .map(String.init)
+            if parts.count > 1, let provider = providers[parts[0]] {
+                let path = parts.count > 2 ? parts[1] : ""
+                guard let value = try self.value(of: parts[parts.count - 1], at: path, provider) else {
+                    throw ConfigurationError(
+                        .missingKey, "\(rest[start.lowerBound...end]) has no value or is not allowed")
+                }
+                result += rest[..<start.lowerBound] + value
+            } else {
+                result += rest[...end]
+            }
+            rest = rest[rest.index(after: end)...]
+        }
+        return result + rest
+    }
+
+    private func value(of key: String, at path: String, _ provider: Provider) throws(ConfigurationError) -> String? {
+        switch provider.kind {
+        case .file:
+            guard Self.isAllowed(path, by: provider.restriction) else { return nil }
+            return try PropertyFile.parse(try self.file(path), file: path)[key]?.value
+        case .directory:
+            guard !path.isEmpty, !key.contains("/"), Self.isAllowed(path, by: provider.restriction) else { return nil }
+            return try self.file("\(path)/\(key)")
+        case .environment:
+            do {
+                let isAllowed = try provider.restriction.map { try JavaExpression($0).matches(key) } ?? true
+                return path.isEmpty && isAllowed ? self.environment(key) : nil
+            } catch {
+                throw ConfigurationError(.invalidValue, "allowlist.pattern is invalid: \(error)")
+            }
+        }
+    }
+
+    /// Whether `path` is one of the paths in the list or below one. An empty list allows all.
+    private static func isAllowed(_ path: String, by list: String?) -> Bool {
+        let allowed = ConfigValue.entries(list)
+        let parts = path.split(separator: "/")
+        return allowed.isEmpty
+            || path.hasPrefix("/") && !parts.contains("..")
+                && allowed.contains { parts.starts(with: $0.split(separator: "/")) }
+    }
+}
