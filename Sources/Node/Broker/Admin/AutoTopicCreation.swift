@@ -8,15 +8,15 @@ import Replicas
 import Synchronization
 
 /// Creates missing topics that clients request. Each topic is requested from the controller only once at a time.
+///
+/// The creation precedes whatever the client asks of the controller afterwards, because both use the `ForwardingQueue`.
 final class AutoTopicCreation: Sendable {
-    private let controller: ControllerChannel
-    private let metadata: PublishedMetadata
+    private let queue: ForwardingQueue
     private let configuration: BrokerConfiguration
     private let underWay = Mutex<Set<String>>([])
 
-    init(controller: ControllerChannel, metadata: PublishedMetadata, configuration: BrokerConfiguration) {
-        self.controller = controller
-        self.metadata = metadata
+    init(queue: ForwardingQueue, configuration: BrokerConfiguration) {
+        self.queue = queue
         self.configuration = configuration
     }
 
@@ -34,32 +34,12 @@ final class AutoTopicCreation: Sendable {
         let done: @Sendable () -> Void = {
             self.underWay.withLock { $0.subtract(fresh) }
         }
-        guard let caller else {
-            self.send(request, isRefused: { $0.topics.contains { $0.errorCode == .notController } }, done: done)
-            return
-        }
-        self.send(
-            EnvelopeRequest(Self.frame(request, clientID: caller.clientID), from: caller),
-            isRefused: { $0.errorCode == .notController }, done: done)
-    }
-
-    /// Sends a request to the active controller, and repeats it if `isRefused` returns true because the node was not
-    /// the active controller.
-    private func send<Message: KafkaRequest & Sendable>(
-        _ message: Message, isRefused: @escaping @Sendable (Message.Response) -> Bool,
-        done: @escaping @Sendable () -> Void
-    ) {
-        let timeout = self.configuration.network.requestTimeout
-        self.controller.perform(timeout: timeout) { channel, retry in
-            channel.send(message, timeout: timeout) { result in
-                switch result {
-                case .success(let response) where isRefused(response): retry()
-                case .failure(.disconnected): retry()
-                case .success, .failure: done()
-                }
-            }
-        } expired: {
-            done()
+        if let caller {
+            self.queue.send(Self.frame(request, clientID: caller.clientID), from: caller) { _ in done() }
+        } else {
+            self.queue.send(
+                request, isMisdirected: { $0.topics.contains { $0.errorCode == .notController } },
+                completion: { _ in done() })
         }
     }
 

@@ -6,18 +6,13 @@ import KafkaProtocol
 import KafkaStoredMessages
 import Networking
 import Replicas
-import Synchronization
 
 /// Forwards requests that only the controller can process. The broker wraps them into an Envelope (key 58) with the
 /// client's principal and address, and returns the controller's response unchanged (KIP-590).
+///
+/// The response waits until this broker has applied the change, so that the client's next request sees it.
 struct ForwardedHandler: Sendable {
     let services: BrokerServices
-
-    /// How long a request waits for a controller, like Kafka's `request.timeout.ms` of the broker.
-    private static let timeout = Interval.seconds(30)
-    /// The maximum number of lost connections before the request fails. If the connection to the controller is lost,
-    /// the request is sent to the next one. If that happens repeatedly, the request itself may be the cause.
-    private static let lossesMax = 2
 
     /// The maximum number of array elements. A single loop of the controller serves the whole cluster, and Kafka's
     /// controllers write at most 10,000 records for a request.
@@ -34,27 +29,18 @@ struct ForwardedHandler: Sendable {
         guard try request.hasElements(of: Message.self, atMost: Self.elementsMax) else {
             return try request.refuse(Message.self, with: .policyViolation)
         }
-        let wrapped = EnvelopeRequest(request.frame, from: request.caller)
-        let losses = Atomic(0)
-        self.services.controller.perform(timeout: Self.timeout) { channel, retry in
-            channel.send(wrapped, timeout: Self.timeout) { result in
-                switch result {
-                case .success(let response) where response.errorCode == .notController:
-                    retry()
-                case .success(let response):
-                    Self.pass(response, to: request, Message.self)
-                case .failure(.disconnected):
-                    guard losses.wrappingAdd(1, ordering: .relaxed).newValue <= Self.lossesMax else {
-                        request.connection.close(.requested("lost controllers while forwarding \(request.apiKey)"))
-                        return
-                    }
-                    retry()
-                case .failure(let error):
-                    request.connection.close(.requested("forwarding \(request.apiKey) failed: \(error)"))
+        let (metadata, queue) = (self.services.metadata, self.services.forwarding)
+        queue.send(request.frame, from: request.caller) { result in
+            switch result {
+            case .success(let response):
+                // DescribeQuorum changes nothing, and is how an operator examines a node that lags.
+                let end = request.apiKey == .describeQuorum ? 0 : response.metadataEndOffset
+                metadata.whenPublished(upTo: end, on: queue.channel.loop) {
+                    Self.pass(response.envelope, to: request, Message.self)
                 }
+            case .failure(let failure):
+                request.connection.close(.requested("cannot forward \(request.apiKey): \(failure)"))
             }
-        } expired: {
-            request.connection.close(.requested("\(request.apiKey) to the controller timed out"))
         }
     }
 

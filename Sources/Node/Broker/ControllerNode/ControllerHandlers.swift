@@ -18,9 +18,11 @@ package final class ControllerHandlers: @unchecked Sendable {
     // Unchecked: the controller's listener calls every handler on the quorum's loop, which also runs the service; the
     // service asserts that.
     private let service: ControllerService
+    private let metadata: PublishedMetadata
 
-    package init(service: ControllerService) {
+    package init(service: ControllerService, metadata: PublishedMetadata) {
         self.service = service
+        self.metadata = metadata
     }
 
     /// The APIs that brokers forward to the controller in an envelope.
@@ -78,7 +80,10 @@ package final class ControllerHandlers: @unchecked Sendable {
             if let rules, let subjects = subjects?(response) ?? change?.subjects {
                 request.note(ClusterChangeSummary(subjects, rules: rules), response: response)
             }
-            request.respond(response)
+            guard rules != nil, Self.mustBePublished(request) else { return request.respond(response) }
+            self.metadata.whenPublished(upTo: self.metadata.replayedEndOffset, on: request.loop) {
+                request.respond(response)
+            }
         } refuse: { error in
             // If the request was forwarded, the broker finds the active controller and retries. Other errors are
             // returned to the client.
@@ -88,6 +93,12 @@ package final class ControllerHandlers: @unchecked Sendable {
                 request.respond(refusal(message, error))
             }
         }
+    }
+
+    /// Whether the client's next request depends on this node having published the change: it may read the metadata here,
+    /// or this node authorizes it. Otherwise the forwarding broker waits for its own metadata.
+    private static func mustBePublished(_ request: Request) -> Bool {
+        request.envelope == nil || request.apiKey == .createAcls || request.apiKey == .deleteAcls
     }
 
     /// The same for requests that create their own error response.

@@ -12,18 +12,20 @@ import Networking
 package struct EnvelopeHandler: Sendable {
     private let table: ServedAPITable
     private let access: AccessControl
+    private let metadata: PublishedMetadata
 
     /// - Parameters:
     ///   - forwardable: the APIs that an envelope may contain.
     ///   - access: authorizes the client.
-    package init(forwardable: [ServedAPI], access: AccessControl) {
+    package init(forwardable: [ServedAPI], access: AccessControl, metadata: PublishedMetadata) {
         self.table = ServedAPITable(forwardable)
         self.access = access
+        self.metadata = metadata
     }
 
     package func handle(_ request: Request) throws {
         let message = try request.decode(EnvelopeRequest.self)
-        let envelope = Envelope(request)
+        let envelope = Envelope(request, metadata: self.metadata)
         guard let address = HostAddress(bytes: message.clientHostAddress.array) else {
             envelope.refuse(.invalidRequest)
             return

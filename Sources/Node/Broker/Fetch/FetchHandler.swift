@@ -33,6 +33,7 @@ struct FetchHandler: Sendable {
         var reader = FetchReader(
             message: message, version: request.apiVersion, replicaID: access.deniesAll ? -1 : replicaID)
         if request.throttle != nil { reader.limit(byQuotasOf: request) }
+        if reader.isFollower, request.largeRequestLoop == nil { request.connection.closeFirstOnExit() }
         var loop = self.services.loops.servingLoop(of: request.loop)
         let requested = FetchPartitions(message, version: request.apiVersion)
         let context = self.services.loops.fetchSessions.withLock {

@@ -88,7 +88,7 @@ final class WaitingFetch {
             return
         }
         let id = self.registered()
-        self.request.connection.endWhenClosed(ConnectionFetches.Waiter(id: id, loop: self.loop))
+        self.request.connection.endWhenClosed(ConnectionFetch(id: id, loop: self.loop))
         self.isHurried = self.hasHighWatermarkToTell
         self.schedule(after: self.isHurried ? min(Self.highWatermarkPatience, self.waitMax) : self.waitMax)
         // If a partition has changed since the read or has too many waiting fetches, read again immediately.

@@ -13,20 +13,20 @@ enum GroupAPIs {
         let large = LargeRequests.proportional(services)
         return [
             ServedAPI(.offsetCommit, 0...10, largeRequests: large) { try commit.handle($0) },
-            ServedAPI(.offsetFetch, 0...10, isAnsweredAlone: true, largeRequests: large) { try fetch.handle($0) },
-            ServedAPI(.joinGroup, 0...9, isAnsweredAlone: true) { try membership.join($0) },
+            ServedAPI(.offsetFetch, 0...10, largeRequests: large) { try fetch.handle($0) },
+            ServedAPI(.joinGroup, 0...9) { try membership.join($0) },
             ServedAPI(.heartbeat, 0...4) { try membership.heartbeat($0) },
             ServedAPI(.leaveGroup, 0...5) { try membership.leave($0) },
-            ServedAPI(.syncGroup, 0...5, isAnsweredAlone: true) { try membership.sync($0) },
-            ServedAPI(.describeGroups, 0...6, isAnsweredAlone: true, largeRequests: large) {
+            ServedAPI(.syncGroup, 0...5) { try membership.sync($0) },
+            ServedAPI(.describeGroups, 0...6, largeRequests: large) {
                 try administration.describe($0)
             },
-            ServedAPI(.listGroups, 0...5, isAnsweredAlone: true) { try administration.list($0) },
+            ServedAPI(.listGroups, 0...5) { try administration.list($0) },
             ServedAPI(.txnOffsetCommit, 0...5, largeRequests: large) { try transactionalCommit.handle($0) },
             ServedAPI(.deleteGroups, 0...2, largeRequests: large) { try administration.delete($0) },
             ServedAPI(.offsetDelete, 0...0, largeRequests: large) { try administration.deleteOffsets($0) },
             ServedAPI(.consumerGroupHeartbeat, 0...1) { try consumers.heartbeat($0) },
-            ServedAPI(.consumerGroupDescribe, 0...1, isAnsweredAlone: true, largeRequests: large) {
+            ServedAPI(.consumerGroupDescribe, 0...1, largeRequests: large) {
                 try consumers.describe($0)
             },
         ]

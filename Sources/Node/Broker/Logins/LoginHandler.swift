@@ -60,7 +60,6 @@ final class LoginHandler: FrameHandler {
     private func receiveElsewhere(
         _ frame: ByteSlice, _ login: ServerLogin, _ now: Timestamp, _ slot: ResponseSlot, _ connection: Connection
     ) {
-        connection.holdRequests()
         let isAccepted = self.threads.submit {
             var login = login
             let step = login.receive(frame, now: now)
@@ -74,7 +73,6 @@ final class LoginHandler: FrameHandler {
                 } else {
                     self.take(step, frame, login, state, slot, connection)
                 }
-                connection.releaseRequests()
             }
         }
         if !isAccepted { self.refuse(nil, "too many pending authentications", slot, connection) }

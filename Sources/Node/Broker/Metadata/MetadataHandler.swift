@@ -19,27 +19,17 @@ struct MetadataHandler: Sendable {
 
     /// If a partition's leader is suspected to have failed, the response waits up to this long for the election of a
     /// new leader. This is longer than the quorum needs to elect a controller first. Without the wait, librdkafka would
-    /// retry only after a second. Later responses on the connection are delayed, too.
+    /// retry only after a second. Later requests of the connection are delayed, too.
     private static let electionWaitMax = Interval.milliseconds(500)
     private static let electionCheckInterval = Interval.milliseconds(5)
-
-    /// The delay of responses to clients that have been connected for a while. They request metadata every few minutes
-    /// or because they have just lost a leader, and this broker may notice the failure slightly later than the client.
-    private static let refreshDelay = Interval.milliseconds(10)
-    private static let connectedMin = Interval.milliseconds(500)
 
     /// Topics that are listed in one turn of a loop, where all are asked for.
     private static let topicsPerTurn = 200
 
     func handle(_ request: Request) throws {
         let message = try request.decode(MetadataRequest.self)
-        guard request.largeRequestLoop == nil, let served = request.connection.served,
-            request.receivedAt >= served.openedAt + Self.connectedMin
-        else {
-            self.answer(request, message)
-            return
-        }
-        _ = request.loop.schedule(after: Self.refreshDelay) { self.answer(request, message) }
+        self.broker.replication.suspicions.checkConnections(now: request.loop.now)
+        self.answer(request, message)
     }
 
     private func answer(_ request: Request, _ message: MetadataRequest) {

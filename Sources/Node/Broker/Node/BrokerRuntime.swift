@@ -74,7 +74,7 @@ final class BrokerRuntime: ControllerChannel.Observer, @unchecked Sendable {
                 group: parts.platform.dataNetwork.loops, largeRequests: parts.platform.largeRequests,
                 fetchSessionsMax: configuration.network.fetchSessionSlots, linger: configuration.replication.linger,
                 seed: random.next()),
-            controller: parts.controllerChannel,
+            controller: parts.controllerChannel, forwarding: parts.forwardingChannel,
             storageWork: StorageWork(
                 pool: parts.platform.pool, log: parts.logs.logger("storage"), clock: parts.platform.clock),
             computing: parts.platform.computing, log: parts.logs.logger("replica"), clock: parts.platform.clock,
@@ -438,6 +438,7 @@ final class BrokerRuntime: ControllerChannel.Observer, @unchecked Sendable {
         self.services.loops.abandon()
         self.coordinators.abandon()
         self.services.producerIDs.abandon()
+        self.services.forwarding.abandon()
         self.services.replication.abandon()
         self.channel = nil
     }
@@ -450,6 +451,8 @@ struct BrokerParts {
     var platform: NodePlatform
     var metadata: PublishedMetadata
     var controllerChannel: ControllerChannel
+    /// A second connection to the controller, for the requests of clients.
+    var forwardingChannel: ControllerChannel
     var security: ListenerSecurity
     var access: AccessControl
     /// Nil if delegation tokens are disabled.

@@ -23,7 +23,7 @@ final class MetadataFollower {
     var controller: ControllerService?
     var registrar: ControllerRegistrar?
     var broker: BrokerRuntime?
-    var channel: ControllerChannel?
+    var channels: [ControllerChannel] = []
     /// Receives metadata changes that may affect the security configuration or the connection limits of this node.
     var security: ((MetadataPublication) -> Void)?
 
@@ -73,7 +73,7 @@ final class MetadataFollower {
     func leaderChanged(to leader: NodeID) {
         self.leader = leader
         self.log.info("quorum leader changed", ["leader": LogValue(leader)])
-        self.channel?.leaderChanged(to: leader)
+        for channel in self.channels { channel.leaderChanged(to: leader) }
     }
 
     /// This node is leader, and everything that earlier leaders committed is applied.
@@ -93,13 +93,15 @@ final class MetadataFollower {
         self.controller = nil
         self.firstPublished = nil
         self.broker = nil
-        self.channel = nil
+        self.channels = []
+        self.metadata.abandon()
         self.registrar = nil
         self.security = nil
     }
 
     private func publish() {
         guard let publication = self.replay.publish() else { return }
+        self.metadata.replayedEndOffset = publication.image.lastOffset + 1
         self.registrar?.metadataApplied(publication.image)
         self.security?(publication)
         if let broker = self.broker {

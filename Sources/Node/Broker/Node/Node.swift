@@ -101,7 +101,7 @@ package final class Node: @unchecked Sendable {
 
     private func leaveQuorum(_ completion: @escaping @Sendable () -> Void) {
         self.platform.control.execute {
-            self.parts.channel.close()
+            for channel in self.parts.channels { channel.close() }
             self.parts.quorum.shutDown {
                 for listener in self.parts.controllerListeners { listener.stop() }
                 self.platform.controlNetwork.closeAll()
@@ -120,7 +120,7 @@ package final class Node: @unchecked Sendable {
         }
         for listener in self.parts.controllerListeners { listener.abandon() }
         self.parts.broker?.abandon()
-        self.parts.channel.abandon()
+        for channel in self.parts.channels { channel.abandon() }
         data.abandon()
         self.platform.controlNetwork.abandon()
         self.parts.follower.abandon()

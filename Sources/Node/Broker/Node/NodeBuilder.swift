@@ -31,6 +31,10 @@ struct NodeBuilder {
         let quorum: QuorumRuntime
         let follower: MetadataFollower
         let channel: ControllerChannel
+        /// All connections to the active controller.
+        var channels: [ControllerChannel] {
+            [self.channel] + (self.broker.map { [$0.services.forwarding.channel] } ?? [])
+        }
         let broker: BrokerRuntime?
         let metadata: PublishedMetadata
         let security: ListenerSecurity
@@ -117,7 +121,6 @@ struct NodeBuilder {
         let broker = try self.broker(
             disks, channel, metadata, security, access, tokens, seed: seeds.next(), ended: ended)
         follower.broker = broker
-        follower.channel = channel
         let (pool, control) = (self.platform.pool, self.platform.control)
         let lookups = self.platform.dataNetwork.lookups
         follower.security = { publication in
@@ -136,9 +139,11 @@ struct NodeBuilder {
             controllerListeners = try self.controllerListeners(
                 disks, quorum, service, metadata, security, access, tokens)
         }
-        return Parts(
+        let parts = Parts(
             quorum: quorum, follower: follower, channel: channel, broker: broker, metadata: metadata,
             security: security, controllerListeners: controllerListeners)
+        follower.channels = parts.channels
+        return parts
     }
 
     private func broker(
@@ -158,7 +163,8 @@ struct NodeBuilder {
         return try BrokerRuntime(
             BrokerParts(
                 configuration: self.configuration, clusterID: disks.clusterID, platform: self.platform,
-                metadata: metadata, controllerChannel: channel, security: security, access: access,
+                metadata: metadata, controllerChannel: channel, forwardingChannel: channel.another(for: "forwarding"),
+                security: security, access: access,
                 tokens: tokens, metrics: self.metrics, logs: self.logs, seed: seed),
             store: store, ended: ended)
     }
@@ -206,10 +212,10 @@ struct NodeBuilder {
         _ metadata: PublishedMetadata, _ security: ListenerSecurity, _ access: AccessControl,
         _ tokens: DelegationTokens?
     ) throws(StartError) -> [Networking.Listener] {
-        let handlers = ControllerHandlers(service: service)
+        let handlers = ControllerHandlers(service: service, metadata: metadata)
         let tokenHandlers = ControllerTokenHandlers(handlers: handlers, tokens: tokens)
         let forwardable = handlers.forwardable + [quorum.describeQuorum] + tokenHandlers.apis
-        let envelope = EnvelopeHandler(forwardable: forwardable, access: access)
+        let envelope = EnvelopeHandler(forwardable: forwardable, access: access, metadata: metadata)
         let controllers = DescribeControllersHandler(metadata: metadata, clusterID: disks.clusterID)
         let acls = DescribeAclsHandler(metadata: metadata)
         let configs = DescribeConfigsHandler(configuration: self.configuration, metadata: metadata)

@@ -41,8 +41,7 @@ struct ProduceHandler: Sendable {
         let produce = WaitingProduce(
             request, services: self.services, loop: loop, response: Self.places(for: message))
         let turn = Turn(
-            first: WaitingProduce.Place(topic: 0, partition: 0), denial: Self.transactionDenial(message, request),
-            isHolding: false)
+            first: WaitingProduce.Place(topic: 0, partition: 0), denial: Self.transactionDenial(message, request))
         self.append(message, turn, call, for: produce, request)
     }
 
@@ -66,13 +65,9 @@ struct ProduceHandler: Sendable {
         var first: WaitingProduce.Place
         /// The error for all partitions, if the request as a whole is denied.
         let denial: ErrorCode?
-        /// Whether the next requests of the connection wait until this one has appended everything, so that records
-        /// stay in order.
-        var isHolding: Bool
     }
 
-    /// Appends to one partition after the other, then waits for the replicas. If this takes more than one turn, the
-    /// next requests of the connection wait until the last one.
+    /// Appends to one partition after the other, then waits for the replicas. This may take several turns.
     private func append(
         _ message: ProduceRequest, _ turn: Turn, _ call: ProduceCall, for produce: WaitingProduce, _ request: Request
     ) {
@@ -89,8 +84,7 @@ struct ProduceHandler: Sendable {
             for partitionIndex in start..<topic.partitionData.count {
                 let place = WaitingProduce.Place(topic: topicIndex, partition: partitionIndex)
                 guard scratch.decompressedBytes < limit, triedCount + produce.rejectionCount < countLimit else {
-                    if !turn.isHolding { request.connection.holdRequests() }
-                    let next = Turn(first: place, denial: turn.denial, isHolding: true)
+                    let next = Turn(first: place, denial: turn.denial)
                     _ = call.loop.loop.schedule(after: .zero) {
                         self.append(message, next, call, for: produce, request)
                     }
@@ -104,10 +98,8 @@ struct ProduceHandler: Sendable {
                 }
                 guard let slow = call.append(topic.partitionData[partitionIndex], of: topic, for: produce, at: place)
                 else { continue }
-                if !turn.isHolding { request.connection.holdRequests() }
                 let next = Turn(
-                    first: WaitingProduce.Place(topic: topicIndex, partition: partitionIndex + 1), denial: turn.denial,
-                    isHolding: true)
+                    first: WaitingProduce.Place(topic: topicIndex, partition: partitionIndex + 1), denial: turn.denial)
                 call.prepare(slow) { batch in
                     call.append(slow, batch, for: produce)
                     self.append(message, next, call, for: produce, request)
@@ -115,7 +107,6 @@ struct ProduceHandler: Sendable {
                 return
             }
         }
-        if turn.isHolding { request.connection.releaseRequests() }
         produce.filled(deadline: call.deadline, acks: message.acks)
     }
 

@@ -13,13 +13,13 @@ import StateMachine
 /// Runs on the data loop of its connection.
 final class WaitingProduce {
     private let request: Request
-    /// The size of the request in bytes.
-    private let size: Int
     private let services: BrokerServices
     private let loop: ServingLoop
     private var response: ProduceResponse
     private var acks: Int16 = -1
     private var outstanding = 0
+    /// The number of batches that wait for their append.
+    private var heldCount = 0
     private var isFilled = false
     private var timer: TimerID?
     /// The waiting partitions, which must be notified when the request times out.
@@ -48,10 +48,13 @@ final class WaitingProduce {
     /// - Parameter response: has an entry for every partition of the request.
     init(_ request: Request, services: BrokerServices, loop: ServingLoop, response: ProduceResponse) {
         self.request = request.withoutBytes()
-        self.size = request.frame.count
         self.services = services
         self.loop = loop
         self.response = response
+        // Counted now, because further requests would begin before the response.
+        if request.throttle != nil {
+            self.response.throttleTimeMs = Int32(clamping: request.produced(request.frame.count).milliseconds)
+        }
     }
 
     /// Registers a partition as waiting. Must be called before the append.
@@ -63,13 +66,18 @@ final class WaitingProduce {
         return id
     }
 
-    /// Delays the response until `release`, for a partition that does not wait for its replicas yet.
-    func hold() { self.outstanding += 1 }
+    /// Delays the response and the next request until `release`, for a batch that is not appended yet.
+    func hold() {
+        self.outstanding += 1
+        self.heldCount += 1
+    }
 
     /// Must be called when the batch was appended or rejected.
     func release() {
         self.outstanding -= 1
+        self.heldCount -= 1
         guard self.isFilled else { return }
+        self.allowNextProduce()
         if self.outstanding == 0 {
             self.answer()
         } else if self.timer == nil {
@@ -111,11 +119,17 @@ final class WaitingProduce {
     func filled(deadline: Instant, acks: Int16) {
         self.isFilled = true
         self.acks = acks
+        self.allowNextProduce()
         guard self.outstanding > 0 else {
             self.answer()
             return
         }
         self.timer = self.loop.loop.schedule(at: deadline) { self.expire() }
+    }
+
+    /// When all batches are appended, the next Produce need not wait for their replication. Other requests do.
+    private func allowNextProduce() {
+        if self.heldCount == 0 { self.request.connection.allowOverlap(ofKey: APIKey.produce.rawValue) }
     }
 
     private func expire() {
@@ -135,9 +149,6 @@ final class WaitingProduce {
     private func answer() {
         if let timer = self.timer { self.loop.loop.cancel(timer) }
         self.timer = nil
-        if self.request.throttle != nil {
-            self.response.throttleTimeMs = Int32(clamping: self.request.produced(self.size).milliseconds)
-        }
         guard self.acks != 0 else {
             self.answerNothing()
             return

@@ -72,7 +72,7 @@ extension Request {
         return throttle.withUsage { $0.fetchBytesMax(of: self.quotaClient) }
     }
 
-    /// Records a processed Produce request of `size` bytes.
+    /// Records a received Produce request of `size` bytes.
     ///
     /// - Returns: the throttle time of the client. Its connection is not read during this time.
     func produced(_ size: Int) -> Interval {

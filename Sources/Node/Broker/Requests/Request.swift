@@ -7,8 +7,8 @@ package import Networking
 /// A request of a client or another node: its header, its body, and where to send the response.
 ///
 /// A handler must complete the request exactly once: with `respond`, with `finishWithoutResponse` if the protocol has
-/// no response (acks=0), or by closing the connection. It may do so later and from any thread. Responses are always
-/// sent in the order of the requests.
+/// no response (acks=0), or by closing the connection. It may do so later and from any thread. The next request
+/// of the connection begins only then, so the request must have taken effect when it is completed.
 package struct Request: Sendable {
     /// The part that never changes. It is one object, because requests are copied often.
     final class Head: Sendable {
@@ -166,28 +166,5 @@ package struct Request: Sendable {
     package func finishWithoutResponse() {
         self.metrics.finishedWithoutAnswer(self)
         self.connection.skipResponse(self.slot)
-        // The next request would wait for the response.
-        if self.largeRequestLoop != nil { self.connection.releaseRequests() }
-    }
-}
-
-/// The Envelope request that contains a forwarded request (KIP-590). The response is sent within its response.
-final class Envelope: Sendable {
-    private let outer: Request
-
-    init(_ outer: Request) {
-        self.outer = outer
-    }
-
-    func answer(_ innerFrame: ByteSlice) {
-        var response = EnvelopeResponse()
-        response.responseData = innerFrame
-        self.outer.respond(response)
-    }
-
-    func refuse(_ error: ErrorCode) {
-        var response = EnvelopeResponse()
-        response.errorCode = error
-        self.outer.respond(response)
     }
 }

@@ -8,6 +8,9 @@ package import Telemetry
 
 /// Decodes the request headers on a listener and calls the handler of each API.
 ///
+/// The requests of a connection take effect in their order: `Connection` delivers each when the one before it was
+/// answered. Only Produce lets the next Produce begin earlier, when its batches are appended.
+///
 /// An invalid or unsupported request closes its connection, and the reason is logged.
 package final class RequestDispatcher: FrameHandler {
     private let table: ServedAPITable
@@ -44,24 +47,19 @@ package final class RequestDispatcher: FrameHandler {
     }
 
     package func connectionOpened(_ connection: Connection) {
-        connection.userState = ServedConnection(openedAt: connection.loop.now)
+        connection.userState = ServedConnection()
         self.metrics.connectionOpened()
     }
 
     package func responseSent(_ slot: ResponseSlot, at instant: Instant, on connection: Connection) {
         guard let served = connection.served else { return }
         self.metrics.sent(slot, times: served.times, at: instant)
-        served.fetches.responseSent(slot)
-        if served.slotAnsweredAlone == slot {
-            served.slotAnsweredAlone = nil
-            connection.releaseRequests()
-        }
     }
 
     package func connectionClosed(_ connection: Connection, reason: CloseReason) {
         self.metrics.connectionClosed()
         self.report(reason, of: connection)
-        connection.served?.fetches.connectionClosed()
+        connection.served?.fetch?.end()
         self.closed(connection)
     }
 
@@ -117,10 +115,7 @@ package final class RequestDispatcher: FrameHandler {
         if isVersionQuery {
             try self.apiVersions.handle(request, table: self.table)
         } else if try self.gate.admit(request) {
-            let large = api.largeRequests.flatMap { frame.count > $0.loopBytesMax ? $0 : nil }
-            let isSecondFetch = api.key == .fetch && served?.fetches.received(slot) == true
-            if api.isAnsweredAlone || isSecondFetch || large != nil { served?.answerAlone(slot, on: connection) }
-            if let large {
+            if let large = api.largeRequests, frame.count > large.loopBytesMax {
                 request = request.allowedToWait
                 large.threads.perform { [request] in Self.handle(request, by: api, on: large) }
             } else {
@@ -147,7 +142,6 @@ package final class RequestDispatcher: FrameHandler {
         do {
             try api.handle(request)
         } catch let error as DecodeError where error.code == .tooManyElements {
-            request.connection.served?.answerAlone(request.slot, on: request.connection)
             let large = request.limited(toElements: Self.elementsMax).handled(on: loop)
             loop.execute { Self.handleAside(large, by: api) }
         }

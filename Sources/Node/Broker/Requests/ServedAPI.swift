@@ -11,37 +11,27 @@ package final class ServedAPI: Sendable {
     /// The supported versions.
     package let versions: ClosedRange<Int16>
     package let handle: Handler
-    /// Whether the next request of the connection waits until the response was sent, as for all requests in Kafka.
-    ///
-    /// This is used if the response may be much larger than the request and is delayed. Otherwise a client that sends
-    /// many requests without reading the responses could fill the memory of this node.
-    let isAnsweredAlone: Bool
     /// Where large requests are handled; nil where the API has none, or its handler belongs to the connection's loop.
     let largeRequests: LargeRequests?
 
     /// - Parameter handle: handles the request, immediately or later. If it throws, the request is invalid and the
     ///   connection is closed. With `largeRequests`, it may be called on any thread.
     package init(
-        _ key: APIKey, _ versions: ClosedRange<Int16>, isAnsweredAlone: Bool = false,
-        largeRequests: LargeRequests? = nil, _ handle: @escaping Handler
+        _ key: APIKey, _ versions: ClosedRange<Int16>, largeRequests: LargeRequests? = nil, _ handle: @escaping Handler
     ) {
         self.key = key
         self.versions = versions
-        self.isAnsweredAlone = isAnsweredAlone
         self.largeRequests = largeRequests
         self.handle = handle
     }
 
     /// The same API for a node that has threads for large requests.
     func handling(_ largeRequests: LargeRequests) -> ServedAPI {
-        ServedAPI(
-            self.key, self.versions, isAnsweredAlone: self.isAnsweredAlone, largeRequests: largeRequests, self.handle)
+        ServedAPI(self.key, self.versions, largeRequests: largeRequests, self.handle)
     }
 }
 
 /// The threads that handle the large requests of an API, which would delay the other clients of a loop.
-///
-/// The next request of the connection waits for the response, so that requests are handled in order.
 package struct LargeRequests: Sendable {
     let threads: StorageWork
     /// For requests with so many elements that only one is handled at a time.

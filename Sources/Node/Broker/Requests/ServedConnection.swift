@@ -8,20 +8,14 @@ final class ServedConnection: @unchecked Sendable {
     let times = RequestTimes()
     /// On a controller's listener, the broker that uses the connection.
     var broker: NodeID?
-    let openedAt: Instant
-    /// The request whose response must be sent before the next request is processed.
-    var slotAnsweredAlone: ResponseSlot?
     /// The identity of the peer at the last request, with its cached authorization results.
     private var identity: CallerIdentity?
     /// Whether the current request comes from a follower, whose request time is not counted.
     var isServingFollower = false
     /// When the last produce request was received.
     var producedAt: Instant?
-    var fetches = ConnectionFetches()
-
-    init(openedAt: Instant) {
-        self.openedAt = openedAt
-    }
+    /// The latest fetch that had to wait.
+    var fetch: ConnectionFetch?
 
     /// The identity of the peer of `connection`, which owns this object. It may change when the client
     /// re-authenticates.
@@ -30,12 +24,6 @@ final class ServedConnection: @unchecked Sendable {
         let identity = CallerIdentity(connection, access: access)
         self.identity = identity
         return identity
-    }
-
-    /// The next requests of `connection`, which this belongs to, wait until the one of `slot` is answered.
-    func answerAlone(_ slot: ResponseSlot, on connection: Connection) {
-        self.slotAnsweredAlone = slot
-        connection.holdRequests()
     }
 
     // MARK: - Quotas

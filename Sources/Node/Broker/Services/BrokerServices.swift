@@ -28,13 +28,15 @@ package final class BrokerServices: Sendable {
     /// Traffic counters for the metrics.
     package let traffic = BrokerTraffic()
     let producerIDs: ProducerIDBlocks
+    let forwarding: ForwardingQueue
     let topicCreation: AutoTopicCreation
     /// Enforces client quotas.
     let throttle: ClientThrottle
 
     package init(
         configuration: BrokerConfiguration, clusterID: String, metadata: PublishedMetadata, loops: ServingLoops,
-        controller: ControllerChannel, storageWork: StorageWork, computing: BlockingPool, log: Logger,
+        controller: ControllerChannel, forwarding: ControllerChannel, storageWork: StorageWork, computing: BlockingPool,
+        log: Logger,
         clock: NodeClock, seed: UInt64
     ) {
         let replication = ReplicaServices(
@@ -55,7 +57,8 @@ package final class BrokerServices: Sendable {
         self.clock = clock
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
         self.producerIDs = ProducerIDBlocks(controller: controller)
-        self.topicCreation = AutoTopicCreation(controller: controller, metadata: metadata, configuration: configuration)
+        self.forwarding = ForwardingQueue(channel: forwarding)
+        self.topicCreation = AutoTopicCreation(queue: self.forwarding, configuration: configuration)
     }
 
     /// The epoch of this broker's registration; -1 before it is registered.

@@ -21,10 +21,10 @@ enum TransactionAPIs {
             ServedAPI(.describeProducers, DescribeProducersRequest.validVersions, largeRequests: .always(services)) {
                 try producers.handle($0)
             },
-            ServedAPI(.describeTransactions, DescribeTransactionsRequest.validVersions, isAnsweredAlone: true) {
+            ServedAPI(.describeTransactions, DescribeTransactionsRequest.validVersions) {
                 try description.handle($0)
             },
-            ServedAPI(.listTransactions, ListTransactionsRequest.validVersions, isAnsweredAlone: true) {
+            ServedAPI(.listTransactions, ListTransactionsRequest.validVersions) {
                 try listing.handle($0)
             },
         ]

@@ -2,7 +2,8 @@ package import ApusCore
 package import EventLoop
 package import KafkaPrimitives
 
-/// A client connection of a listener. Responses are sent in the order of the requests.
+/// A client connection of a listener. It delivers a request when the one before it was answered, unless the handler of
+/// that one has called `allowOverlap`. Responses are sent in the order of the requests.
 ///
 /// It runs on one loop. `respond`, `skipResponse`, `close`, `mute`, `unmute` and similar functions are thread-safe; all
 /// others must be called on the loop. `ConnectionStage` lists the stages.
@@ -202,15 +203,18 @@ extension Connection {
         self.onLoop { $0.socket.resume(.muted) }
     }
 
-    /// Stops delivering requests until `releaseRequests`, for a request that must be completed before the next one
-    /// starts. Thread-safe. If it is called on the loop within `receive`, it applies to the next frame.
-    package func holdRequests() {
-        self.onLoop { $0.socket.pause(.held) }
+    /// The latest request has taken effect, and only its response is missing. If the next request has the API key `key`,
+    /// it begins at once. Call it before responding. Only on the loop.
+    package func allowOverlap(ofKey key: Int16) {
+        self.loop.assertInEventLoop()
+        self.order.allowOverlap(key)
+        self.socket.resume(.order)
     }
 
-    /// Delivers the requests that `holdRequests` delayed. Thread-safe.
-    package func releaseRequests() {
-        self.onLoop { $0.socket.resume(.held) }
+    /// The peer is another broker, which should be the first to notice if this process dies. Only on the loop.
+    package func closeFirstOnExit() {
+        self.loop.assertInEventLoop()
+        if !self.isClosed { self.socket.exitNotice.begin(for: self.socket.wire) }
     }
 
     /// Stops delivering requests until `releaseFromDisk` has been called as many times, because data from the peer must be
@@ -256,6 +260,7 @@ extension Connection {
         guard !self.socket.isClosed else { return }
         self.order.fulfil(slot, with: message)
         while let next = self.order.next() { self.socket.send(next) }
+        if self.order.outstanding == 0 { self.socket.resume(.order) }
         if self.order.outstanding <= self.pipelineMax / 2 { self.socket.resume(.pipeline) }
     }
 }
@@ -276,6 +281,8 @@ extension Connection: FramedSocketOwner {
         if self.closeIfUserDenied() { return }
         self.progress(self.stage.secured())
     }
+
+    func mayReceive(key: Int16?) -> Bool { self.order.mayBegin(key) }
 
     func socketReceived(_ frame: ByteSlice) {
         let slot = self.order.open()

@@ -6,7 +6,8 @@ package protocol FrameHandler: AnyObject, Sendable {
     /// The connection is secured and authenticated. Requests may follow.
     func connectionOpened(_ connection: Connection)
 
-    /// A request, without its length field. It must be answered or skipped exactly once, immediately or later.
+    /// A request, without its length field. It must be answered or skipped exactly once, immediately or later. The next
+    /// request of the connection waits until then.
     ///
     /// The frame is a slice of a large receive buffer. Keeping the frame keeps the whole buffer in memory.
     func receive(_ frame: ByteSlice, slot: ResponseSlot, on connection: Connection)

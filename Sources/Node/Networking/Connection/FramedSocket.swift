@@ -7,6 +7,9 @@ import KafkaPrimitives
 protocol FramedSocketOwner: AnyObject, Sendable {
     /// The TLS handshake is complete. Not called for sockets without TLS.
     func socketSecured()
+    /// Whether the next frame, which begins with `key`, may be delivered or refused now. If not, it stays in the buffer
+    /// and reading pauses until the owner resumes `.order`.
+    func mayReceive(key: Int16?) -> Bool
     func socketReceived(_ frame: ByteSlice)
     /// All bytes of the message were written to the socket.
     func socketSent(tag: UInt64)
@@ -37,7 +40,7 @@ final class FramedSocket: @unchecked Sendable {
         /// The connection will be closed when all output was sent.
         static let closing = Pauses(rawValue: 8)
         /// A request must be completed before the next one starts.
-        static let held = Pauses(rawValue: 16)
+        static let order = Pauses(rawValue: 16)
         /// Data from the peer must be written to the disk first.
         static let disk = Pauses(rawValue: 32)
     }
@@ -54,6 +57,7 @@ final class FramedSocket: @unchecked Sendable {
     var limits: Limits
     var tls: TLSSession?
     var laneIndex = 0
+    var exitNotice = ExitNotice()
     private(set) var owner: (any FramedSocketOwner)?
     private(set) var isClosed = false
     private(set) var bytesIn: UInt64 = 0
@@ -252,12 +256,16 @@ extension FramedSocket: ReadinessHandler {
         while !self.isClosed, self.pauses.isEmpty {
             switch self.receive.scan(limit: self.limits.frameBytesMax) {
             case .frame(let payload):
+                guard self.owner?.mayReceive(key: self.receive.key(of: payload)) != false else {
+                    return self.pause(.order)
+                }
                 let frame = self.receive.take(payload)
                 self.owner?.socketReceived(frame)
             case .incomplete(let total):
                 self.frameTotal = total
                 return
             case .refused(let error):
+                guard self.owner?.mayReceive(key: nil) != false else { return self.pause(.order) }
                 self.close(.badFrame(error))
             }
         }
@@ -368,6 +376,7 @@ extension FramedSocket {
         self.output.removeAll()
         self.tls?.free(to: self.lane.buffers)
         self.tls = nil
+        self.exitNotice.end()
         self.wire.close()
         let owner = self.owner
         self.owner = nil

@@ -4,7 +4,10 @@ package struct ResponseSlot: Hashable, Sendable {
     package let sequence: UInt64
 }
 
-/// Collects responses that are created in any order, and returns them in the order of their requests. No side effects.
+/// Decides when the next request of a connection may begin, and returns responses in the order of their requests. No
+/// side effects.
+///
+/// A request begins when all earlier ones are answered, as in Kafka. The only exception is `allowOverlap`.
 package struct ResponseOrder<Response> {
     private enum Place {
         case waiting
@@ -15,14 +18,25 @@ package struct ResponseOrder<Response> {
 
     private var places = RingBuffer<Place>()
     private var first: UInt64 = 0
+    /// The API key of requests that need not wait for the unanswered ones.
+    private var overlappingKey: Int16?
 
     package init() {}
 
     /// The number of requests whose responses were not returned by `next`.
     package var outstanding: Int { self.places.count }
 
+    /// Whether a request with this API key may begin now. The key is nil for a frame that has none.
+    package func mayBegin(_ key: Int16?) -> Bool {
+        self.places.isEmpty || (key != nil && key == self.overlappingKey)
+    }
+
+    /// The latest request has taken effect and only waits for its response, so the next one may begin if it has `key`.
+    package mutating func allowOverlap(_ key: Int16) { self.overlappingKey = key }
+
     /// Adds a request.
     package mutating func open() -> ResponseSlot {
+        self.overlappingKey = nil
         self.places.append(.waiting)
         return ResponseSlot(sequence: self.first + UInt64(self.places.count) - 1)
     }

@@ -69,6 +69,13 @@ struct ReceiveBuffer {
         return FrameScan(UnsafeRawBufferPointer(start: storage.base + self.start, count: self.pending), limit: limit)
     }
 
+    /// The first two bytes of the frame that `scan` found, which are the API key of a request; nil if it is shorter.
+    func key(of payload: Range<Int>) -> Int16? {
+        guard let storage = self.storage, payload.count >= 2 else { return nil }
+        return Int16(
+            bigEndian: UnsafeRawPointer(storage.base + self.start + payload.lowerBound).loadUnaligned(as: Int16.self))
+    }
+
     /// Removes the frame that `scan` found.
     mutating func take(_ payload: Range<Int>) -> ByteSlice {
         guard let storage = self.storage else { preconditionFailure("there is no buffer") }

@@ -82,6 +82,11 @@ package final class OutgoingConnection: @unchecked Sendable {
         return self.early.reduce(0) { $0 + $1.count }
     }
 
+    /// Nil unless the connection is open. Only on the loop.
+    var closeProbe: CloseProbe? {
+        if case .open(let socket) = self.state { CloseProbe(socket.wire) } else { nil }
+    }
+
     /// Stops reading until `unmute`. Only on the loop.
     package func mute() {
         if case .open(let socket) = self.state { socket.pause(.muted) }
@@ -234,6 +239,8 @@ extension OutgoingConnection {
 // MARK: Socket events
 
 extension OutgoingConnection: FramedSocketOwner {
+    func mayReceive(key: Int16?) -> Bool { true }
+
     var isBusy: Bool { false }
 
     func socketSecured() { self.opened() }

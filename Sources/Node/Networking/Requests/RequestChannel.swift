@@ -178,6 +178,9 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
         return true
     }
 
+    /// Nil unless the connection is open.
+    package var closeProbe: CloseProbe? { self.connection?.closeProbe }
+
     /// The number of requests in flight.
     package var pendingCount: Int { self.pending.count }
 

@@ -1,4 +1,5 @@
 package import ApusCore
+package import Networking
 import Synchronization
 
 /// Brokers to which the connection was just lost, and which may have failed.
@@ -14,18 +15,33 @@ package final class PeerSuspicions: Sendable {
     private static let listedDuration = Interval.seconds(9)
 
     private let lost = Mutex<[NodeID: Instant]>([:])
+    private let probes = Mutex<[NodeID: CloseProbe]>([:])
 
     package init() {}
 
     /// The connection to `broker` was lost. This does not extend an existing suspicion.
     package func connectionLost(to broker: NodeID, now: Instant) {
+        self.probes.withLock { $0[broker] = nil }
+        self.suspect(broker, now: now)
+    }
+
+    /// Suspects the brokers whose connection is closed, although its loop has not reported that yet. A client that has
+    /// lost the same broker may be faster than that loop.
+    package func checkConnections(now: Instant) {
+        self.probes.withLock { probes in
+            for (broker, probe) in probes where probe.isClosed { self.suspect(broker, now: now) }
+        }
+    }
+
+    private func suspect(_ broker: NodeID, now: Instant) {
         self.lost.withLock { lost in
             if lost[broker] == nil { lost[broker] = now }
         }
     }
 
     /// There is a connection again, which ends the suspicion.
-    package func connected(to broker: NodeID) {
+    package func connected(to broker: NodeID, probe: CloseProbe? = nil) {
+        self.probes.withLock { $0[broker] = probe }
         self.lost.withLock { lost in lost[broker] = nil }
     }
 

@@ -370,7 +370,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
 
 extension ReplicaFetcher {
     func channelOpened(_ channel: RequestChannel) {
-        self.services.suspicions.connected(to: channel.peer)
+        self.services.suspicions.connected(to: channel.peer, probe: channel.closeProbe)
         self.fetchNext()
     }
 

@@ -40,6 +40,8 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
     private let localID: NodeID
     private let endpoints: [NodeID: OutgoingConfiguration]
     private let log: Logger
+    /// What the connection is for, if it is not the one of the heartbeats.
+    private let purpose: String?
     // Unsafe: only the loop's thread accesses it; every use asserts that.
     private nonisolated(unsafe) var confined = Confined()
 
@@ -48,13 +50,23 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
 
     /// - Parameter endpoints: the controller listener of each voter.
     package init(
-        loop: EventLoop, network: Network, localID: NodeID, endpoints: [NodeID: OutgoingConfiguration], log: Logger
+        loop: EventLoop, network: Network, localID: NodeID, endpoints: [NodeID: OutgoingConfiguration], log: Logger,
+        purpose: String? = nil
     ) {
         self.loop = loop
         self.network = network
         self.localID = localID
         self.endpoints = endpoints
         self.log = log
+        self.purpose = purpose
+    }
+
+    /// A channel with its own connection, for requests that must not delay those of this one. Its owner tells it the
+    /// leader.
+    package func another(for purpose: String) -> ControllerChannel {
+        ControllerChannel(
+            loop: self.loop, network: self.network, localID: self.localID, endpoints: self.endpoints, log: self.log,
+            purpose: purpose)
     }
 
     package func setObserver(_ observer: any Observer) {
@@ -75,7 +87,8 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
         }
         guard let endpoint = self.endpoints[leader] else { return }
         let channel = RequestChannel(
-            to: leader, endpoint, network: self.network, loop: self.loop, clientID: "broker-\(self.localID)",
+            to: leader, endpoint, network: self.network, loop: self.loop,
+            clientID: "broker-\(self.localID)" + (self.purpose.map { "-\($0)" } ?? ""),
             backoff: ReconnectBackoff(initial: .milliseconds(20), maximum: .milliseconds(200)),
             seed: UInt64(bitPattern: Int64(self.localID.rawValue)), observer: self)
         self.confined.channel = channel
@@ -145,7 +158,8 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
 extension ControllerChannel {
     package func channelOpened(_ channel: RequestChannel) {
         guard channel === self.confined.channel else { return }
-        self.log.info("connected to controller", ["controller": LogValue(channel.peer)])
+        self.log.log(
+            self.purpose == nil ? .info : .debug, "connected to controller", ["controller": LogValue(channel.peer)])
         self.confined.observer?.controllerConnected(channel)
         let waiting = self.confined.waiting
         self.confined.waiting = []
@@ -155,7 +169,7 @@ extension ControllerChannel {
     package func channelClosed(_ channel: RequestChannel, reason: CloseReason) {
         guard channel === self.confined.channel else { return }
         self.log.log(
-            reason.isRefusal ? .warn : .debug, "no connection to controller",
+            reason.isRefusal && self.purpose == nil ? .warn : .debug, "no connection to controller",
             ["controller": LogValue(channel.peer), "reason": LogValue(reason)])
         self.confined.observer?.controllerLost()
     }

@@ -86,6 +86,7 @@ struct ConnectionTests {
         let test = try TestNetwork()
         let waiting = Mutex<[(ResponseSlot, ByteSlice)]>([])
         let handler = TestHandler(reportsSent: true) { frame, slot, connection in
+            connection.allowOverlap(ofKey: 0)
             let batch = waiting.withLock { waiting in
                 waiting.append((slot, frame))
                 guard waiting.count == 8 else { return [(ResponseSlot, ByteSlice)]() }
@@ -95,7 +96,7 @@ struct ConnectionTests {
             guard !batch.isEmpty else { return }
             let sender = Thread {
                 for (slot, frame) in batch.reversed() {
-                    if frame.array == [5] {
+                    if frame.array == [0, 0, 5] {
                         connection.skipResponse(slot)
                     } else {
                         connection.respond(slot, writer(of: frame))
@@ -106,8 +107,8 @@ struct ConnectionTests {
         }
         let listener = try test.listen(handler)
         let client = RawClient(port: listener.port)
-        client.send((0..<8).flatMap { frame([UInt8($0)]) })
-        for payload in [0, 1, 2, 3, 4, 6, 7] as [UInt8] { #expect(client.receiveFrame() == [payload]) }
+        client.send((0..<8).flatMap { frame([0, 0, UInt8($0)]) })
+        for payload in [0, 1, 2, 3, 4, 6, 7] as [UInt8] { #expect(client.receiveFrame() == [0, 0, payload]) }
         poll(until: "all answers were reported") { handler.journal.entries.contains(.sent(7)) }
         let sent = handler.journal.entries.compactMap { if case .sent(let slot) = $0 { slot } else { nil } }
         #expect(sent == [0, 1, 2, 3, 4, 6, 7])
@@ -185,10 +186,13 @@ struct ConnectionTests {
     func pipeline() throws {
         let test = try TestNetwork()
         let slots = Mutex<[ResponseSlot]>([])
-        let handler = TestHandler { _, slot, _ in slots.withLock { $0.append(slot) } }
+        let handler = TestHandler { _, slot, connection in
+            connection.allowOverlap(ofKey: 0)
+            slots.withLock { $0.append(slot) }
+        }
         let listener = try test.listen(handler) { $0.pipelineMax = 4 }
         let client = RawClient(port: listener.port)
-        client.send((0..<10).flatMap { frame([UInt8($0)]) })
+        client.send((0..<10).flatMap { frame([0, 0, UInt8($0)]) })
         var answered = 0
         while answered < 10 {
             let arrived = min(10, answered + 4)
@@ -199,7 +203,7 @@ struct ConnectionTests {
             for index in answered..<arrived { #expect(client.receiveFrame() == [UInt8(index)]) }
             answered = arrived
         }
-        #expect(handler.journal.frames == (0..<10).map { [UInt8($0)] })
+        #expect(handler.journal.frames == (0..<10).map { [0, 0, UInt8($0)] })
     }
 
     @Test("reading pauses if the peer does not read its responses")

@@ -15,6 +15,25 @@ struct ResponseOrderTests {
         #expect(order.outstanding == 0)
     }
 
+    @Test("a request begins when all earlier ones are answered, unless the latest one allows its key")
+    func beginning() {
+        var order = ResponseOrder<String>()
+        func admitted() -> [Int16?] { [nil, 0, 1].filter(order.mayBegin) }
+        #expect(admitted() == [nil, 0, 1])
+        let first = order.open()
+        #expect(admitted() == [])
+        order.allowOverlap(0)
+        #expect(admitted() == [0])
+        let second = order.open()
+        #expect(admitted() == [])
+        order.fulfil(second, with: "second")
+        #expect(order.next() == nil)
+        #expect(admitted() == [])
+        order.fulfil(first, with: nil)
+        #expect(order.next() == "second")
+        #expect(admitted() == [nil, 0, 1])
+    }
+
     @Test("a request without a response does not block later ones")
     func skipped() {
         var order = ResponseOrder<String>()
