@@ -38,13 +38,13 @@ private struct OrderedNode {
     private func settle() { _ = self.node.machine.run(for: .milliseconds(20)) { false } }
 }
 
-/// All fields of a response except times, which depend on the pauses between requests.
+/// All fields of a response except times and the free space of the disk, which depend on the pauses between requests.
 private func text(_ value: Any) -> String {
     if let bytes = value as? ByteSlice { return "\(bytes.array)" }
     if let records = value as? RecordsPayload { return "\(records.count) bytes" }
     let fields = Mirror(reflecting: value).children
     guard !fields.isEmpty else { return "\(value)" }
-    let timeless = fields.filter { $0.label?.lowercased().contains("time") != true }
+    let timeless = fields.filter { $0.label?.lowercased().contains("time") != true && $0.label != "usableBytes" }
     return "(" + timeless.map { "\($0.label ?? "") \(text($0.value))" }.joined(separator: ",") + ")"
 }
 
@@ -54,7 +54,8 @@ struct RequestOrderTests {
     func coverage() throws {
         let test = try OrderedNode(seed: 1)
         defer { test.node.kill() }
-        let served = try test.node.ask(ApiVersionsRequest()).apiKeys.map(\.apiKey)
+        let versions = try test.oneByOne([OrderedRequest(ApiVersionsRequest.self, 0)])[0] as? ApiVersionsResponse
+        let served = try #require(versions).apiKeys.map(\.apiKey)
         #expect(served.sorted() == Set(OrderCases().subjects.joined().map(\.key.rawValue)).sorted())
     }
 
@@ -65,7 +66,8 @@ struct RequestOrderTests {
         defer { for test in [pipelining, waiting] { test.node.kill() } }
         func both(_ requests: [OrderedRequest], _ context: String) throws -> [Any] {
             let expected = try waiting.oneByOne(requests)
-            try #require(try pipelining.oneByOne(requests).map(text) == expected.map(text), "\(context)")
+            let found = try pipelining.oneByOne(requests).map(text)
+            try #require(found == expected.map(text), "\(context)")
             return expected
         }
         var cases = OrderCases()
@@ -82,7 +84,8 @@ struct RequestOrderTests {
             let requests = try Self.draw(cases, using: &random)
             let context = "seed \(seed), round \(round): \(requests.map(\.key))"
             let expected = try waiting.oneByOne(requests).map(text)
-            try #require(try pipelining.pipelined(requests).map(text) == expected, "\(context)")
+            let found = try pipelining.pipelined(requests).map(text)
+            try #require(found == expected, "\(context)")
             _ = try both(cases.reads, "after \(context)")
         }
     }

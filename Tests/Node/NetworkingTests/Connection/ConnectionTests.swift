@@ -114,6 +114,32 @@ struct ConnectionTests {
         #expect(sent == [0, 1, 2, 3, 4, 6, 7])
     }
 
+    @Test("an invalid length waits for the response to the request before it")
+    func badLengthInTurn() throws {
+        let test = try TestNetwork()
+        let handler = TestHandler { frame, slot, connection in
+            connection.loop.execute { connection.respond(slot, writer(of: frame)) }
+        }
+        let listener = try test.listen(handler)
+        let client = RawClient(port: listener.port)
+        client.send(frame([1]) + frame([2]) + [0xff, 0xff, 0xff, 0xfe])
+        #expect([client.receiveFrame(), client.receiveFrame()] == [[1], [2]])
+        #expect(client.receive(1) == [])
+    }
+
+    @Test("a connection that is to close first when the process dies still ends when it is closed")
+    func closesFirst() throws {
+        let test = try TestNetwork()
+        let handler = TestHandler { _, _, connection in
+            connection.closeFirstOnExit()
+            connection.close(.requested("done"))
+        }
+        let listener = try test.listen(handler)
+        let client = RawClient(port: listener.port)
+        client.send(frame([1]))
+        #expect(client.receive(1) == [])
+    }
+
     @Test("an invalid length closes the connection with a reason")
     func badLengths() throws {
         let test = try TestNetwork()

@@ -67,7 +67,10 @@ import Testing
 
     @Test("A paused connection reads on where it stopped")
     func pausedConnection() throws {
-        let handler = TestHandler { _, _, connection in connection.mute() }
+        let handler = TestHandler { _, slot, connection in
+            connection.skipResponse(slot)
+            connection.mute()
+        }
         let listener = try self.listen(handler)
         listener.start()
         let peer = FarEnd()
@@ -88,7 +91,8 @@ import Testing
 
     @Test("A throttled connection is read again after the longest wait")
     func throttledConnection() throws {
-        let handler = TestHandler { _, _, connection in
+        let handler = TestHandler { _, slot, connection in
+            connection.skipResponse(slot)
             connection.mute(for: .seconds(10))
             connection.mute(for: .seconds(2))
         }
