@@ -31,7 +31,8 @@ extension Controller {
     /// Places partitions on the available brokers.
     ///
     /// The first replica is in the best preferred zone of the topic that can lead. Drained zones get replicas like
-    /// others, because they will lead again after they are restored.
+    /// others, because they will lead again after they are restored. A broker that is shutting down or has shut down
+    /// counts as fenced: it can get replicas, which join the ISR when it returns.
     ///
     /// - Parameter present: the existing partitions of the topic.
     mutating func placedPartitions(
@@ -39,8 +40,8 @@ extension Controller {
         in image: MetadataImage
     ) throws(ControllerError) -> [PartitionState] {
         let candidates = image.brokers.values
-            .filter { !$0.isInControlledShutdown && !$0.isCordoned }
-            .map { ReplicaPlacer.Candidate(id: $0.id, rack: $0.rack, isFenced: $0.isFenced) }
+            .filter { !$0.isCordoned }
+            .map { ReplicaPlacer.Candidate(id: $0.id, rack: $0.rack, isFenced: !$0.isActive) }
         var placer = ReplicaPlacer(candidates: candidates, random: SeededRandom(seed: self.random.next()))
         placer.leaderZones = preference.zones
         for partition in present { placer.count(present: partition.replicas) }
@@ -52,7 +53,7 @@ extension Controller {
                 .invalidReplicationFactor,
                 "Unable to replicate the partition \(replicationFactor) time(s): \(error.message)")
         }
-        // The placement uses only active brokers, and selects unfenced ones as leaders.
+        // The first replica of each placement is on an active broker, so every partition has a leader.
         return placements.map { Self.newPartition(replicas: $0, preference: preference, in: image) }
     }
 

@@ -6,7 +6,7 @@ import Quotas
 package import StateMachine
 
 extension Controller {
-    /// CreatePartitions, key 37, versions 0-3: adds partitions to topics.
+    /// CreatePartitions, key 37, versions 0-3: adds partitions to topics, except those of coordinators.
     package mutating func createPartitions(
         _ request: CreatePartitionsRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, CreatePartitionsResponse> {
@@ -58,6 +58,12 @@ extension Controller {
                 .invalidPartitions,
                 "The topic \(request.name) currently has \(present) partition(s); \(request.count) would not be an "
                     + "increase.")
+        }
+        guard !InternalTopic.isInternal(topic.name) else {
+            throw ControllerError(
+                .invalidPartitions,
+                "The internal topic \(topic.name) must keep its \(present) partition(s). Their number determines where "
+                    + "each group and transactional id is stored, so stored offsets and transactions would be lost.")
         }
         let additional = Int(request.count) - present
         if let assignments = request.assignments, assignments.count != additional {

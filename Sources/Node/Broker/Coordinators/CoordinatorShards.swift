@@ -4,6 +4,7 @@ import EventLoop
 import Replicas
 import StateMachine
 import Synchronization
+import Telemetry
 
 /// The state machines of an internal topic on this broker: one for each partition that it is leader of.
 final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipObserver {
@@ -94,9 +95,28 @@ final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipObserver {
     // MARK: - Leadership
 
     func metadataChanged(_ publication: MetadataPublication) {
-        self.latestMetadata.withLock { $0 = publication }
+        let previous = self.latestMetadata.withLock { latest in
+            defer { latest = publication }
+            return latest
+        }
+        if let previous { self.warnIfGrown(from: previous.image, to: publication.image) }
         let noteMetadata = self.noteMetadata
         self.updateAll { noteMetadata(&$0, publication) }
+    }
+
+    /// A controller of Apache Kafka adds partitions to an internal topic on request. Every broker then uses the new number,
+    /// so that an id never has two coordinators.
+    private func warnIfGrown(from previous: MetadataImage, to image: MetadataImage) {
+        guard let old = previous.topic(named: self.topic), let new = image.topic(id: old.id),
+            !old.partitions.isEmpty, new.partitions.count > old.partitions.count
+        else { return }
+        self.services.log.warn(
+            "partitions were added to an internal topic; most groups or transactional ids have another coordinator and "
+                + "start without their state, which stays in the old partitions until it expires",
+            [
+                "topic": LogValue(self.topic), "before": LogValue(old.partitions.count),
+                "now": LogValue(new.partitions.count),
+            ])
     }
 
     /// Passes the current metadata to a state machine that was just loaded.

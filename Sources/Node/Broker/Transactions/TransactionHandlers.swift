@@ -137,9 +137,10 @@ struct AddOffsetsToTxnHandler: Sendable {
             request.respond(response)
             return
         }
-        let count =
-            self.services.metadata.current.image.topic(named: InternalTopic.offsets)?.partitions.count
-            ?? Int(self.services.configuration.offsetsTopic.partitionCount)
+        let existing = self.services.metadata.current.image.topic(named: InternalTopic.offsets)?.partitions.count
+        // Another broker might create the topic with another number of partitions than the one that is assumed here.
+        if existing == nil { self.services.topicCreation.create([InternalTopic.offsets], for: nil) }
+        let count = existing.map { max(1, $0) } ?? Int(self.services.configuration.offsetsTopic.partitionCount)
         let partition = TopicPartition(
             topic: InternalTopic.offsets, partition: CoordinatorKey.partition(of: message.groupId, count: count))
         let addition = PartitionAddition(
