@@ -37,6 +37,7 @@ extension PartitionReplica {
         let isNewEpoch = assignment.leaderEpoch > self.leaderEpoch
         var leader =
             previous ?? LeaderRole(epochStartOffset: log.endOffset, replicas: [], isr: [])
+        if previous == nil { leader.firstEpoch = assignment.leaderEpoch }
         leader.notifySessions(effects: &effects)
         self.updateReplicas(of: &leader, assignment: assignment, brokers: brokers)
         if isNewEpoch || assignment.partitionEpoch > self.partitionEpoch || previous == nil {
@@ -61,6 +62,13 @@ extension PartitionReplica {
         if previous == nil { self.fetchWaiters.wakeAll(into: &effects.wokenFetches) }
         self.advanceHighWatermark(leader, now: now, effects: &effects)
         return isNewEpoch || previous == nil ? .newEpoch : .sameEpoch
+    }
+
+    /// Whether this replica has been leader without interruption from `epoch` on. If so, its log has changed since then
+    /// only through its own appends. The removal of a follower starts a new epoch, but is not an interruption.
+    package func leads(since epoch: LeaderEpoch) -> Bool {
+        guard let first = self.leaderRole?.firstEpoch else { return false }
+        return first <= epoch && epoch <= self.leaderEpoch
     }
 
     /// Becomes a follower, or a replica without a leader. A former leader completes all pending requests. Its log

@@ -34,6 +34,8 @@ package struct LeaderRole: Equatable, Sendable {
     package internal(set) var isr: [NodeID]
     /// The pending ISR change; there is at most one.
     var pending: PendingISRChange?
+    /// The epoch in which this replica became leader. Later epochs with the same leader do not change it.
+    var firstEpoch: LeaderEpoch = .unknown
     /// The recovery state in the next proposal. A new leader has recovered.
     var recoveryState: LeaderRecoveryState = .recovered
 

@@ -9,6 +9,10 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
     package var recoveryThreadsPerDirectory: Int
     /// `producer.id.expiration.ms`: how long the state of an inactive producer is kept.
     package var producerExpiration: Interval
+    /// `apus.producers.per.partition.max`
+    package var producersPerPartitionMax: Int
+    /// `apus.producers.per.broker.max`
+    package var producersPerBrokerMax: Int
     /// `cordoned.log.dirs`: entries of `log.dirs` that get no new replicas; `*` means all.
     package var cordonedDirectories: [String]
     /// `leader.replication.throttled.rate` in bytes per second; nil for no limit.
@@ -22,6 +26,8 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
         self.fetcherCount = Self.int("num.replica.fetchers", layers)
         self.recoveryThreadsPerDirectory = Self.int("num.recovery.threads.per.data.dir", layers)
         self.producerExpiration = .milliseconds(Int64(Self.int("producer.id.expiration.ms", layers)))
+        self.producersPerPartitionMax = Self.int("apus.producers.per.partition.max", layers)
+        self.producersPerBrokerMax = Self.int("apus.producers.per.broker.max", layers)
         self.cordonedDirectories = []
         if case .list(let directories) = Self.value("cordoned.log.dirs", layers) {
             self.cordonedDirectories = directories

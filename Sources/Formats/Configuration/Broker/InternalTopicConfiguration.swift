@@ -5,13 +5,16 @@ package struct InternalTopicConfiguration: Hashable, Sendable {
     package var segmentBytes: Int
     /// Nil uses the default of the cluster.
     package var minInsyncReplicas: Int?
+    /// The id of the codec with which the coordinator compresses its batches; 0 for none.
+    package var compressionCodec: Int8 = 0
 
     /// `__consumer_offsets`.
     static func offsets(_ settings: ConfigSettings) -> InternalTopicConfiguration {
         InternalTopicConfiguration(
             partitionCount: Int32(clamping: settings.integer("offsets.topic.num.partitions")),
             replicationFactor: Int16(clamping: settings.integer("offsets.topic.replication.factor")),
-            segmentBytes: settings.int("offsets.topic.segment.bytes"), minInsyncReplicas: nil)
+            segmentBytes: settings.int("offsets.topic.segment.bytes"), minInsyncReplicas: nil,
+            compressionCodec: Int8(clamping: settings.integer("offsets.topic.compression.codec")))
     }
 
     /// `__transaction_state`.

@@ -11,6 +11,16 @@ extension BrokerConfigs {
         ConfigKey(
             "apus.log.stray.delete.delay.ms", .long, "604800000", valid: .atLeast(-1), .low,
             "How long stray partition directories are kept; -1 keeps them forever."),
+        // A producer snapshot takes 46 bytes for each producer, and may have 1 GiB.
+        ConfigKey(
+            "apus.producers.per.partition.max", .int, "1000000", valid: .between(1, 20_000_000), .low,
+            update: .clusterWide,
+            "The maximum number of producer ids in the state of a partition; further ones are refused until others "
+                + "expire."),
+        ConfigKey(
+            "apus.producers.per.broker.max", .int, "10000000", valid: .atLeast(1), .low, update: .clusterWide,
+            "The maximum number of producer ids in the states of all replicas of a broker, about 300 bytes each; "
+                + "further ones are refused until others expire."),
         ConfigKey(
             "apus.replica.linger.ms", .int, "5", valid: .atLeast(0), .low,
             "How long small requests of producers that pause ten times as long may wait to be replicated together."),

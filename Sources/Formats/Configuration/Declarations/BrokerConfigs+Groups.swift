@@ -126,8 +126,8 @@ extension BrokerConfigs {
             "offsets.retention.minutes", .int, "10080", valid: .atLeast(1), .high,
             "How long offsets are kept after their group has become empty."),
         ConfigKey(
-            "offsets.topic.compression.codec", .int, "0", .high,
-            "The id of the compression codec of the offsets topic."),
+            "offsets.topic.compression.codec", .int, "0", valid: .between(0, 4), .high,
+            "The compression of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."),
         ConfigKey(
             "offsets.topic.num.partitions", .int, "50", valid: .atLeast(1), .high,
             "The number of partitions of the offsets topic."),

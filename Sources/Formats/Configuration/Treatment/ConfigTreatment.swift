@@ -100,7 +100,6 @@ package enum ConfigTreatment: Hashable, Sendable {
         "metrics.sample.window.ms": "rates are computed by the monitoring system",
         "num.replica.alter.log.dirs.threads": "replicas are not moved between log directories",
         "offsets.load.buffer.size": Self.loading,
-        "offsets.topic.compression.codec": "records of groups are not compressed",
         "preallocate": "files are not preallocated",
         "producer.purgatory.purge.interval.requests": Self.purgatory,
         "queued.max.requests": "requests are not queued",

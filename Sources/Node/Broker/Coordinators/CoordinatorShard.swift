@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import Configuration
 import CoordinatorRuntime
 import EventLoop
@@ -8,8 +9,9 @@ import Telemetry
 
 /// A partition of an internal topic with its state machine, while this broker is its leader. Runs on one data loop.
 ///
-/// Transitions: idle -> loading (leader in a new epoch) -> active (log loaded) -> idle (no longer leader). While this
-/// broker is the leader, it tries again to load a log that cannot be read. Every request gets exactly one reply.
+/// Transitions: idle -> loading (leader in a new epoch) -> active (log loaded) -> idle (no longer leader). A new epoch
+/// with the same leader changes nothing. While this broker is the leader, it tries again to load a log that cannot be read.
+/// Every request gets exactly one reply.
 final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
     // Unchecked: mutable state is accessed on the home loop only; entry points assert that.
 
@@ -29,7 +31,9 @@ final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
     private var makeMachine: (@Sendable () -> Machine)?
     /// The epoch in which the log is being loaded.
     private var loadingEpoch: LeaderEpoch?
-    /// Attempts to read the log that have failed in that epoch.
+    /// The latest epoch in which this broker is known to be leader.
+    private var latestEpoch: LeaderEpoch = .unknown
+    /// Attempts to read the log that have failed in `loadingEpoch`.
     private var failedLoads = 0
     private var calls: [CallID: Reply] = [:]
     private var nextCall: UInt64 = 0
@@ -56,15 +60,29 @@ final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
 
     // MARK: - Leadership
 
-    /// This broker became leader of the partition in `epoch`. Loads the log into `machine` on a thread that may block
-    /// on the disk.
+    /// This broker is leader of the partition in `epoch`. Unless it keeps its state machine, it loads the log into `machine`
+    /// on a thread that may block on the disk.
     func lead(in epoch: LeaderEpoch, machine: @escaping @Sendable () -> Machine) {
         self.home.loop.assertInEventLoop()
-        guard self.loadingEpoch != epoch, self.runtime == nil || self.journal.leaderEpoch != epoch else { return }
+        let keepsMachine = self.keepsMachine(in: epoch)
+        self.latestEpoch = epoch
+        guard !keepsMachine else { return }
         self.resign()
         self.makeMachine = machine
         self.failedLoads = 0
         self.load(in: epoch, into: machine)
+    }
+
+    /// Whether the state machine that is active or loading continues in `epoch`. Loading again would lose what the log does
+    /// not have, such as the member ids of a rebalance.
+    private func keepsMachine(in epoch: LeaderEpoch) -> Bool {
+        guard let first = self.loadingEpoch ?? (self.isActive ? self.journal.leaderEpoch : nil),
+            self.partition.leads(since: first), self.partition.leads(since: epoch)
+        else { return false }
+        // Transaction markers carry the first epoch. Another coordinator may have fenced it in an epoch that this broker
+        // has not seen. All state of transactions is in the log, so loading it again loses nothing.
+        let writesMarkers = self.partition.topicPartition.topic == InternalTopic.transactions
+        return !writesMarkers || epoch == self.latestEpoch || epoch == self.latestEpoch + 1
     }
 
     private func load(in epoch: LeaderEpoch, into machine: @escaping @Sendable () -> Machine) {
@@ -130,7 +148,7 @@ final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Sendable {
         self.refuseAll()
         _ = self.home.loop.schedule(after: Self.reloadDelay) { [weak self] in
             guard let self, let machine = self.makeMachine, self.loadingEpoch == nil, self.runtime?.isActive == false,
-                self.partition.leads(in: epoch)
+                self.partition.leads(since: epoch)
             else { return }
             self.runtime = nil
             self.load(in: epoch, into: machine)

@@ -1,4 +1,6 @@
 import ApusCore
+import ClusterMetadata
+import Configuration
 import CoordinatorRuntime
 import EventLoop
 import KafkaPrimitives
@@ -27,6 +29,7 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     private let home: ServingLoop
     private let services: BrokerServices
     private(set) var endOffset: Offset = 0
+    /// The epoch in which the log was loaded. The partition may have a later one with the same leader.
     private(set) var leaderEpoch: LeaderEpoch = .unknown
     /// Called when all records below an offset are committed, or with nil if this broker is no longer leader of the
     /// partition.
@@ -38,6 +41,8 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     private static var batchBytes: Int { 256 << 10 }
     /// The maximum size of a record in a batch without its key and value.
     private static var recordOverheadMax: Int { 32 }
+    /// The maximum size of a batch before its compression, which runs on the loop.
+    private static var compressibleBytesMax: Int { 64 << 20 }
 
     init(partition: Partition, home: ServingLoop, services: BrokerServices) {
         self.partition = partition
@@ -135,17 +140,30 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
 
     // MARK: - Batches
 
+    /// The topic's `compression.type` if it names a codec, otherwise the coordinator's own codec.
+    private func compression(_ rules: TopicRecordRules) -> CompressionSetting {
+        if case .fixed(let setting) = rules.compression { return setting }
+        let configuration = self.services.configuration
+        let isOffsets = self.partition.topicPartition.topic == InternalTopic.offsets
+        let topic = isOffsets ? configuration.offsetsTopic : configuration.transactionTopic
+        return CompressionSetting(CompressionCodec(rawValue: topic.compressionCodec) ?? .none)
+    }
+
     /// Splits records into batches. Records of a transaction are in separate batches. Returns nil as soon as a batch is
-    /// too large for the topic.
+    /// too large for the topic, whose limit applies after the compression.
     private func batches(of records: [Record], isAtomic: Bool) throws -> [LeaderBatch]? {
         let time = self.services.clock.wall
-        let limit = self.partition.validator.rules.messageBytesMax
-        let bytesMax = min(Self.batchBytes, limit)
+        let rules = self.partition.validator.rules
+        let (limit, compression) = (rules.messageBytesMax, self.compression(rules))
+        let isCompressed = compression.codec != .none
+        let uncompressedMax = isCompressed ? max(limit, Self.compressibleBytesMax) : limit
+        // Compression can also make records a little larger.
+        let bytesMax = min(Self.batchBytes, isCompressed ? limit / 2 : limit)
         var batches: [LeaderBatch] = []
         var start = 0
         while start < records.count {
             let producer = records[start].producer
-            var builder = RecordBatchBuilder(Self.options(producer))
+            var builder = RecordBatchBuilder(Self.options(producer, compression))
             var next = start
             while next < records.count, records[next].producer == producer {
                 let record = try records[next].encoded()
@@ -153,16 +171,21 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                 guard isAtomic || next == start || builder.uncompressedSize + size <= bytesMax else { break }
                 builder.append(timestamp: time, key: record.key, value: record.value)
                 next += 1
-                guard builder.uncompressedSize <= limit else { return nil }
+                guard builder.uncompressedSize <= uncompressedMax else { return nil }
             }
-            batches.append(try LeaderBatch(sealing: builder, scratch: self.home.confined.scratch))
+            let batch = try LeaderBatch(sealing: builder, scratch: self.home.confined.scratch)
+            guard batch.header.sizeInBytes <= limit else { return nil }
+            batches.append(batch)
             start = next
         }
         return batches
     }
 
-    private static func options(_ producer: TransactionalProducer?) -> RecordBatchBuilder.Options {
+    private static func options(_ producer: TransactionalProducer?, _ compression: CompressionSetting)
+        -> RecordBatchBuilder.Options
+    {
         var options = RecordBatchBuilder.Options()
+        options.compression = compression
         guard let producer else { return options }
         options.producerID = producer.id
         options.producerEpoch = producer.epoch

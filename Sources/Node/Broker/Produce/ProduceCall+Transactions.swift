@@ -1,5 +1,6 @@
 import ApusCore
 import EventLoop
+import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import LogStorage
@@ -16,7 +17,8 @@ struct ProduceAdmission: Hashable, Sendable {
 
 extension ProduceCall {
     /// Appends a transactional batch. Before the first batch of a producer in the partition, the coordinator verifies
-    /// the transaction. Later batches of the producer wait for it, so that they are appended in order.
+    /// the transaction. Later batches of the producer wait for it, so that they are appended in order. If the verification
+    /// fails, they are refused until the first one is appended.
     func admit(
         _ batch: LeaderBatch, to partition: Partition, for produce: WaitingProduce, at place: WaitingProduce.Place,
         _ given: ProduceResponse.PartitionProduceResponse
@@ -51,6 +53,7 @@ extension ProduceCall {
             produce.release()
         }
         if self.loop.confined.admissions[admission] != nil {
+            partition.expect(batch.header, time: self.services.clock.wall)
             produce.hold()
             self.loop.confined.admissions[admission]?.append(appended)
             return
@@ -59,6 +62,7 @@ extension ProduceCall {
             self.append(batch, to: partition, for: produce, at: place, outcome)
             return
         }
+        partition.expect(batch.header, time: self.services.clock.wall)
         produce.hold()
         self.loop.confined.admissions[admission] = [appended]
         let question = TransactionGate.Question(
@@ -70,5 +74,14 @@ extension ProduceCall {
                 if case .confirmed(let token?) = answer { partition.release(token) }
             }
         }
+    }
+
+    /// Notes a batch that is invalid or not validated yet. If it is a producer's first in a transaction, later ones must
+    /// not be appended before it: the client may send its records again, for example in smaller batches.
+    func expect(unchecked records: RecordsPayload, in partition: Partition) {
+        guard case .bytes(let bytes) = records, bytes.count >= RecordBatchHeader.size else { return }
+        let header = withExtendedLifetime(bytes) { RecordBatchHeader(reading: bytes.pointer) }
+        guard header.magic == RecordBatchHeader.currentMagic, header.isTransactional else { return }
+        partition.expect(header, time: self.services.clock.wall)
     }
 }

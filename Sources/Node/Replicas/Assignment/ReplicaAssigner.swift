@@ -38,7 +38,7 @@ package final class ReplicaAssigner: Sendable {
         self.services = services
         self.store = store
         self.fetchers = fetchers
-        self.topics = TopicPolicies(configuration: services.configuration)
+        self.topics = TopicPolicies(configuration: services.configuration, producerTally: services.producerTally)
         self.random = SeededRandom(seed: seed)
         self.deletions = WorkInTurn(threads: services.storageWork)
         self.placements = DirectoryAssignmentSender(services: services, log: services.log)

@@ -10,11 +10,13 @@ import Synchronization
 /// Resolves topic configurations on this broker: the values in the metadata, or else those of the broker.
 final class TopicPolicies: Sendable {
     let configuration: BrokerConfiguration
+    private let producerTally: ProducerTally
     /// The last result. The partitions of a topic are usually opened one after the other.
     private let last = Mutex<(topic: String, offset: Offset, policy: TopicPolicy)?>(nil)
 
-    init(configuration: BrokerConfiguration) {
+    init(configuration: BrokerConfiguration, producerTally: ProducerTally) {
         self.configuration = configuration
+        self.producerTally = producerTally
     }
 
     func policy(of topic: String, _ image: MetadataImage) -> TopicPolicy {
@@ -30,7 +32,12 @@ final class TopicPolicies: Sendable {
         let layers = self.layers(image)
         let values = TopicConfiguration(layers: layers, overrides: image.configuration(of: .topic(topic)))
         var log = Self.log(values)
-        log.producerIDExpirationMilliseconds = DynamicBrokerConfiguration(layers).producerExpiration.milliseconds
+        let dynamic = DynamicBrokerConfiguration(layers)
+        log.producerIDExpirationMilliseconds = dynamic.producerExpiration.milliseconds
+        var limits = ProducerLimits()
+        limits.perPartition = dynamic.producersPerPartitionMax
+        limits.perBroker = dynamic.producersPerBrokerMax
+        limits.tally = self.producerTally
         let broker = self.configuration.nodeID
         return TopicPolicy(
             log: log,
@@ -40,7 +47,8 @@ final class TopicPolicies: Sendable {
             validation: BatchValidator(rules: Self.rules(values)),
             verifiesTransactions: self.verifiesTransactions(image),
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
-            throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker))
+            throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
+            producerLimits: limits)
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

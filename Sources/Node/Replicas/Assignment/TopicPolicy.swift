@@ -12,6 +12,7 @@ package final class TopicPolicy: Sendable {
     package let validation: BatchValidator
     /// `transaction.partition.verification.enable`
     package let verifiesTransactions: Bool
+    let producerLimits: ProducerLimits
     /// `leader.replication.throttled.replicas`
     package let throttledAsLeader: ThrottledPartitions
     /// `follower.replication.throttled.replicas`
@@ -20,12 +21,14 @@ package final class TopicPolicy: Sendable {
     package init(
         log: LogStorage.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
-        throttledAsFollower: ThrottledPartitions = ThrottledPartitions()
+        throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
+        producerLimits: ProducerLimits = ProducerLimits()
     ) {
         self.log = log
         self.replica = replica
         self.validation = validation
         self.verifiesTransactions = verifiesTransactions
+        self.producerLimits = producerLimits
         self.throttledAsLeader = throttledAsLeader
         self.throttledAsFollower = throttledAsFollower
     }

@@ -113,29 +113,30 @@ package final class Housekeeping: Sendable {
     }
 
     private func tick() {
-        var producers = 0
-        let partitions = self.services.replicas.all
-        for partition in partitions {
-            partition.tick(now: self.loop.now)
-            producers += partition.producerCount
-        }
-        // Clients can request any number of producer ids, and each uses memory in every log that it writes to.
-        if producers > Self.producersMax {
-            let share = Self.producersMax / 2 / partitions.count
-            for partition in partitions { partition.keepProducers(atMost: share) }
-            self.services.log.warn(
-                "too many producers in the producer state, removing those that were idle for longest",
-                ["producers": LogValue(producers)])
-        }
+        for partition in self.services.replicas.all { partition.tick(now: self.loop.now) }
+        self.countProducers()
     }
 
-    /// The maximum number of producers in the state of all logs. Each uses about 300 bytes.
-    private static let producersMax = 1_000_000
+    private func countProducers() {
+        let tally = self.services.producerTally
+        tally.recounted(self.services.replicas.all.reduce(0) { $0 + $1.producerCount })
+        let refusals = tally.takeRefusals()
+        guard refusals > 0, let fullest = self.services.replicas.all.max(by: { $0.producerCount < $1.producerCount })
+        else { return }
+        self.services.log.warn(
+            "refused new producers, because there are too many; let clients reuse their producers, lower "
+                + "producer.id.expiration.ms, or raise apus.producers.per.partition.max or apus.producers.per.broker.max",
+            [
+                "batches": LogValue(refusals), "producers": LogValue(tally.total),
+                "fullestPartition": LogValue(fullest.topicPartition), "itsProducers": LogValue(fullest.producerCount),
+            ])
+    }
 
     /// Removes producers that have written nothing for `producer.id.expiration.ms`.
     private func expireProducers() {
         let time = self.loop.clock.wall
         for partition in self.services.replicas.all { partition.expireProducers(now: time) }
+        self.countProducers()
     }
 
     private func retain() {

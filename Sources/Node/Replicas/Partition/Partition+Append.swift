@@ -9,6 +9,8 @@ package struct AppendReply: Sendable {
     package var error: ErrorCode = .noError
     /// The offset of the batch's first record; -1 if nothing was appended.
     package var baseOffset: Offset = .unknown
+    /// The log append time of the stored batch, which for a retry is that of the first attempt; -1 if it has create times.
+    package var logAppendTime: Timestamp = .none
     package var logStartOffset: Offset = .unknown
     /// The leader known to this replica, which helps clients that sent the request to the wrong broker (KIP-951).
     package var leader: NodeID = .none
@@ -23,6 +25,13 @@ package struct AppendReply: Sendable {
     package var cachedByteCount = 0
     /// With `acks=1`, the response must wait until the log is durable up to this offset (`awaitFlush`).
     package var unflushedEnd: Offset?
+
+    /// The explanation of `error` for the client; nil if the code says everything.
+    package var errorMessage: String? {
+        guard self.error == .throttlingQuotaExceeded else { return nil }
+        return "The broker accepts no new producer for this partition until others expire, because it has reached "
+            + "apus.producers.per.partition.max or apus.producers.per.broker.max."
+    }
 }
 
 /// A produce request with `acks=all` that waits for its replicas, with its timeout.
@@ -38,8 +47,8 @@ package struct AppendWaiter {
 
 /// Additional parameters for appends of a coordinator.
 package struct CoordinatorAppend {
-    /// The epoch in which the coordinator loaded the log. In another epoch, its decision may be outdated, and the
-    /// append fails. Nil if the epoch does not matter.
+    /// The epoch in which the coordinator loaded the log. If this replica has not been leader ever since, the
+    /// decision may be outdated, and the append fails. Nil if the epoch does not matter.
     package var leaderEpoch: LeaderEpoch?
     /// The transaction version of a transaction marker.
     package var transactionVersion: Int16
@@ -69,14 +78,9 @@ extension Partition {
     ) -> AppendReply {
         self.change { state, effects in
             var reply = state.reply()
-            reply.error = state.replica.produceAdmission(requiredAcks: requiredAcks)
-            if let epoch = coordinator?.leaderEpoch, epoch != reply.leaderEpoch { reply.error = .notLeaderOrFollower }
-            if let idleSince = coordinator?.idleSince,
-                state.log.producerStates[batch.header.producerID]?.lastTimestamp != idleSince
-            {
-                reply.error = .invalidTxnState
-            }
+            reply.error = state.admit(batch.header, requiredAcks: requiredAcks, coordinator: coordinator, time: time)
             guard reply.error == .noError else { return reply }
+            let producerCount = state.log.trackedProducerCount
             do throws(LogError) {
                 let result = try state.log.appendAsLeader(
                     [batch], leaderEpoch: state.replica.leaderEpoch,
@@ -89,10 +93,19 @@ extension Partition {
                 case .refused(let error):
                     reply.error = error
                     return reply
-                case .appended(let baseOffset, let lastOffset), .duplicate(let baseOffset, let lastOffset, _):
+                case .appended(let baseOffset, let lastOffset):
                     reply.baseOffset = baseOffset
+                    if batch.header.timestampType == .logAppendTime { reply.logAppendTime = batch.header.maxTimestamp }
+                    requiredOffset = lastOffset + 1
+                case .duplicate(let baseOffset, let lastOffset, let timestamp):
+                    reply.baseOffset = baseOffset
+                    // With create times, the two differ only if the topic had log append times at the first attempt.
+                    if batch.header.timestampType == .logAppendTime || timestamp != batch.header.maxTimestamp {
+                        reply.logAppendTime = timestamp
+                    }
                     requiredOffset = lastOffset + 1
                 }
+                state.policy.producerLimits.tally.add(state.log.trackedProducerCount - producerCount)
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
                 reply.mustStartDueFlush = state.noteDueFlush()
                 effects.urgency = urgency
@@ -112,25 +125,44 @@ extension Partition {
         }
     }
 
-    /// Whether this replica is leader in that epoch.
-    package func leads(in epoch: LeaderEpoch) -> Bool {
-        self.withState { $0.replica.isLeader && $0.replica.leaderEpoch == epoch }
-    }
+    /// Whether this replica has been leader without interruption from `epoch` on.
+    package func leads(since epoch: LeaderEpoch) -> Bool { self.withState { $0.replica.leads(since: epoch) } }
 
-    /// Completes `waiter` when the in-sync replicas have the log up to `endOffset`, if this replica is still leader in
-    /// `appendEpoch`. Does not append anything.
+    /// Completes `waiter` when the in-sync replicas have the log up to `endOffset`, if this replica has been leader from
+    /// `appendEpoch` on. Does not append anything.
     package func awaitReplication(
         _ waiter: ProduceWaiterID, upTo endOffset: Offset, appendEpoch: LeaderEpoch
     ) {
         self.change { state, effects in
+            let epoch = state.replica.leads(since: appendEpoch) ? state.replica.leaderEpoch : .unknown
             state.replica.awaitReplication(
-                waiter, requiredOffset: endOffset, appendEpoch: appendEpoch, deadline: .distantFuture, effects: &effects
-            )
+                waiter, requiredOffset: endOffset, appendEpoch: epoch, deadline: .distantFuture, effects: &effects)
         }
     }
 }
 
 extension Partition.State {
+    /// The reason why a batch is not passed to the log, or `noError`.
+    fileprivate func admit(
+        _ header: RecordBatchHeader, requiredAcks: Int16, coordinator: CoordinatorAppend?, time: Timestamp
+    ) -> ErrorCode {
+        let error = self.replica.produceAdmission(requiredAcks: requiredAcks)
+        if let coordinator {
+            if let idleSince = coordinator.idleSince,
+                self.log.producerStates[header.producerID]?.lastTimestamp != idleSince
+            {
+                return .invalidTxnState
+            }
+            if let epoch = coordinator.leaderEpoch, !self.replica.leads(since: epoch) { return .notLeaderOrFollower }
+            return error
+        }
+        // The client repeats the batch, and the cause may be gone when its next one arrives.
+        if error == .notEnoughReplicas || error == .notLeaderOrFollower { self.expect(header, time: time) }
+        guard error == .noError, !self.hasRoom(forProducerOf: header) else { return error }
+        self.policy.producerLimits.tally.noteRefusal()
+        return .throttlingQuotaExceeded
+    }
+
     func reply() -> AppendReply {
         var reply = AppendReply()
         reply.logStartOffset = self.log.logStartOffset

@@ -1,13 +1,31 @@
-import ApusCore
+package import ApusCore
+package import KafkaRecords
 import LogStorage
 
 extension Partition {
-    /// The number of producers in the log's producer state.
-    package var producerCount: Int { self.withState { $0.log.producerStates.producerCount } }
+    /// The number of producers that have written to the log or are expected to.
+    package var producerCount: Int { self.withState { $0.log.trackedProducerCount } }
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.
     func expireProducers(now: Timestamp) { self.withState { $0.log.removeExpiredProducers(now: now) } }
 
-    /// Removes the producers that have been idle for longest until `count` are left.
-    func keepProducers(atMost count: Int) { self.withState { $0.log.keepProducers(atMost: count) } }
+    /// Notes a client's batch that cannot be appended yet, so that the later batches of a new producer do not overtake it.
+    package func expect(_ header: RecordBatchHeader, time: Timestamp) {
+        self.withState { $0.expect(header, time: time) }
+    }
+}
+
+extension Partition.State {
+    /// Whether the producer of a client's batch is known, or the limits allow another one.
+    func hasRoom(forProducerOf header: RecordBatchHeader) -> Bool {
+        !header.hasProducerID || !self.policy.producerLimits.isReached(by: self.log.trackedProducerCount)
+            || self.log.tracks(header.producerID)
+    }
+
+    func expect(_ header: RecordBatchHeader, time: Timestamp) {
+        guard self.hasRoom(forProducerOf: header) else { return }
+        let count = self.log.trackedProducerCount
+        self.log.expect(header, now: time)
+        self.policy.producerLimits.tally.add(self.log.trackedProducerCount - count)
+    }
 }

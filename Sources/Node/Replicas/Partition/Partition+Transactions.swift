@@ -29,7 +29,8 @@ extension Partition {
 
     /// The producers in the log's producer state, in ascending order of id.
     package var activeProducers: [(id: ProducerID, entry: ProducerEntry)] {
-        self.withState { $0.log.producerStates.entries }
+        // They are sorted without the lock.
+        self.withState { $0.log.producerStates }.entries
     }
 
     /// The oldest open transaction of a leader partition, if it has exceeded the maximum timeout.
@@ -37,13 +38,13 @@ extension Partition {
         self.withState { state in
             let producers = state.log.producerStates
             guard state.replica.isLeader, producers.hasLateTransaction(now: now, transactionTimeoutMaxMs: timeoutMax),
-                let first = producers.firstUndecidedOffset,
-                let found = producers.entries.first(where: { $0.entry.transactionFirstOffset == first })
+                let first = producers.firstUndecidedOffset, let id = producers.firstUndecidedProducer,
+                let entry = producers[id]
             else { return nil }
             return LateTransaction(
-                partition: self.topicPartition, producer: TransactionalProducer(id: found.id, epoch: found.entry.epoch),
-                coordinatorEpoch: found.entry.coordinatorEpoch, firstOffset: first,
-                lastWrittenAt: found.entry.lastTimestamp)
+                partition: self.topicPartition, producer: TransactionalProducer(id: id, epoch: entry.epoch),
+                coordinatorEpoch: entry.coordinatorEpoch, firstOffset: first,
+                lastWrittenAt: entry.lastTimestamp)
         }
     }
 }

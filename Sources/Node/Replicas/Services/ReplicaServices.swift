@@ -37,6 +37,7 @@ package final class ReplicaServices: Sendable {
     package let leaderThrottle: ReplicationThrottle
     /// Limits the rate at which this broker fetches records to catch up.
     let followerThrottle: ReplicationThrottle
+    let producerTally = ProducerTally()
     package let suspicions = PeerSuspicions()
     package let brokerEpoch = CurrentBrokerEpoch()
     /// The loops for the connections to leaders.

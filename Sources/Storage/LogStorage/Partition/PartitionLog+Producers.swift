@@ -1,5 +1,6 @@
 package import ApusCore
 import FileSystem
+package import KafkaRecords
 
 extension PartitionLog {
     /// The producer state of the log.
@@ -20,14 +21,25 @@ extension PartitionLog {
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.
     package func removeExpiredProducers(now: Timestamp) {
-        self.producers.table.removeExpired(
-            now: now, expirationMs: self.configuration.producerIDExpirationMilliseconds)
+        let expirationMs = self.configuration.producerIDExpirationMilliseconds
+        self.producers.table.removeExpired(now: now, expirationMs: expirationMs)
+        self.producers.expected.removeExpired(now: now, expirationMs: expirationMs)
     }
 
-    /// Removes the producers that have been idle for longest until `count` are left. Producers with a transaction are
-    /// kept.
-    package func keepProducers(atMost count: Int) {
-        self.producers.table.removeIdlest(keeping: count)
+    /// The number of producers that have written or are expected to.
+    package var trackedProducerCount: Int { self.producers.table.producerCount + self.producers.expected.count }
+
+    /// Whether a producer has written or is expected to.
+    package func tracks(_ producer: ProducerID) -> Bool {
+        self.producers.table[producer] != nil || self.producers.expected.contains(producer)
+    }
+
+    /// Notes a client's batch that is not appended yet. If its producer is unknown, later batches are refused as out of
+    /// order until this one is appended or `producer.id.expiration.ms` has passed. Survives no restart.
+    package func expect(_ header: RecordBatchHeader, now: Timestamp) {
+        guard header.hasProducerID, header.baseSequence.rawValue >= 0, self.producers.table[header.producerID] == nil
+        else { return }
+        self.producers.expected.note(header, now: now)
     }
 
     /// Resets the producer state to the log end offset after a truncation. Deletes later snapshots durably, which

@@ -6,28 +6,14 @@ package import KafkaRecords
 ///
 /// `check` validates a batch before an append without changing the state. `update` adds an appended batch; followers
 /// and recovery call it without `check`. No result depends on the order of a dictionary.
+///
+/// A producer is removed only when it expires. The leader limits the size of the state by refusing new producers.
 package struct ProducerStateTable: Hashable, Sendable {
     private var producers: [ProducerID: ProducerEntry] = [:]
-    /// Transactions without a marker, ordered by first offset.
-    private(set) var ongoing: [Transaction] = []
-    /// Transactions with a marker at or above the high watermark, ordered by first offset.
-    private(set) var unreplicated: [Transaction] = []
+    private var ongoing = OngoingTransactions()
+    private var unreplicated = UnreplicatedTransactions()
     /// The state includes all records below this offset. A snapshot is named after it.
     package private(set) var endOffset: Offset
-    /// The number of producers at which idle ones are removed.
-    private var producersMax = Self.producersMaxDefault
-
-    /// The limit for the state of a log, because producer ids cost clients nothing. A removed producer can continue,
-    /// but retries of its last batches are not detected.
-    package static let producersMaxDefault = 20_000
-
-    /// The offsets of a transaction.
-    struct Transaction: Hashable, Sendable {
-        var producerID: ProducerID
-        var firstOffset: Offset
-        /// The offset of the marker; `unknown` without one.
-        var lastOffset: Offset = .unknown
-    }
 
     /// Creates an empty state at `endOffset`.
     package init(endOffset: Offset = 0) {
@@ -39,11 +25,13 @@ package struct ProducerStateTable: Hashable, Sendable {
         _ entries: [(id: ProducerID, entry: ProducerEntry)], endOffset: Offset, now: Timestamp, expirationMs: Int64
     ) {
         self.endOffset = endOffset
+        var ongoing: [OngoingTransactions.Transaction] = []
         for (id, entry) in entries where !Self.isExpired(entry, now: now, expirationMs: expirationMs) {
             self.producers[id] = entry
             guard let first = entry.transactionFirstOffset else { continue }
-            Self.insert(Transaction(producerID: id, firstOffset: first), into: &self.ongoing)
+            ongoing.append(.init(producerID: id, firstOffset: first))
         }
+        self.ongoing = OngoingTransactions(ongoing)
     }
 }
 
@@ -69,13 +57,15 @@ extension ProducerStateTable {
     /// The start of the first transaction without a marker, or with a marker at or above the high watermark. It limits
     /// the last stable offset. Nil if there is none.
     package var firstUnstableOffset: Offset? {
-        guard let ongoing = self.ongoing.first else { return self.unreplicated.first?.firstOffset }
-        guard let unreplicated = self.unreplicated.first else { return ongoing.firstOffset }
-        return min(ongoing.firstOffset, unreplicated.firstOffset)
+        guard let ongoing = self.ongoing.first else { return self.unreplicated.firstOffset }
+        return min(ongoing.firstOffset, self.unreplicated.firstOffset ?? ongoing.firstOffset)
     }
 
     /// The start of the first transaction without a marker; nil if there is none.
     package var firstUndecidedOffset: Offset? { self.ongoing.first?.firstOffset }
+
+    /// The producer of that transaction.
+    package var firstUndecidedProducer: ProducerID? { self.ongoing.first?.producerID }
 
     /// Whether the oldest transaction has been idle for longer than the maximum timeout plus five minutes, so that its
     /// coordinator no longer knows it. Times are in milliseconds.
@@ -176,7 +166,6 @@ extension ProducerStateTable {
     package mutating func update(_ header: RecordBatchHeader, end: TransactionEnd?) -> AbortedTransaction? {
         if header.nextOffset > self.endOffset { self.endOffset = header.nextOffset }
         guard header.hasProducerID else { return nil }
-        defer { self.limitProducers() }
         if let end { return self.complete(header, end: end) }
         if header.isControl { return nil }
         let batch = ProducerEntry.Batch(
@@ -185,17 +174,8 @@ extension ProducerStateTable {
         let id = header.producerID
         let begins = self.producers[id, default: ProducerEntry(epoch: header.producerEpoch)].add(
             batch, epoch: header.producerEpoch, isTransactional: header.isTransactional)
-        if begins {
-            Self.insert(Transaction(producerID: id, firstOffset: header.baseOffset), into: &self.ongoing)
-        }
+        if begins { self.ongoing.insert(.init(producerID: id, firstOffset: header.baseOffset)) }
         return nil
-    }
-
-    private mutating func limitProducers() {
-        guard self.producers.count > self.producersMax else { return }
-        self.removeIdlest(keeping: Self.producersMaxDefault / 4 * 3)
-        // Producers with a transaction are kept, so wait until there are many more before checking again.
-        self.producersMax = max(Self.producersMaxDefault, self.producers.count / 4 * 5)
     }
 
     private mutating func complete(_ header: RecordBatchHeader, end: TransactionEnd) -> AbortedTransaction? {
@@ -205,13 +185,8 @@ extension ProducerStateTable {
         entry.endTransaction(
             epoch: header.producerEpoch, coordinatorEpoch: end.coordinatorEpoch, timestamp: end.timestamp)
         self.producers[id] = entry
-        // A damaged snapshot may let two transactions begin at one offset.
-        guard let first,
-            let index = self.ongoing.firstIndex(where: { $0.firstOffset == first && $0.producerID == id })
-        else { return nil }
-        var transaction = self.ongoing.remove(at: index)
-        transaction.lastOffset = header.baseOffset
-        Self.insert(transaction, into: &self.unreplicated)
+        guard let first, self.ongoing.remove(.init(producerID: id, firstOffset: first)) else { return nil }
+        self.unreplicated.append(firstOffset: first, markerOffset: header.baseOffset)
         guard end.isAbort else { return nil }
         return AbortedTransaction(
             producerID: id, firstOffset: first, lastOffset: header.baseOffset,
@@ -226,40 +201,25 @@ extension ProducerStateTable {
 
     /// Markers below `highWatermark` are replicated, so their transactions are stable.
     package mutating func highWatermarkAdvanced(to highWatermark: Offset) {
-        self.unreplicated.removeAll { $0.lastOffset < highWatermark }
+        self.unreplicated.removeEnded(below: highWatermark)
     }
 
     /// Records below `offset` were deleted.
     package mutating func logStartAdvanced(to offset: Offset) {
-        self.unreplicated.removeAll { $0.lastOffset < offset }
+        self.unreplicated.removeEnded(below: offset)
         self.endOffset = max(self.endOffset, offset)
     }
 
     /// Removes producers that have been idle for `expirationMs` (`producer.id.expiration.ms`) and have no open
     /// transaction.
     package mutating func removeExpired(now: Timestamp, expirationMs: Int64) {
-        self.producers = self.producers.filter {
-            !Self.isExpired($0.value, now: now, expirationMs: expirationMs)
-        }
-    }
-
-    /// Removes the producers that have been idle for longest until `count` are left. Producers with a transaction are
-    /// kept.
-    package mutating func removeIdlest(keeping count: Int) {
-        let surplus = self.producers.count - max(0, count)
-        guard surplus > 0 else { return }
-        let idle = self.producers.filter { $0.value.transactionFirstOffset == nil }
-            .map { (offset: $0.value.batches.last?.lastOffset ?? .unknown, id: $0.key) }
-            .sorted { ($0.offset, $0.id) < ($1.offset, $1.id) }
-        for producer in idle.prefix(surplus) { self.producers[producer.id] = nil }
+        let isExpired = { (entry: ProducerEntry) in Self.isExpired(entry, now: now, expirationMs: expirationMs) }
+        guard self.producers.values.contains(where: isExpired) else { return }
+        // A new dictionary also returns the memory.
+        self.producers = self.producers.filter { !isExpired($0.value) }
     }
 
     private static func isExpired(_ entry: ProducerEntry, now: Timestamp, expirationMs: Int64) -> Bool {
         entry.transactionFirstOffset == nil && now.rawValue &- entry.lastTimestamp.rawValue >= expirationMs
-    }
-
-    private static func insert(_ transaction: Transaction, into transactions: inout [Transaction]) {
-        let index = transactions.lastIndex { $0.firstOffset < transaction.firstOffset }.map { $0 + 1 } ?? 0
-        transactions.insert(transaction, at: index)
     }
 }

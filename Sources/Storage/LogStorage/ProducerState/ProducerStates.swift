@@ -9,6 +9,8 @@ import KafkaRecords
 /// clean shutdown, so that few records have to be replayed when the log is opened; the next flush writes it.
 struct ProducerStates: Sendable {
     var table: ProducerStateTable
+    /// Has no producer that is in `table`.
+    var expected = ExpectedProducers()
     /// The offsets of the snapshots that are in the directory or due, ascending.
     private(set) var snapshots: [Offset]
     /// Snapshots that no flush has taken yet, ascending.
@@ -53,7 +55,8 @@ struct ProducerStates: Sendable {
             return .refused(.invalidRecord)
         }
         switch verdict {
-        case .accepted: return nil
+        case .accepted:
+            return origin == .client && self.expected.isPremature(header) ? .refused(.outOfOrderSequenceNumber) : nil
         case .duplicate(let baseOffset, let lastOffset, let timestamp):
             return .duplicate(baseOffset: baseOffset, lastOffset: lastOffset, timestamp: timestamp)
         case .refused(let code): return .refused(code)
@@ -71,6 +74,7 @@ struct ProducerStates: Sendable {
         } catch {
             throw LogError(.corruptBatch, "the marker at \(header.baseOffset) is invalid: \(error)")
         }
+        self.expected.remove(header.producerID)
         guard let aborted = self.table.update(header, end: end) else { return }
         try LogError.storage { () throws(FileSystemError) in try segment.abortedTransactions.append(aborted) }
     }
@@ -148,6 +152,8 @@ struct ProducerStates: Sendable {
     mutating func rebuild(
         to offset: Offset, segments: [LogSegment], context: ReplayContext
     ) throws(LogError) {
+        // The log may continue behind the batches that were expected.
+        self.expected = ExpectedProducers()
         let first = segments.first?.baseOffset ?? offset
         self.table = ProducerStateTable(endOffset: min(max(first, context.logStartOffset), offset))
         for snapshot in self.snapshots.reversed() where snapshot <= offset {

@@ -47,18 +47,43 @@ struct ProducerStateTableTests {
         #expect(table.check(self.header(at: 6, sequence: 0), origin: .client) == .refused(.outOfOrderSequenceNumber))
     }
 
-    @Test("too many producer ids evict those that were idle for longest, but none with a transaction")
-    func bound() {
+    @Test("a retry is recognized however many other producers have written since")
+    func manyProducers() {
         var table = ProducerStateTable()
-        _ = table.update(self.header(at: 0, sequence: 0, isTransactional: true, producer: 1), end: nil)
-        let last = Int64(ProducerStateTable.producersMaxDefault) * 3
-        for id in 2...last {
+        for id: Int64 in 0..<30_000 {
             _ = table.update(self.header(at: Offset(id), sequence: 0, producer: ProducerID(id)), end: nil)
-            #expect(table.producerCount <= ProducerStateTable.producersMaxDefault)
         }
-        #expect(table[1] != nil && table[2] == nil && table[ProducerID(last)] != nil)
-        table.removeIdlest(keeping: 2)
-        #expect(table.entries.map(\.id) == [1, ProducerID(last)])
+        #expect(
+            table.check(self.header(at: 30_000, sequence: 0, producer: 0), origin: .client)
+                == .duplicate(baseOffset: 0, lastOffset: 0, timestamp: 1000))
+    }
+
+    @Test("the unstable offsets follow many overlapping transactions that end in any order", arguments: 0..<5)
+    func overlappingTransactions(seed: Int) {
+        var random = SeededRandom(seed: UInt64(seed))
+        var table = ProducerStateTable()
+        var open: [ProducerID: Offset] = [:]
+        var ended: [(first: Offset, marker: Offset)] = []
+        let end = TransactionEnd(isAbort: false, coordinatorEpoch: 0, timestamp: 1000)
+        for position: Int64 in 0..<2000 {
+            let (offset, producer) = (Offset(position), ProducerID(Int64.random(in: 0..<40, using: &random)))
+            let header = self.header(at: offset, sequence: 0, isTransactional: true, producer: producer)
+            if let first = open.removeValue(forKey: producer) {
+                _ = table.update(header, end: end)
+                ended.append((first, offset))
+            } else {
+                _ = table.update(header, end: nil)
+                open[producer] = offset
+            }
+            if Int.random(in: 0..<10, using: &random) == 0 {
+                let highWatermark = Offset(position - 20)
+                table.highWatermarkAdvanced(to: highWatermark)
+                ended.removeAll { $0.marker < highWatermark }
+            }
+            let firsts: [Offset] = Array(open.values) + ended.map(\.first)
+            #expect(table.firstUndecidedOffset == open.values.min())
+            #expect(table.firstUnstableOffset == firsts.min())
+        }
     }
 
     @Test("a new epoch starts at 0 and fences the old one; an unknown producer can start with any number")
