@@ -3,12 +3,13 @@
 import os
 import pathlib
 import time
+import types
 
 import pytest
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from kafka import KafkaAdminClient, TopicPartition
-from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
+from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, OffsetFetchRequest, SyncGroupRequest
 from kafka.protocol.metadata import FindCoordinatorRequest
 
 from cluster import Cluster, create_topic, free_port, wait_until
@@ -198,6 +199,30 @@ def test_the_size_limit_of_a_group_applies_after_the_compression(single, codec):
     node.start()
     wait_until(lambda: lead_or_none(node.port), 20, "the node serves again")
     assert bytes(sync(node.port, member).assignment) == assignment
+
+
+def test_a_transaction_in_compressed_logs_survives_a_restart(single):
+    node = single("offsets.topic.compression.codec=3", "transaction.state.log.min.isr=1")
+    admin = admin_of(node.port)
+    create_topic(admin, NewTopic(TRANSACTIONS, 1, 1, config={"cleanup.policy": "compact", "compression.type": "zstd"}))
+    create_topic(admin, NewTopic("t", 1, 1))
+    # The only node has the id 1.
+    producer = Transactional(types.SimpleNamespace(port=node.port - 1), "t")
+    producer._coordinator = lambda key_type=1: 1
+    join(node.port)
+    assert producer.initialize() == 0 and producer.commit_offset(42, version=5) == 0
+    node.kill()
+    for topic, codec in [(OFFSETS, 3), (TRANSACTIONS, 4)]:
+        assert (node.folder / "data" / f"{topic}-0" / f"{0:020}.log").read_bytes()[22] & 7 == codec
+    node.start()
+    wait_until(lambda: lead_or_none(node.port), 20, "the node serves again")
+    assert producer.end(commits=True)[0] == 0
+    wanted = [OffsetFetchRequest.OffsetFetchRequestTopic(name="t", partition_indexes=[0])]
+
+    def committed():
+        answer = ask_coordinator(node.port, OffsetFetchRequest, 6, group_id=producer.identifier, topics=wanted)
+        return answer.topics[0].partitions[0].committed_offset
+    wait_until(lambda: committed() == 42, 20, "the offset is committed")
 
 
 @pytest.mark.long
