@@ -208,9 +208,11 @@ struct ProduceCall {
             case .ready(let batch): self.append(checked: batch, to: partition, for: produce, at: place, outcome)
             case .empty: produce.refused(place, outcome)
             case .slow(let work):
+                self.expect(unchecked: data.records, in: partition)
                 return SlowBatch(work: work, partition: partition, place: place, outcome: outcome)
             }
         } catch {
+            self.expect(unchecked: data.records, in: partition)
             self.refuse(error, for: produce, at: place, outcome)
         }
         return nil
@@ -340,9 +342,8 @@ struct ProduceCall {
         outcome.errorCode = reply.error
         outcome.baseOffset = reply.baseOffset
         outcome.logStartOffset = reply.error == .noError ? reply.logStartOffset : .unknown
-        if batch.header.timestampType == .logAppendTime, reply.error == .noError {
-            outcome.logAppendTimeMs = batch.header.maxTimestamp.rawValue
-        }
+        outcome.logAppendTimeMs = reply.logAppendTime.rawValue
+        outcome.errorMessage = reply.errorMessage
         if reply.error == .notLeaderOrFollower {
             outcome.currentLeader.leaderId = reply.leader
             outcome.currentLeader.leaderEpoch = reply.leaderEpoch
