@@ -16,7 +16,7 @@ package enum ApusProgram {
             GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, ProduceCommand.command,
             ConsumeCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,
             ZoneDemoCommand.command, SecureDemoCommand.command,
-            ChaosCommand.command, CompletionCommand.command,
+            ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
         ]
     }
 
@@ -39,7 +39,7 @@ package enum ApusProgram {
     /// Returns the exit status: 0 for success, 1 for a failure, 2 for invalid arguments.
     package static func run(_ arguments: [String], terminal: Terminal = .standard) -> Int32 {
         do {
-            switch try CommandParser(self.declaration).parse(arguments) {
+            switch try CommandParser(self.declaration).parse(SimulateCommand.passingOptionsOn(arguments)) {
             case .show(let text):
                 terminal.write(text)
                 return 0
