@@ -2,12 +2,10 @@
 
 import collections
 import contextlib
-import functools
 import json
 import os
 import pathlib
 import random
-import re
 import shutil
 import signal
 import socket
@@ -18,20 +16,11 @@ import time
 from confluent_kafka import KafkaError, KafkaException
 from kafka.protocol.admin import IncrementalAlterConfigsRequest
 
+from kafka_installation import kafka_home, kafka_launcher, kafka_tool_classes  # Tests import these from here.
 from wire import MetadataRequest, Wire
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-
-
-def kafka_home():
-    """The directory of Apache Kafka: $KAFKA_HOME, or `shared/kafka` beside the repository. It need not exist."""
-    if "KAFKA_HOME" in os.environ:
-        return pathlib.Path(os.environ["KAFKA_HOME"])
-    places = [parent / "shared" / "kafka" for parent in ROOT.parents]
-    return next((place for place in places if place.exists()), places[0])
-
-
-KAFKA = kafka_home() / "bin" / "kafka"
+KAFKA = kafka_launcher()
 
 
 # Timeouts are for an idle machine. On a busy one they are longer by this factor.
@@ -316,12 +305,6 @@ def java(*words):
     status, output, errors = JAVA_MACHINE.run([str(word) for word in words], 120 * PATIENCE)
     assert status == 0, f"{words}: {output[-4000:]}{errors[-4000:]}"
     return output
-
-
-@functools.cache
-def kafka_tool_classes():
-    """The classes of the tools by name, from the script: [topics]=org.apache.kafka.tools.TopicCommand."""
-    return dict(re.findall(r"\[([\w-]+)\]=([\w.]+)", KAFKA.read_text()))
 
 
 def kafka_tool(name, *arguments):

@@ -4,7 +4,7 @@ import Testing
 
 @Suite(
     "Comparison of the schemas with Kafka's",
-    .enabled(if: KafkaSpec.folder != nil, "Kafka's schemas are not here: ../shared/kafka/spec"))
+    .enabled(if: KafkaSpec.folder != nil, "Kafka's schemas are not here: $KAFKA_HOME/spec"))
 struct KafkaFactsTests {
     /// APIs whose version 0 was early access and has been removed.
     private static let withoutZero: ClosedRange<Int16> = 76...79

@@ -6,16 +6,11 @@ struct KafkaSpec {
     /// All messages by name, except those that the release has removed.
     private(set) var messages: [String: MessageDefinition] = [:]
 
-    /// The directory with Kafka's schemas, beside the package or one level up; nil if there is none.
+    /// The directory with Kafka's schemas, `spec` in `KAFKA_HOME`; nil if there is none.
     static let folder: URL? = {
-        var parent = URL(fileURLWithPath: #filePath)
-        for _ in 0..<4 { parent.deleteLastPathComponent() }
-        for _ in 0..<2 {
-            parent.deleteLastPathComponent()
-            let spec = parent.appending(path: "shared/kafka/spec")
-            if FileManager.default.fileExists(atPath: spec.path) { return spec }
-        }
-        return nil
+        guard let home = ProcessInfo.processInfo.environment["KAFKA_HOME"] else { return nil }
+        let spec = URL(fileURLWithPath: home).appending(path: "spec")
+        return FileManager.default.fileExists(atPath: spec.path) ? spec : nil
     }()
 
     /// `release` is the name of a subdirectory of `folder`.

@@ -16,7 +16,7 @@ struct ChaosCommand {
                     """,
                 examples: [
                     "apus chaos list", "apus chaos run chaos/rolling-kills.yaml --report .local/report",
-                    "apus chaos run chaos/zone-killed.yaml --cluster kafka --kafka ../shared/kafka",
+                    "KAFKA_HOME=/opt/kafka apus chaos run chaos/zone-killed.yaml --cluster kafka",
                     "apus chaos run chaos/rolling-kills.yaml --repeat 100",
                 ]),
             subcommands: [
@@ -37,7 +37,7 @@ struct ChaosCommand {
                 "ours or kafka (Apache Kafka); default: ours."),
             OptionDeclaration(
                 "--kafka", value: "DIR", completion: .directories,
-                "The directory of bin/kafka; default: \(ChaosCommand.kafkaFolder)."),
+                "The directory of bin/kafka; default: scripts/kafka, which runs the Kafka in KAFKA_HOME."),
             OptionDeclaration(
                 "--report", value: "DIR", completion: .directories,
                 "Write SCENARIO-CLUSTER.json and SCENARIO.html to this directory."),
@@ -54,7 +54,8 @@ struct ChaosCommand {
         "list", "List the scenarios in a directory.",
         operands: [OperandDeclaration("DIR", required: false, "The directory; default: chaos.")])
 
-    private static let kafkaFolder = "../shared/kafka"
+    /// The default of `--kafka`. Without KAFKA_HOME it is the default of version 0.1, on which scripts may rely.
+    private static var kafkaFolder: String { getenv("KAFKA_HOME") == nil ? "../shared/kafka" : "scripts/kafka" }
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let folder = parsed.operands.first ?? "chaos"
@@ -175,7 +176,11 @@ struct ChaosCommand {
             let folder = ClusterCommand.absolute(self.parsed.value("--kafka") ?? Self.kafkaFolder)
             program.path = "\(folder)/bin/kafka"
             guard FileManager.default.isExecutableFile(atPath: program.path) else {
-                throw CommandFailure("\(program.path) does not exist; specify Kafka's directory with --kafka")
+                let given = self.parsed.value("--kafka")
+                throw CommandFailure(
+                    (given == nil ? "Apache Kafka was not found" : "\(program.path) does not exist")
+                        + "; set KAFKA_HOME to its installation, and run this command in the repository of Apus "
+                        + "or with --kafka REPOSITORY/scripts/kafka")
             }
         }
         return program

@@ -8,18 +8,15 @@ import LocalCluster
 import Synchronization
 import Testing
 
-/// The directory of Apache Kafka: `KAFKA_HOME`, or a copy beside the repository.
+/// The script that runs the Apache Kafka in `KAFKA_HOME`.
 private let kafkaProgram: String? = {
+    guard ProcessInfo.processInfo.environment["KAFKA_HOME"] != nil else { return nil }
     let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-    let homes = [
-        ProcessInfo.processInfo.environment["KAFKA_HOME"], root.appendingPathComponent("../shared/kafka").path,
-        root.appendingPathComponent("../../shared/kafka").path,
-    ].compactMap(\.self)
-    return homes.map { "\($0)/bin/kafka" }.first { FileManager.default.isExecutableFile(atPath: $0) }
+    return root.appendingPathComponent("scripts/kafka/bin/kafka").path
 }()
 
-@Suite(.enabled(if: kafkaProgram != nil, "there is no Apache Kafka beside the repository, and KAFKA_HOME is not set"))
+@Suite(.enabled(if: kafkaProgram != nil, "KAFKA_HOME is not set"))
 struct RealKafkaTests {
     @Test("Apache Kafka stores and returns what is written", .timeLimit(.minutes(3)))
     func apacheKafkaStoresAndReturnsWhatIsWritten() async throws {

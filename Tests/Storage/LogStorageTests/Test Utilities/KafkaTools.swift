@@ -1,19 +1,16 @@
 import Foundation
 
-/// The tools of Apache Kafka, if they are in `shared/kafka` beside the repository or one of its worktrees.
+/// The tools of the Apache Kafka in `KAFKA_HOME`.
 enum KafkaTools {
     static let path: String? = {
-        var folder = URL(filePath: #filePath)
-        while folder.path != "/" {
-            folder = folder.deletingLastPathComponent()
-            let tool = folder.appending(path: "shared/kafka/bin/kafka").path
-            if FileManager.default.isExecutableFile(atPath: tool) { return tool }
-        }
-        return nil
+        guard ProcessInfo.processInfo.environment["KAFKA_HOME"] != nil else { return nil }
+        var root = URL(filePath: #filePath)
+        for _ in 0..<5 { root.deleteLastPathComponent() }
+        return root.appending(path: "scripts/kafka/bin/kafka").path
     }()
 
     /// The reason why a test is skipped without the tools.
-    static let absence = "Kafka's tools are not here: ../shared/kafka"
+    static let absence = "KAFKA_HOME is not set"
 
     /// The output of a tool to stdout and stderr.
     static func run(_ arguments: [String]) throws -> String {
