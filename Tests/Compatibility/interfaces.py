@@ -1,0 +1,122 @@
+"""The interfaces that a program offers, in the notation of interfaces.txt. test_interfaces.py compares the two.
+
+    .local/venv/bin/python Tests/Compatibility/interfaces.py PROGRAM
+
+adds the new interfaces of PROGRAM to the list, and never removes a line. `make interfaces` builds and runs this.
+"""
+
+import contextlib
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import urllib.request
+
+from cluster import PATIENCE, Cluster, create_topic, free_port, wait_until
+from confluent_kafka import Consumer, Producer
+from confluent_kafka.admin import AdminClient, NewTopic
+from kafka.protocol.consumer import HeartbeatRequest
+from released_data import configs
+from test_protocol_page import advertised
+from wire import Wire
+
+LIST = pathlib.Path(__file__).resolve().parent / "interfaces.txt"
+OPTION = re.compile(r"^  (?:(-\w),|   ) (--[\w-]+)( \S)?", re.MULTILINE)
+CONFIG = re.compile(r"^\| `([^`]+)` \|.*\| (\w+)[^|]*\|$", re.MULTILINE)
+SAMPLE = re.compile(r"^(\w+)\{(.*)\} ", re.MULTILINE)
+
+
+def listed():
+    return {line for line in LIST.read_text().splitlines() if line and not line.startswith("#")}
+
+
+def printed(program, *arguments):
+    return subprocess.run([program, *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def commands(program, path=()):
+    """The command at `path` with its options and subcommands, according to its help."""
+    name = " ".join(["apus", *path])
+    found = {f"command {name}"}
+    # Its help is that of another program, which may be missing.
+    if path == ("simulate",):
+        return found
+    sections = dict(re.findall(r"^(\w+):\n((?:  .*\n)+)", printed(program, *path, "--help"), re.MULTILINE))
+    for short, long, value in OPTION.findall(sections["Options"]):
+        found |= {f"option {name} {option}{' VALUE' if value else ''}" for option in (short, long)
+                  if option not in ("", "-h", "--help")}
+    for subcommand in re.findall(r"^  (\S+)", sections.get("Commands", ""), re.MULTILINE):
+        found |= commands(program, (*path, subcommand))
+    return found
+
+
+def configs_in_page(program):
+    """The configs that have an effect. The sections for topics and groups are last, and have no column `Update`."""
+    found = set()
+    for section in printed(program, "settings").split("\n## ")[1:]:
+        scope = "broker" if "| Update |" in section else "topic" if section.startswith("Topics") else "group"
+        found |= {f"config {scope} {name}" for name, support in CONFIG.findall(section) if support == "honoured"}
+    return found
+
+
+def api_versions(cluster):
+    return {f"api {listener} {key} version {version}"
+            for listener, port in [("broker", cluster.port), ("controller", cluster.port + 100)]
+            for key, (low, high) in advertised(port).items() for version in range(low, high + 1)}
+
+
+def metrics(cluster):
+    """Types and labels of the metrics that the nodes show now."""
+    found = set()
+    for node in cluster.processes:
+        with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics", timeout=60) as response:
+            text = response.read().decode()
+        found |= {f"metric {name} {kind}" for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE)}
+        for name, labels in SAMPLE.findall(text):
+            found |= {f"metric {name} label {label}" for label in re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', labels)}
+    return found
+
+
+@contextlib.contextmanager
+def used_cluster(program, folder):
+    """A cluster with some activity, because a metric is shown only when it has a series."""
+    port = free_port()
+    cluster = Cluster(program, folder, port, extra=configs(port))
+    try:
+        cluster.start()
+        create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic("used", 1, 3))
+        with Wire(port) as wire:
+            assert wire.ask(HeartbeatRequest, 0, group_id="none", generation_id=1, member_id="none").error_code != 0
+        producer = Producer({"bootstrap.servers": cluster.plain})
+        producer.produce("used", b"value")
+        assert producer.flush(20 * PATIENCE) == 0
+        consumer = Consumer({"bootstrap.servers": cluster.plain, "group.id": "used", "auto.offset.reset": "earliest"})
+        with contextlib.closing(consumer):
+            consumer.subscribe(["used"])
+            wait_until(lambda: (message := consumer.poll(0.1)) is not None and not message.error(), 20, "it is read")
+            consumer.commit(asynchronous=False)
+            wait_until(lambda: "metric apus_group_lag_records gauge" in metrics(cluster), 20, "lag is shown", 0.2)
+            yield cluster
+    finally:
+        cluster.stop()
+
+
+def offered(cluster):
+    return commands(cluster.program) | configs_in_page(cluster.program) | api_versions(cluster) | metrics(cluster)
+
+
+def natural_order(line):
+    return [int(part) if index % 2 else part for index, part in enumerate(re.split(r"(\d+)", line))]
+
+
+def main(program):
+    with tempfile.TemporaryDirectory() as folder, used_cluster(program, pathlib.Path(folder) / "cluster") as cluster:
+        new = offered(cluster) - listed()
+    header = [line for line in LIST.read_text().splitlines() if line.startswith("#")]
+    LIST.write_text("\n".join([*header, *sorted(listed() | new, key=natural_order)]) + "\n")
+    print(f"added {len(new)} lines to {LIST.name}")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
