@@ -31,22 +31,41 @@ def apus():
     return str(pathlib.Path(os.environ.get("APUS", ROOT / ".build" / "debug" / "apus")).resolve())
 
 
-@pytest.fixture(scope="session")
-def cluster(apus, request):
-    """A cluster that all tests share. If a test fails, its directory is kept, and the output contains its path."""
+class SharedCluster(Cluster):
+    """A cluster whose nodes keep running, so that no test sees the recovery from an earlier one."""
+
+    def kill(self, node):
+        pytest.fail("a test that stops a node needs the fixture `own_cluster` instead of `cluster`")
+
+    leave = kill
+
+
+def running(kind, apus, request, extra=()):
+    """Yields a started cluster. If a test fails, its directory is kept, and the output contains its path."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-compatibility-"))
     print(f"cluster in {folder}")
-    cluster = Cluster(apus, folder, free_port(), extra=[
-        # Leaders must not move back during a later test because an earlier one has restarted a node.
-        "leader.imbalance.check.interval.seconds=86400",
-        # On a busy machine, the markers of a transaction take longer than the default of 100 ms.
-        "add.partitions.to.txn.retry.backoff.max.ms=5000"])
-    cluster.start()
-    yield cluster
-    codes = cluster.stop()
-    assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
+    # Leaders must not move back by themselves during a test.
+    cluster = kind(apus, folder, free_port(), extra=["leader.imbalance.check.interval.seconds=86400", *extra])
+    try:
+        cluster.start()
+        yield cluster
+    finally:
+        codes = cluster.stop()
+    assert set(codes.values()) <= {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
     if request.session.testsfailed == 0:
         shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="session")
+def cluster(apus, request):
+    """A cluster that all tests share."""
+    yield from running(SharedCluster, apus, request)
+
+
+@pytest.fixture
+def own_cluster(apus, request):
+    """A cluster for one test that kills, stops or pauses nodes. An indirect parameter has additional configs."""
+    yield from running(Cluster, apus, request, ["offsets.topic.num.partitions=3", *getattr(request, "param", ())])
 
 
 @pytest.fixture

@@ -9,6 +9,7 @@ import ssl
 import struct
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -160,22 +161,27 @@ def test_a_request_during_a_re_authentication_has_a_limited_size(secured):
 
 
 def test_guessing_passwords_is_slow_and_does_not_delay_others(secured):
-    begin = time.monotonic()
-    guessing = []
-    for number in range(100):
-        raw = Raw(secured.port)
-        assert raw.handshake("PLAIN", 1)[0] == (7, 0)
-        token = f"\0alice\0guess-{number}".encode()
-        # The next guess is in the same packet. It must not be processed.
-        request = struct.pack(">hhih", 36, 1, 9, -1) + struct.pack(">i", len(token)) + token
-        right = struct.pack(">hhih", 36, 1, 10, -1) + struct.pack(">i", len(plain("alice"))) + plain("alice")
-        last = time.monotonic()
-        raw.socket.sendall(struct.pack(">i", len(request)) + request + struct.pack(">i", len(right)) + right)
-        guessing.append(raw)
-    assert not is_any_readable([raw.socket for raw in guessing]) or time.monotonic() - begin >= 0.5
-    assert seconds_to_serve(secured) < 2
+    def seconds_until_response(raw, begin):
+        assert is_any_readable([raw.socket], 60)
+        return time.monotonic() - begin
+
+    guessing, delays = [], []
+    # Each connection has a thread, which sees an early response even while the later guesses are being sent.
+    with ThreadPoolExecutor(100) as watchers:
+        for number in range(100):
+            # The node's timer counts from the start of an iteration of its loop, which is after this time.
+            raw, begin = Raw(secured.port), time.monotonic()
+            assert raw.handshake("PLAIN", 1)[0] == (7, 0)
+            token = f"\0alice\0guess-{number}".encode()
+            # The next guess is in the same packet. It must not be processed.
+            request = struct.pack(">hhih", 36, 1, 9, -1) + struct.pack(">i", len(token)) + token
+            right = struct.pack(">hhih", 36, 1, 10, -1) + struct.pack(">i", len(plain("alice"))) + plain("alice")
+            delays.append(watchers.submit(seconds_until_response, raw, begin))
+            raw.socket.sendall(struct.pack(">i", len(request)) + request + struct.pack(">i", len(right)) + right)
+            guessing.append(raw)
+        assert seconds_to_serve(secured) < 2
+    assert min(delay.result() for delay in delays) >= 0.5
     for raw in guessing:
         answer = raw.receive()
         assert struct.unpack(">ih", answer[:6]) == (9, 58)
         assert raw.receive() is None
-    assert time.monotonic() - last >= 0.4

@@ -155,7 +155,8 @@ def test_an_unknown_topic_is_created_when_it_is_produced_to(cluster):
     assert [m.value() for m in consume_all(cluster, topic, librdkafka_settings(cluster, "plain"))] == [b"first"]
 
 
-def test_nothing_acknowledged_is_lost_when_a_node_is_killed(cluster):
+def test_nothing_acknowledged_is_lost_when_a_node_is_killed(own_cluster):
+    cluster = own_cluster
     topic = new_topic(cluster, partitions=6)
     producer = Producer({"bootstrap.servers": cluster.plain, "acks": "all", "enable.idempotence": True,
                          "linger.ms": 5})

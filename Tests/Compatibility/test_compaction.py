@@ -45,7 +45,8 @@ def produce(cluster, name, records):
         producer.flush()
 
 
-def test_a_compacted_topic_keeps_the_newest_value_of_each_key(cluster, admin):
+def test_a_compacted_topic_keeps_the_newest_value_of_each_key(own_cluster):
+    cluster, admin = own_cluster, AdminClient({"bootstrap.servers": own_cluster.plain})
     # Takes effect without a restart.
     for node in range(3):
         broker = ConfigResource(ResourceType.BROKER, str(node), incremental_configs=[

@@ -33,7 +33,8 @@ def test_every_controller_is_in_the_metadata(cluster):
         assert "metadata.version" in {feature["name"] for feature in fields["features"]}
 
 
-def test_a_restarted_controller_registers_anew(cluster):
+def test_a_restarted_controller_registers_anew(own_cluster):
+    cluster = own_cluster
     before = wait_until(lambda: registrations(cluster).get(2), 20, "it has registered")["incarnationId"]
     assert cluster.leave(2) == 0
     cluster.start(2)

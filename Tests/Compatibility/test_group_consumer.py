@@ -66,7 +66,8 @@ def test_it_shares_partitions_with_other_clients_and_leaves_at_once(cluster, apu
     other.close()
 
 
-def test_it_goes_on_when_its_coordinator_is_killed(cluster, apus, tmp_path):
+def test_it_goes_on_when_its_coordinator_is_killed(own_cluster, apus, tmp_path):
+    cluster = own_cluster
     topic, group = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}"
     fill(cluster, topic, 30)
     member = Member(cluster, apus, tmp_path, topic, group)

@@ -127,7 +127,8 @@ def committed(cluster, group, topic):
     return {p.partition: p.offset for p in answer.topic_partitions if p.topic == topic}
 
 
-def test_a_group_goes_on_when_its_coordinator_is_killed(cluster):
+def test_a_group_goes_on_when_its_coordinator_is_killed(own_cluster):
+    cluster = own_cluster
     topic, group = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}"
     fill(cluster, topic, 30)
     assigned = []
@@ -151,13 +152,14 @@ def test_a_group_goes_on_when_its_coordinator_is_killed(cluster):
     consumer.close()
 
 
-def test_a_commit_that_times_out_may_be_stored_later(cluster):
+def test_a_commit_that_times_out_may_be_stored_later(own_cluster):
+    cluster = own_cluster
     topic, group = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}"
     fill(cluster, topic, 3)
     consumer = make_consumer(cluster, group)
     consumer.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
     consumer.close()
-    # A commit waits only for in-sync replicas, and an earlier test may have restarted a node.
+    # A commit waits only for in-sync replicas.
     wait_until(lambda: cluster.is_in_sync("__consumer_offsets"), 30, "all replicas are in sync")
     admin = AdminClient({"bootstrap.servers": cluster.plain})
     coordinator = admin.describe_consumer_groups([group])[group].result(20).coordinator.id

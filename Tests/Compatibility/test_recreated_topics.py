@@ -29,7 +29,8 @@ def consume(servers, topic, count):
     return values
 
 
-def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(cluster):
+def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(own_cluster):
+    cluster = own_cluster
     admin, name = AdminClient({"bootstrap.servers": cluster.plain}), f"again-{uuid.uuid4().hex[:8]}"
     for generation in range(2):
         create_topic(admin, NewTopic(name, 1, 3))
@@ -50,7 +51,8 @@ def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(cl
     assert consume(cluster.plain, name, 1) == [b"third"]
 
 
-def test_folders_that_nobody_knows_are_put_aside_and_removed_later(cluster):
+def test_folders_that_nobody_knows_are_put_aside_and_removed_later(own_cluster):
+    cluster = own_cluster
     admin, name = AdminClient({"bootstrap.servers": cluster.plain}), f"known-{uuid.uuid4().hex[:8]}"
     create_topic(admin, NewTopic(name, 1, 3))
     produce(cluster.plain, name, [b"kept"])

@@ -174,7 +174,8 @@ def test_a_duplicate_is_told_the_first_offset_and_a_gap_is_refused(cluster, admi
     assert offset(cluster, name, -1).offset == 4
 
 
-def test_duplicates_are_known_after_a_failover_and_a_restart(cluster, admin):
+def test_duplicates_are_known_after_a_failover_and_a_restart(own_cluster):
+    cluster, admin = own_cluster, AdminClient({"bootstrap.servers": own_cluster.plain})
     name, producer = create(admin), new_producer_id(cluster)
     send(cluster, name, batch([b"a", b"b"], (producer, 0, 0)))
     first = leader(cluster, name).leader_id
@@ -191,7 +192,8 @@ def test_duplicates_are_known_after_a_failover_and_a_restart(cluster, admin):
     assert offset(cluster, name, -1).offset == 3
 
 
-def test_too_few_replicas(cluster, admin):
+def test_too_few_replicas(own_cluster):
+    cluster, admin = own_cluster, AdminClient({"bootstrap.servers": own_cluster.plain})
     name = create(admin)
     set_config(admin, name, min_insync_replicas="3")
     node = next(node for node in range(3) if node != leader(cluster, name).leader_id)
@@ -205,20 +207,17 @@ def test_too_few_replicas(cluster, admin):
     wait_until(lambda: send(cluster, name, batch([b"a"])).error_code == 0, 30, "it is writable again")
 
 
-def test_a_killed_node_is_replaced_and_back_within_seconds(cluster, admin):
-    name, taken = create(admin), []
-    # A busy machine may be slow once. Without detecting the closed connection, each attempt would take the session timeout of
-    # nine seconds.
-    while not taken or taken[-1][0] >= 4 or taken[-1][1] >= 5:
-        assert len(taken) < 4, taken
-        first = leader(cluster, name).leader_id
-        begin = time.monotonic()
-        cluster.kill(first)
-        wait_until(lambda: leader(cluster, name).leader_id != first, 20, "another node leads")
-        replaced = time.monotonic()
-        cluster.start(first)
-        wait_until(lambda: len(leader(cluster, name).isr_nodes) == 3, 20, "it is in sync again")
-        taken.append((replaced - begin, time.monotonic() - replaced))
+@pytest.mark.parametrize("own_cluster", [["broker.session.timeout.ms=3600000", "replica.lag.time.max.ms=3600000"]],
+                         ids=["timeouts of an hour"], indirect=True)
+def test_a_killed_node_is_replaced_and_back_without_waiting_for_a_timeout(own_cluster):
+    """Only the closed connection can fence a node here. One of the three is the active controller when it is killed."""
+    cluster, admin = own_cluster, AdminClient({"bootstrap.servers": own_cluster.plain})
+    name = create(admin)
+    for node in range(3):
+        cluster.kill(node)
+        wait_until(lambda: node not in leader(cluster, name).isr_nodes, 20, "the other nodes take over")
+        cluster.start(node)
+        wait_until(lambda: cluster.is_in_sync(name), 20, "it is in sync again")
 
 
 def test_a_deleted_topic_is_gone_from_the_disks(cluster, admin):
@@ -298,7 +297,8 @@ def test_old_records_are_deleted_when_the_topic_is_told_so(cluster, admin):
     wait_until(lambda: offset(cluster, name, -2).offset > 0, 60, "the log's start moves")
 
 
-def test_a_node_that_leaves_in_order_costs_no_request(cluster, admin):
+def test_a_node_that_leaves_in_order_costs_no_request(own_cluster):
+    cluster, admin = own_cluster, AdminClient({"bootstrap.servers": own_cluster.plain})
     name = create(admin, partitions=6)
     failures, delivered = [], []
     producer = Producer({"bootstrap.servers": cluster.plain, "acks": "all", "linger.ms": 5})

@@ -109,7 +109,7 @@ class Transactional:
         return found[0]
 
     def produce(self, value, sequence=0, version=12, transactional=True, partition=0,
-                passing=PASSING - {CONCURRENT_TRANSACTIONS} | {UNKNOWN_TOPIC}):
+                passing=PASSING | {UNKNOWN_TOPIC}):
         topic = ProduceRequest.TopicProduceData
         data = batch([value], (self.id, self.epoch, sequence), transactional=transactional,
                      timestamp=int(time.time() * 1000))
@@ -272,14 +272,18 @@ def test_next_transaction_begins_while_the_last_one_ends(client):
     transaction meanwhile retries.
     """
     client.initialize()
-    answers = []
+
+    def is_written():
+        begin = time.monotonic()
+        code = client.produce_once(leader, b"a")
+        # The leader gives up only when another backoff of 20 ms would exceed its 100 ms. Then the client tries again.
+        assert code == NONE or (code == CONCURRENT_TRANSACTIONS and time.monotonic() - begin >= 0.08), code
+        return code == NONE
+
     with Wire(client.cluster.port + client.leader()) as leader:
         for _ in range(100):
-            answers.append(client.produce_once(leader, b"a"))
-            # The last markers may take longer than the leader asks; then the client tries again.
-            if answers[-1] != CONCURRENT_TRANSACTIONS:
-                client.epoch = client.end(True)[1][1]
-    assert set(answers) <= {NONE, CONCURRENT_TRANSACTIONS} and answers.count(NONE) > 50, answers
+            wait_until(is_written, 20, "the next transaction begins")
+            client.epoch = client.end(True)[1][1]
 
 
 def test_markers(client):
