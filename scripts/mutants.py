@@ -218,7 +218,12 @@ def table(mutants: list[Mutant], results: dict[str, Result]) -> str:
     return text
 
 
-def write_table(text: str, summary: str) -> None:
+def write_table(mutants: list[Mutant], results: dict[str, Result]) -> None:
+    """The total includes the mutants that were not searched for."""
+    tried = [results[mutant.name] for mutant in mutants if mutant.name in results]
+    text = "| Mutant | Found by |\n|---|---|\n"
+    text += "".join(f"| {result.name} | {result.found_by.partition(': ')[0] or 'not found'} |\n" for result in tried)
+    summary = f"{sum(result.seed is not None for result in tried)} of {len(mutants)} found"
     readme = FOLDER / "README.md"
     before, _, rest = readme.read_text().partition(BEGIN)
     _, _, after = rest.partition(END)
@@ -280,7 +285,7 @@ def run(mutants: list[Mutant], wanted: list[Mutant], options: argparse.Namespace
     for seed, violation in control.failures:
         print(f"without a mutant seed {seed} fails: {violation}")
     if options.write_table:
-        write_table(text, summary)
+        write_table(mutants, results)
     print(summary)
     return 0 if found == len(wanted) and not control.failures else 1
 
