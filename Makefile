@@ -4,12 +4,12 @@ SWIFT ?= swift
 
 BENCH_PYTHON = .local/bench/bin/python
 
-.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure demo-zones chaos chaos-secured format lint check mutants clean unit
+.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
 
-## make setup    install missing packages, and the clients for the compatibility tests
+## make setup    install missing packages, the clients for the compatibility tests, and the linters
 setup:
 	scripts/setup.sh
 
@@ -24,7 +24,11 @@ release:
 	$(SWIFT) build -c release --product apus-fault-disk
 	$(SWIFT) build -c release --product apus-source-address
 
-## make test     run all tests, including compatibility tests with real clients
+## make quick    run the static checks and the unit tests of what changed; BASE=main compares with another commit
+quick: setup
+	SWIFT=$(SWIFT) scripts/quick.py $(BASE)
+
+## make test     run the static checks and all tests; those with Apache Kafka need KAFKA_HOME
 test: setup
 	SWIFT=$(SWIFT) scripts/test.sh
 
@@ -84,8 +88,13 @@ lint:
 	scripts/format.sh --check
 
 ## make check    run all static checks
-check:
+check: setup
 	scripts/soundness.sh
+
+## make interfaces  add new commands, options, configs, metrics and API versions to Tests/Compatibility/interfaces.txt
+interfaces: setup
+	$(SWIFT) build --product apus
+	.local/venv/bin/python Tests/Compatibility/interfaces.py .build/debug/apus
 
 ## make mutants  check which deliberate bugs the simulator finds; takes half an hour
 mutants:

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs missing dependencies for building and testing: the C libraries in Package.swift, a few tools, and the Kafka
-# clients of the compatibility tests in .local/venv.
+# clients of the compatibility tests and the linters in .local/venv.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -17,7 +17,7 @@ libraries=$(sed -n 's/^ *library(.*package: "\([^"]*\)".*/\1/p' Package.swift)
 # A KDC for the tests, and what kcat and the Python clients need to log in with Kerberos.
 kerberos="krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi"
 missing=()
-for package in pkg-config python3-venv kcat libsasl2-modules $kerberos $libraries; do
+for package in pkg-config python3-venv shellcheck kcat libsasl2-modules $kerberos $libraries; do
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then
@@ -28,9 +28,13 @@ if [ ${#missing[@]} -gt 0 ]; then
     $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}"
 fi
 
-if ! .local/venv/bin/python -c 'import confluent_kafka, kafka, aiokafka, pytest, pytest_timeout, xdist' 2>/dev/null; then
-    echo "setup: installing the clients of the compatibility tests into .local/venv"
-    python3 -m venv .local/venv
-    .local/venv/bin/pip install --quiet --disable-pip-version-check -r scripts/clients.txt
+# The copy of the requirements shows whether an existing environment is up to date.
+requirements=$(cat scripts/clients.txt scripts/linters.txt)
+installed=.local/venv/requirements.txt
+if [ ! -x .local/venv/bin/python ] || [ "$requirements" != "$(cat $installed 2>/dev/null)" ]; then
+    echo "setup: installing the clients of the compatibility tests and the linters into .local/venv"
+    [[ -x .local/venv/bin/python && -x .local/venv/bin/pip ]] || python3 -m venv --clear .local/venv
+    .local/venv/bin/python -m pip install --quiet --disable-pip-version-check -r scripts/clients.txt -r scripts/linters.txt
+    echo "$requirements" >$installed
 fi
 echo "setup: everything is installed"

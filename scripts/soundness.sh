@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# All checks that need no cluster: format, repository rules, imports, settings, mutants, generated code.
+# All checks that need no cluster: format, repository rules, imports, settings, mutants, scripts, generated code.
+# With `--changed FILE...`, the two slow checks, format and generated code, cover only what those files can affect.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 failed=0
@@ -9,11 +10,19 @@ step() { # step NAME COMMAND...
     echo "== $name"
     "$@" || { echo "soundness: $name failed" >&2; failed=1; }
 }
-step "format" scripts/format.sh --check
+if [ "${1:-}" = --changed ]; then
+    shift
+    [ $# -eq 0 ] || step "format" scripts/format.sh --check "$@"
+    generates=$(printf '%s\n' "$@" | grep -cE '/(Schemas|Generated|MessageSchema|generate-messages)/')
+else
+    step "format" scripts/format.sh --check
+    generates=1
+fi
 step "repository rules" python3 scripts/tidy.py
 step "imports against the manifest" python3 scripts/imports.py
 step "settings" python3 scripts/settings.py
 step "mutants" python3 scripts/mutants.py --check
-[ ! -d Sources/Formats/generate-messages ] || step "generated code" swift run generate-messages --check
+step "scripts" python3 scripts/lint.py
+[ "$generates" -eq 0 ] || step "generated code" swift run generate-messages --check
 [ $failed -eq 0 ] && echo "soundness: all checks passed"
 exit $failed
