@@ -23,7 +23,35 @@ public struct FileSystemError: Error, Sendable, CustomStringConvertible {
     /// The process or the system has no descriptors left. The file and the disk are not affected.
     public var isForWantOfDescriptors: Bool { self.errno == EMFILE || self.errno == ENFILE }
 
-    public var description: String { "\(self.operation.rawValue) \(self.path): errno \(self.errno)" }
+    /// For example `cannot write /data/a: the disk is full (No space left on device)`.
+    public var description: String { "cannot \(self.operation.verb) \(self.path): \(self.reason)" }
+
+    /// The system's message, with an explanation where an operator needs one.
+    private var reason: String {
+        let text = String(cString: strerror(self.errno))
+        switch self.errno {
+        case ENOSPC: return "the disk is full (\(text))"
+        case EDQUOT: return "the disk is full for this user (\(text))"
+        case EIO: return "the disk reports a failure (\(text))"
+        case EMFILE: return "the process has reached its limit of open files (\(text))"
+        default: return text
+        }
+    }
+}
+
+extension FileSystemError.Operation {
+    fileprivate var verb: String {
+        switch self {
+        case .open, .read, .write, .truncate, .close, .list, .rename, .remove, .lock: self.rawValue
+        case .writeOut: "write"
+        case .synchronize: "flush"
+        case .size, .attributes: "inspect"
+        case .createDirectory: "create the directory"
+        case .removeDirectory: "remove the directory"
+        case .synchronizeDirectory: "flush the directory"
+        case .volume: "read the free space of"
+        }
+    }
 }
 
 extension FileSystemError: Hashable {

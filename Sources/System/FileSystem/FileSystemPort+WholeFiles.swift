@@ -9,6 +9,8 @@ extension FileSystemPort {
         guard let attributes = try self.attributes(path) else { return nil }
         guard !attributes.isDirectory else { throw FileSystemError(.read, errno: EISDIR, path: path) }
         guard attributes.size <= maxBytes else { throw FileSystemError(.read, errno: EFBIG, path: path) }
+        // Opening a named pipe would block.
+        guard attributes.size > 0 else { return ByteSlice([]) }
         return try self.open(path, .readOnly).readSlice(at: 0, count: Int(attributes.size))
     }
 
@@ -38,7 +40,10 @@ extension FileSystemPort {
     }
 
     /// Removes a directory with its contents. After a power loss during the call, some of them may remain.
+    ///
+    /// Never follows a symbolic link: it removes only the link, also if `path` itself is one.
     public func removeTree(_ path: String) throws(FileSystemError) {
+        if try self.isLink(path) { return try self.remove(path) }
         for entry in try self.list(path) {
             let child = "\(path)/\(entry.name)"
             if entry.isDirectory {
@@ -50,8 +55,16 @@ extension FileSystemPort {
         try self.removeDirectory(path)
     }
 
+    /// Whether `path` is a symbolic link whose target does not exist, for example on a disk that is not mounted.
+    public func isBrokenLink(_ path: String) throws(FileSystemError) -> Bool {
+        guard try self.isLink(path) else { return false }
+        return try self.attributes(path) == nil
+    }
+
     /// The parent directory of `path`.
     public static func parent(of path: String) -> String {
+        var path = Substring(path)
+        while path.utf8.count > 1, path.hasSuffix("/") { path.removeLast() }
         guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }

@@ -14,7 +14,7 @@ open class FileSystemPort: @unchecked Sendable {
         case createIfAbsent
         /// The file must not exist.
         case createNew
-        /// The file is created, or emptied.
+        /// The file is created, or emptied. A symbolic link is replaced, and its target is not changed.
         case createOrTruncate
     }
 
@@ -96,6 +96,12 @@ open class FileSystemPort: @unchecked Sendable {
     open func attributes(_ path: String) throws(FileSystemError) -> Attributes? {
         preconditionFailure("abstract")
     }
+
+    /// Whether the last component of `path` is a symbolic link. `list` and `attributes` describe its target.
+    open func isLink(_ path: String) throws(FileSystemError) -> Bool { false }
+
+    /// The one spelling of an existing path: absolute, and without symbolic links, `.`, `..` and extra slashes.
+    open func resolved(_ path: String) throws(FileSystemError) -> String { path }
 
     /// Locks a file against other processes and creates it if needed. The lock is released when the result is released.
     /// Throws `EWOULDBLOCK` if another process has the lock.

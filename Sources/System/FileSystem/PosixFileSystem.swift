@@ -7,6 +7,8 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     /// Permissions before the umask, as in Kafka.
     private static let fileMode: mode_t = 0o666
     private static let directoryMode: mode_t = 0o777
+    /// `F_OFD_SETLK`, which Glibc declares only for `_GNU_SOURCE`.
+    private static let setOpenFileLock: Int32 = 37
 
     public override func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> OpenFile {
         let flags =
@@ -15,8 +17,9 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
             case .readWrite: O_RDWR
             case .createIfAbsent: O_RDWR | O_CREAT
             case .createNew: O_RDWR | O_CREAT | O_EXCL
-            case .createOrTruncate: O_RDWR | O_CREAT | O_TRUNC
+            case .createOrTruncate: O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW
             }
+        if mode == .createOrTruncate, try self.isLink(path) { try self.remove(path) }
         return PosixFile(path: path, descriptor: try Self.descriptor(path, flags))
     }
 
@@ -72,7 +75,9 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
             if name == "." || name == ".." { continue }
             var isDirectory = entry.pointee.d_type == UInt8(DT_DIR)
             if entry.pointee.d_type == UInt8(DT_UNKNOWN) || entry.pointee.d_type == UInt8(DT_LNK) {
-                isDirectory = try self.attributes("\(path)/\(name)")?.isDirectory ?? false
+                // A link that cannot be followed must not hide the other entries.
+                var status = stat()
+                isDirectory = stat("\(path)/\(name)", &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
             }
             entries.append(Entry(name: name, isDirectory: isDirectory))
         }
@@ -83,7 +88,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     public override func attributes(_ path: String) throws(FileSystemError) -> Attributes? {
         var status = stat()
         guard stat(path, &status) == 0 else {
-            if Glibc.errno == ENOENT || Glibc.errno == ENOTDIR { return nil }
+            if Self.isAbsence(Glibc.errno) { return nil }
             throw FileSystemError(.attributes, errno: Glibc.errno, path: path)
         }
         return Attributes(
@@ -92,14 +97,35 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
             isDirectory: status.st_mode & S_IFMT == S_IFDIR)
     }
 
+    /// Whether the error means that a path leads nowhere.
+    private static func isAbsence(_ errno: Int32) -> Bool { errno == ENOENT || errno == ENOTDIR || errno == ELOOP }
+
+    public override func isLink(_ path: String) throws(FileSystemError) -> Bool {
+        var status = stat()
+        guard lstat(path, &status) == 0 else {
+            if Self.isAbsence(Glibc.errno) { return false }
+            throw FileSystemError(.attributes, errno: Glibc.errno, path: path)
+        }
+        return status.st_mode & S_IFMT == S_IFLNK
+    }
+
+    public override func resolved(_ path: String) throws(FileSystemError) -> String {
+        guard let text = realpath(path, nil) else { throw FileSystemError(.attributes, errno: Glibc.errno, path: path) }
+        defer { free(text) }
+        return String(cString: text)
+    }
+
     public override func lock(_ path: String) throws(FileSystemError) -> any AnyObject & Sendable {
         let file = PosixFile(path: path, descriptor: try Self.descriptor(path, O_RDWR | O_CREAT))
-        // `flock` excludes other Apus processes, the record lock excludes Kafka.
-        try Self.check(flock(file.descriptor, LOCK_EX | LOCK_NB), .lock, path)
+        // One record lock excludes Apus and Kafka. It belongs to the open file, so it also excludes this process. An
+        // additional `flock` would conflict with it on NFS.
         var record = Glibc.flock()
         record.l_type = Int16(F_WRLCK)
         record.l_whence = Int16(SEEK_SET)
-        guard fcntl(file.descriptor, F_SETLK, &record) == 0 else {
+        var result = fcntl(file.descriptor, Self.setOpenFileLock, &record)
+        // Some sandboxes have only locks that belong to the process.
+        if result != 0, Glibc.errno == EINVAL { result = fcntl(file.descriptor, F_SETLK, &record) }
+        guard result == 0 else {
             let failure = Glibc.errno == EACCES || Glibc.errno == EAGAIN ? EWOULDBLOCK : Glibc.errno
             throw FileSystemError(.lock, errno: failure, path: path)
         }

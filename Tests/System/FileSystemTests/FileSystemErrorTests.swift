@@ -1,0 +1,21 @@
+import FileSystem
+import Glibc
+import Testing
+
+@Suite("Errors of the file system")
+struct FileSystemErrorTests {
+    @Test("a full disk is named as such")
+    func fullDisk() {
+        #expect(
+            FileSystemError(.write, errno: ENOSPC, path: "/a").description
+                == "cannot write /a: the disk is full (No space left on device)")
+    }
+
+    @Test("the description has words in place of the number")
+    func words() {
+        for errno in [EPERM, ENOENT, EIO, EACCES, EEXIST, EISDIR, EMFILE, EFBIG, EROFS, ENOLCK, ESTALE, EDQUOT] {
+            let text = FileSystemError(.open, errno: errno, path: "/a").description
+            #expect(text.allSatisfy { !$0.isNumber }, "\(text)")
+        }
+    }
+}
