@@ -26,7 +26,7 @@ package final class BrokerMetrics: Sendable {
             Double(store.directories.first?.directory.cache.openCount ?? 0)
         }
         registry.gauge("apus_log_directories_failed", "Failed log directories.") {
-            Double(store.failedDirectoryIDs.count)
+            Double(store.failedDirectoryIDs.count + store.offlinePaths.count)
         }
         registry.gauge("apus_broker_epoch", "Broker epoch; -1 before the broker is registered.") {
             Double(services.brokerEpoch.rawValue)

@@ -143,6 +143,9 @@ final class QuorumRuntime: Journal, QuorumPort, @unchecked Sendable {
 
     /// Regularly deletes old segments and snapshots.
     private func housekeep() {
+        for path in self.metadataLog.takeDeletedSnapshots() {
+            self.log.info("deleted an old or incomplete metadata snapshot", ["path": LogValue(path)])
+        }
         _ = self.loop.schedule(after: .seconds(60)) { [weak self] in
             self?.driver.housekeep()
             self?.housekeep()
@@ -287,6 +290,7 @@ extension QuorumRuntime {
         self.pool.submit {
             do {
                 try files.perform()
+                self.log.info("deleted old segments of the metadata log", [:])
             } catch {
                 self.log.warn("cannot delete old files of the metadata log", ["error": LogValue("\(error)")])
             }

@@ -26,6 +26,11 @@ package struct DirectoryUsage: Sendable {
 extension LogStore {
     /// The usage of each log directory by some replicas, which must be sorted. Blocks on the disk.
     package func usage(by partitions: [Partition]) -> [DirectoryUsage] {
+        self.usageOfOpened(by: partitions)
+            + self.offlinePaths.map { DirectoryUsage(path: $0, volume: nil, isCordoned: false, replicas: []) }
+    }
+
+    private func usageOfOpened(by partitions: [Partition]) -> [DirectoryUsage] {
         zip(self.directories, self.byDirectory(partitions)).enumerated().map { index, place in
             let (opened, partitions) = place
             let path = opened.directory.path

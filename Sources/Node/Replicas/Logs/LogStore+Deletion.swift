@@ -1,5 +1,6 @@
 import ApusCore
 package import LogStorage
+import Synchronization
 import Telemetry
 
 /// A log is deleted in two steps, because deleting the files may take long. In between, a new log with the same name can be
@@ -7,9 +8,11 @@ import Telemetry
 extension LogStore {
     /// A log whose directory was renamed to be deleted. It takes little memory, because thousands may wait.
     package struct RetiredLog: Sendable {
-        let topicID: TopicID
+        fileprivate let id: TopicIDPartition
         fileprivate let folder: PartitionFolder
         fileprivate let directory: Int
+
+        var topicID: TopicID { self.id.topicID }
     }
 
     /// Closes the log and renames its directory. Returns nil if the log is not open.
@@ -20,10 +23,11 @@ extension LogStore {
         _ partition: Partition, random: inout some RandomNumberGenerator
     ) throws(LogError) -> RetiredLog? {
         guard let index = self.removePlace(of: partition.id) else { return nil }
+        self.retiredPlaces.withLock { $0[partition.id] = index }
         partition.endCompaction()
         let folder = try partition.retire(in: self.directories[index].directory, id: .random(using: &random))
         self.outdate(partition.topicPartition, in: index)
-        return RetiredLog(topicID: partition.id.topicID, folder: folder, directory: index)
+        return RetiredLog(id: partition.id, folder: folder, directory: index)
     }
 
     /// Waits until the new names are on disk. Returns the errors by log directory.
@@ -47,14 +51,29 @@ extension LogStore {
         // A directory must not lose files while it may get its old name back.
         let failures = self.synchronize(logs)
         for log in logs {
-            let partition = LogValue(log.folder.partition)
-            do throws(LogError) {
-                if let failure = failures[log.directory] { throw failure }
-                try self.directories[log.directory].directory.remove(log.folder)
-                self.log.info("deleted log", ["partition": partition])
-            } catch {
-                self.log.error("cannot delete log", ["partition": partition, "error": LogValue(error)])
+            if let failure = failures[log.directory] {
+                self.log.error(
+                    "cannot delete log", ["partition": LogValue(log.folder.partition), "error": LogValue(failure)])
+                continue
             }
+            self.retiredPlaces.withLock { $0[log.id] = nil }
+            self.delete(log.folder, in: self.directories[log.directory].directory)
+        }
+    }
+
+    /// Deletes a directory that was renamed for it, and logs the result. After an error, the next start tries again.
+    func delete(_ folder: PartitionFolder, in directory: LogDirectory) {
+        let (partition, path) = (LogValue(folder.partition), LogValue(directory.path(of: folder)))
+        do throws(LogError) {
+            let isLink = try directory.isLink(folder)
+            try directory.remove(folder)
+            if isLink {
+                self.log.warn("deleted the link to a log, but not its target", ["partition": partition, "path": path])
+            } else {
+                self.log.info("deleted log", ["partition": partition, "path": path])
+            }
+        } catch {
+            self.log.error("cannot delete log", ["partition": partition, "error": LogValue(error)])
         }
     }
 }

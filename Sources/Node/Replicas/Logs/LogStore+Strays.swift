@@ -1,63 +1,144 @@
 import ApusCore
+import ClusterMetadata
 import LogStorage
+import Synchronization
 import Telemetry
 
-/// Stray partition directories, which belong to no replica of this broker because the topic was deleted or the
-/// partition was moved while the broker was down. Like Kafka, the broker renames them to `-stray` and deletes them
-/// after a delay, during which an operator can restore them.
+/// Stray partition directories, which belong to no replica of this broker. Like Kafka, the broker renames them to
+/// `-stray`. It deletes them after a delay only if the metadata explains them.
 extension LogStore {
-    /// Renames every partition directory that was found at the start, is not open, and belongs to no replica of this
-    /// broker.
+    /// Why a directory is set aside.
+    enum StrayCause: String {
+        case topicDeleted = "its topic was deleted"
+        case replicaMoved = "its replica was moved to another broker"
+        case unknownTopic = "the metadata has no topic with its id"
+        case noTopicID = "its partition.metadata is missing or damaged"
+        case redundant = "it has no records, and another log directory has the partition"
+        case nameIsNeeded = "a new replica needs its name"
+
+        var allowsDeletion: Bool { self == .topicDeleted || self == .replicaMoved }
+    }
+
+    private enum Verdict {
+        case serve
+        /// It gets this topic id and is served.
+        case adopt(TopicID)
+        /// It is an operator's copy of a partition, under another name.
+        case ignore
+        case setAside(StrayCause)
+    }
+
+    /// Compares the logs that were found at the start with the first complete metadata, before any of them is opened.
     ///
-    /// A directory without a topic id has never contained records, because the topic id is written first.
-    ///
-    /// - Parameter isOwn: whether the metadata assigns the partition to this broker.
-    func setStraysAside(random: inout some RandomNumberGenerator, isOwn: (TopicIDPartition) -> Bool) {
+    /// - Parameter isOnlyVoter: whether no other node can have changed the metadata while this one was down.
+    /// - Returns: the replicas that may be in an offline log directory, although the metadata does not say so.
+    func reconcile(
+        with image: MetadataImage, localID: NodeID, isOnlyVoter: Bool, random: inout some RandomNumberGenerator
+    ) -> [TopicIDPartition] {
         for (index, place) in self.directories.enumerated() {
-            for (name, folder) in place.folders.sorted(by: { $0.key < $1.key }) {
+            for name in place.logs.sorted() {
+                let verdict = self.verdict(on: name, in: place, image, localID: localID, isOnlyVoter: isOnlyVoter)
                 do throws(LogError) {
-                    guard try place.directory.exists(folder) else { continue }
-                    // The topic id may have been written after the start.
-                    var topicID = place.topicIDs[name]
-                    if topicID == nil { topicID = try place.directory.topicID(of: folder) }
-                    if let topicID {
-                        let id = TopicIDPartition(topicID: topicID, partition: name.partition)
-                        if isOwn(id) || self.isOpen(id) { continue }
-                    }
-                    try self.setAside(folder, in: index, random: &random)
+                    try self.execute(verdict, on: name, in: index, random: &random)
                 } catch {
                     self.log.error(
-                        "cannot rename stray partition directory",
-                        ["path": LogValue(place.directory.path(of: folder)), "error": LogValue(error)])
+                        "cannot set aside or repair partition directory",
+                        ["path": LogValue(place.path(of: name)), "error": LogValue(error)])
                 }
             }
         }
+        return self.offlinePaths.isEmpty ? [] : self.withholdMissing(image, localID: localID)
     }
 
-    /// Renames a partition directory that is not open to a stray one. Its deletion delay starts now.
+    private func verdict(
+        on name: TopicPartition, in place: Opened, _ image: MetadataImage, localID: NodeID, isOnlyVoter: Bool
+    ) -> Verdict {
+        let namesake = image.topic(named: name.topic)
+        guard let topicID = place.topicID(of: name) else {
+            // Other replicas are a better source. After a crash, the records may be those of an earlier topic.
+            guard let namesake, namesake[name.partition]?.replicas == [localID], place.isClean, place.hasServed(name),
+                self.directories.count(where: { $0.contents[name] != nil }) == 1
+            else { return .setAside(.noTopicID) }
+            return .adopt(namesake.id)
+        }
+        if place.redundant.contains(name) { return .setAside(.redundant) }
+        guard let topic = image.topic(id: topicID) else {
+            // The only voter sees every deletion while it runs, and a broker epoch is an offset in the metadata log.
+            let hasLostMetadata = isOnlyVoter || (place.mark?.brokerEpoch.rawValue ?? -1) >= image.lastOffset.rawValue
+            let isDeleted = !hasLostMetadata && (namesake != nil || place.hasServed(name))
+            return .setAside(isDeleted ? .topicDeleted : .unknownTopic)
+        }
+        guard topic.name == name.topic, let state = topic[name.partition] else { return .ignore }
+        return state.replicas.contains(localID) ? .serve : .setAside(.replicaMoved)
+    }
+
+    private func execute(
+        _ verdict: Verdict, on name: TopicPartition, in index: Int, random: inout some RandomNumberGenerator
+    ) throws(LogError) {
+        let place = self.directories[index]
+        let path = LogValue(place.path(of: name))
+        switch verdict {
+        case .serve:
+            break
+        case .adopt(let topicID):
+            try place.directory.createFolder(PartitionFolder(name), topicID: topicID)
+            self.log.warn("restored the partition.metadata of the only replica", ["path": path])
+        case .ignore:
+            self.forget(name, in: index)
+            self.log.warn("ignoring a copy of a partition directory with another name", ["path": path])
+        case .setAside(let cause):
+            try self.setAside(name, in: index, because: cause, random: &random)
+        }
+    }
+
+    /// Records the replicas without a log that the metadata does not place in a working log directory.
+    private func withholdMissing(_ image: MetadataImage, localID: NodeID) -> [TopicIDPartition] {
+        let online = self.directories.map(\.id)
+        var unplaced: [TopicIDPartition] = []
+        for topicID in image.topics.sortedKeys() {
+            guard let topic = image.topic(id: topicID) else { continue }
+            for index in topic.partitionIndexes {
+                guard let directory = topic[index]?.directory(of: localID), !online.contains(directory),
+                    self.foundDirectory(of: TopicPartition(topic: topic.name, partition: index), topicID: topicID)
+                        == nil
+                else { continue }
+                let id = TopicIDPartition(topicID: topicID, partition: index)
+                self.withheld.withLock { _ = $0.insert(id) }
+                if DirectoryID.isOnline(directory, online: online) { unplaced.append(id) }
+            }
+        }
+        return unplaced
+    }
+
+    /// Renames a partition directory that is not open to a stray one. The new name survives a power loss when this
+    /// returns.
     ///
     /// - Parameter index: the index of its log directory.
     func setAside(
-        _ folder: PartitionFolder, in index: Int, random: inout some RandomNumberGenerator
+        _ name: TopicPartition, in index: Int, because cause: StrayCause, random: inout some RandomNumberGenerator
     ) throws(LogError) {
-        let directory = self.directories[index].directory
-        let stray = try directory.rename(folder, to: .stray, id: .random(using: &random))
-        self.forget(folder.partition, in: index)
-        self.outdate(folder.partition, in: index)
-        try directory.touch(stray)
+        let place = self.directories[index]
+        self.forget(name, in: index)
+        self.outdate(name, in: index)
+        let stray = try place.directory.rename(PartitionFolder(name), to: .stray, id: .random(using: &random))
+        let isDeletable = try !place.directory.isLink(stray) && cause.allowsDeletion
         self.log.warn(
             "renamed stray partition directory",
-            ["path": LogValue(directory.path(of: folder)), "now": LogValue(stray.name)])
+            [
+                "path": LogValue(place.path(of: name)), "now": LogValue(stray.name), "cause": LogValue(cause.rawValue),
+                "kept": LogValue(isDeletable ? "for apus.log.stray.delete.delay.ms" : "until an operator deletes it"),
+            ])
+        if isDeletable { try place.directory.markDeletable(stray) }
     }
 
-    /// Deletes the stray directories that were renamed before `time`. Blocks on the disk.
+    /// Deletes the stray directories that the metadata explained before `time`. Blocks on the disk.
     ///
     /// - Throws: the first I/O error. Its log directory was marked as failed, and the other log directories were
     ///   processed.
     func removeStrays(before time: Timestamp) throws(LogError) {
         try self.forEachInService { (_, place) throws(LogError) in
             for folder in try place.directory.partitionFolders() where folder.state == .stray {
-                guard try place.directory.modified(folder) < time else { continue }
+                guard let since = try place.directory.deletableSince(folder), since < time else { continue }
                 try place.directory.remove(folder)
                 self.log.info("deleted stray partition directory", ["path": LogValue(place.directory.path(of: folder))])
             }

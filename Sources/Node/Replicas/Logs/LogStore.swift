@@ -6,22 +6,10 @@ package import Telemetry
 
 /// The log directories of this broker and their checkpoint files at the start.
 package final class LogStore: Sendable {
-    /// A log directory at the start.
-    package struct Opened: Sendable {
-        package let directory: LogDirectory
-        package let id: KafkaUUID
-        let isClean: Bool
-        let recoveryPoints: [TopicPartition: Offset]
-        let highWatermarks: [TopicPartition: Offset]
-        let logStarts: [TopicPartition: Offset]
-        let compactedEnds: [TopicPartition: Offset]
-        /// The existing partition directories, by partition.
-        let folders: [TopicPartition: PartitionFolder]
-        /// The topic ids of the partition directories, which identify those of deleted topics.
-        let topicIDs: [TopicPartition: TopicID]
-    }
-
+    /// The log directories that worked at the start.
     package let directories: [Opened]
+    /// The log directories that could not be read or written at the start. They are tried again after a restart.
+    package let offlinePaths: [String]
     /// The broker epoch of the last clean shutdown, which tells the controller that no records were lost. Unknown
     /// unless all log directories contain the same epoch.
     package let previousBrokerEpoch: BrokerEpoch
@@ -32,6 +20,11 @@ package final class LogStore: Sendable {
     private let untouched: Mutex<[Set<TopicPartition>]>
     /// For each log directory, the partitions of deleted logs whose offsets may still be in the checkpoint files.
     private let outdated: Mutex<[Set<TopicPartition>]>
+    /// The log directories of retired logs that may still have their old name. A replica that returns must not get a
+    /// second directory elsewhere.
+    let retiredPlaces = Mutex<[TopicIDPartition: Int]>([:])
+    /// The replicas that may be in an offline log directory, and are therefore not created in another one.
+    let withheld = Mutex<Set<TopicIDPartition>>([])
     /// Held while checkpoint files are written.
     private let checkpointing = Mutex(())
     /// The indexes of failed log directories. They are used again after a restart.
@@ -41,63 +34,61 @@ package final class LogStore: Sendable {
 
     /// Reads the log directories. From now on, an exit without `close` counts as a crash.
     ///
-    /// Throws if a log directory is unreadable, not formatted for this node, or in use.
+    /// - Parameters:
+    ///   - offlinePaths: further log directories, which could not be opened.
+    ///   - hasNoMetadata: whether the metadata log is empty, and no other node has a copy.
+    /// - Throws: if no log directory works, one is not formatted for this node, or their contents are ambiguous.
     package init(
-        directories: [LogDirectory], clusterID: String, nodeID: NodeID, log: Logger
+        directories: [LogDirectory], offlinePaths: [String] = [], clusterID: String, nodeID: NodeID,
+        hasNoMetadata: Bool = false, log: Logger
     ) throws(LogError) {
-        self.log = log
-        var opened: [Opened] = []
-        var marks: [CleanShutdownMark?] = []
-        for directory in directories {
-            guard let properties = try directory.metaProperties() else {
-                throw LogError(.corruptFile, "\(directory.path) is not formatted; run 'apus storage format' first")
-            }
-            guard properties.clusterID == clusterID, properties.nodeID == nodeID else {
-                throw LogError(
-                    .corruptFile,
-                    "\(directory.path) belongs to node \(properties.nodeID) of cluster \(properties.clusterID)")
-            }
-            let mark = try directory.cleanShutdownMark()
-            let isClean = mark != nil
-            marks.append(mark)
-            try directory.removeCleanShutdownMark()
-            var folders: [TopicPartition: PartitionFolder] = [:]
-            var topicIDs: [TopicPartition: TopicID] = [:]
-            for folder in try directory.partitionFolders() {
-                if folder.state == .deleted {
-                    try directory.remove(folder)
-                } else if folder.state == .current {
-                    let topicID = try directory.topicID(of: folder)
-                    guard topicID != nil || isClean else {
-                        // The file becomes durable with the first flush of the log, so the log contained no durable
-                        // records.
-                        log.warn(
-                            "deleting partition directory without a topic id",
-                            ["path": LogValue(directory.path(of: folder))])
-                        try directory.discard(folder)
-                        continue
-                    }
-                    folders[folder.partition] = folder
-                    topicIDs[folder.partition] = topicID
-                }
-            }
-            opened.append(
-                Opened(
-                    directory: directory, id: properties.directoryID ?? .zero, isClean: isClean,
-                    recoveryPoints: try directory.offsets(.recoveryPoint),
-                    highWatermarks: try directory.offsets(.highWatermark),
-                    logStarts: try directory.offsets(.logStart), compactedEnds: try directory.offsets(.compacted),
-                    folders: folders, topicIDs: topicIDs))
+        var offline = offlinePaths
+        var failure: LogError?
+        func takeOffline(_ directory: LogDirectory, after error: LogError) throws(LogError) {
+            guard error.isDirectoryFailure else { throw error }
+            Self.logFailure(of: directory.path, error.message, to: log)
+            offline.append(directory.path)
+            failure = error
         }
+        var found: [Opened] = []
+        for directory in directories {
+            do throws(LogError) {
+                found.append(try Opened(directory, clusterID: clusterID, nodeID: nodeID, log: log))
+            } catch {
+                try takeOffline(directory, after: error)
+            }
+        }
+        try Self.checkCopies(&found, areAllOnline: offline.isEmpty)
+        if hasNoMetadata { try Self.checkUnused(found) }
+        var opened: [Opened] = []
+        for place in found {
+            do throws(LogError) {
+                try place.directory.removeCleanShutdownMark()
+                opened.append(place)
+            } catch {
+                try takeOffline(place.directory, after: error)
+            }
+        }
+        guard !opened.isEmpty else {
+            let cause = failure.map { ": \($0.message)" } ?? ""
+            throw LogError(.storage, "all log directories have failed (\(offline.joined(separator: ", ")))\(cause)")
+        }
+        let isComplete = offline.isEmpty && !Self.hasLostLogs(opened, log: log)
+        let logs = opened.map(\.logs)
+        self.log = log
         self.directories = opened
-        self.previousBrokerEpoch = Self.commonEpoch(marks)
-        self.untouched = Mutex(opened.map { Set($0.folders.keys) })
+        self.offlinePaths = offline
+        self.previousBrokerEpoch = isComplete ? Self.commonEpoch(opened.map(\.mark)) : .unknown
+        self.untouched = Mutex(logs)
         self.outdated = Mutex(
-            opened.map { place in
+            zip(opened, logs).map { place, logs in
                 [place.recoveryPoints, place.highWatermarks, place.logStarts, place.compactedEnds].reduce(into: []) {
-                    $0.formUnion($1.keys.filter { place.folders[$0] == nil })
+                    $0.formUnion($1.keys.filter { !logs.contains($0) })
                 }
             })
+        for place in opened {
+            for folder in place.deleted { self.delete(folder, in: place.directory) }
+        }
     }
 
     /// The common epoch of all clean shutdown files. A replaced disk has none, and a disk that was not used in the last
@@ -115,7 +106,11 @@ package final class LogStore: Sendable {
         _ id: TopicIDPartition, name: TopicPartition, directoryID: KafkaUUID?, localID: NodeID, policy: TopicPolicy,
         time: Timestamp, seed: UInt64, effectHandler: any ReplicaEffectHandler
     ) throws(LogError) -> Partition {
-        let index = try self.place(id, name, directoryID: directoryID, seed: seed)
+        guard !self.withheld.withLock({ $0.contains(id) }) else {
+            let paths = self.offlinePaths.joined(separator: ", ")
+            throw LogError(.unavailable, "the replica may be in a log directory that has failed: \(paths)")
+        }
+        let index = self.place(id, name, directoryID: directoryID)
         let place = self.directories[index]
         guard !self.isFailed(directory: index) else {
             throw LogError(.unavailable, "\(place.directory.path) has failed")
@@ -135,21 +130,23 @@ package final class LogStore: Sendable {
         policy: TopicPolicy, time: Timestamp, seed: UInt64, effectHandler: any ReplicaEffectHandler
     ) throws(LogError) -> Partition {
         let folder = PartitionFolder(name)
+        let content = try place.directory.content(of: folder)
+        let exists = content == .log(id.topicID) || content == .blank
         // The state at the start does not apply if the partition directory was deleted and is created again.
-        var exists = try place.directory.exists(folder)
-        if exists, place.folders[name] == nil, let found = try place.directory.topicID(of: folder), found != id.topicID
-        {
-            // The log of a deleted topic could not be renamed.
-            var random = SeededRandom(seed: seed)
-            try self.setAside(folder, in: index, random: &random)
-            exists = false
-        }
-        let isKnown =
-            exists
-            && (place.topicIDs[name].map { $0 == id.topicID } ?? (place.folders[name] != nil))
-        if exists {
+        let isKnown = content == .log(id.topicID) && self.untouched.withLock { $0[index].contains(name) }
+        switch content {
+        case .log(id.topicID)?:
+            break
+        case .unreadable?:
+            throw LogError(.storage, "cannot read \(place.path(of: name)): Permission denied")
+        case .blank?:
+            try self.removeOutdatedOffsets(of: name, in: index)
             try place.directory.createFolder(folder, topicID: id.topicID, durable: false)
-        } else {
+        case nil, .log?, .unidentified?, .foreign?, .notDirectory?:
+            if content != nil {
+                var random = SeededRandom(seed: seed)
+                try self.setAside(name, in: index, because: .nameIsNeeded, random: &random)
+            }
             try self.removeOutdatedOffsets(of: name, in: index)
             try place.directory.createNewFolder(folder, topicID: id.topicID)
         }
@@ -166,21 +163,12 @@ package final class LogStore: Sendable {
             effectHandler: effectHandler)
     }
 
-    /// Selects the log directory of the partition. An existing partition directory of a deleted topic with the same
-    /// name is renamed.
-    private func place(
-        _ id: TopicIDPartition, _ name: TopicPartition, directoryID: KafkaUUID?, seed: UInt64
-    ) throws(LogError) -> Int {
-        for (index, place) in self.directories.enumerated() {
-            guard let folder = place.folders[name] else { continue }
-            if place.topicIDs[name].map({ $0 == id.topicID }) ?? true { return index }
-            if self.places.withLock({ $0.keys.contains { $0.partition == id.partition && $0.topicID == id.topicID } }) {
-                return index
-            }
-            guard try place.directory.exists(folder) else { continue }
-            var random = SeededRandom(seed: seed)
-            try self.setAside(folder, in: index, random: &random)
-        }
+    /// Selects the log directory of the partition.
+    private func place(_ id: TopicIDPartition, _ name: TopicPartition, directoryID: KafkaUUID?) -> Int {
+        if let index = self.foundDirectory(of: name, topicID: id.topicID) { return index }
+        if let index = self.retiredPlaces.withLock({ $0[id] }) { return index }
+        // It may have the records.
+        if let index = self.directories.firstIndex(where: { $0.contents[name] == .unreadable }) { return index }
         if self.directories.count == 1 { return 0 }
         if let wanted = directoryID, let index = self.directories.firstIndex(where: { $0.id == wanted }) {
             return index
@@ -204,10 +192,9 @@ package final class LogStore: Sendable {
     func foundDirectory(of name: TopicPartition, topicID: TopicID) -> Int? {
         self.directories.indices.first { index in
             let place = self.directories[index]
-            guard place.folders[name] != nil, self.untouched.withLock({ $0[index].contains(name) }) else {
-                return false
-            }
-            return place.topicIDs[name].map { $0 == topicID } ?? true
+            // A directory without a topic id is only untouched if it has got one since.
+            let isMatch = place.topicID(of: name) == topicID || place.contents[name] == .unidentified
+            return isMatch && !place.redundant.contains(name) && self.untouched.withLock { $0[index].contains(name) }
         }
     }
 
@@ -256,7 +243,8 @@ package final class LogStore: Sendable {
         try self.forEachInService { (index, place) throws(LogError) in
             // A partition may have been opened since.
             let known = Set(self.untouched.withLock { $0[index] }.isEmpty ? [] : points[index].map(\.name))
-            for name in self.untouched.withLock({ $0[index] }).sorted() where !known.contains(name) {
+            for name in self.untouched.withLock({ $0[index] }).sorted()
+            where !known.contains(name) && place.hasServed(name) {
                 let point = PartitionCheckpoint(
                     recoveryPoint: place.recoveryPoints[name] ?? 0, highWatermark: place.highWatermarks[name] ?? 0,
                     logStartOffset: place.logStarts[name] ?? 0, compactedEnd: place.compactedEnds[name] ?? 0)
@@ -280,7 +268,7 @@ package final class LogStore: Sendable {
             let outdated = self.outdated.withLock { $0[index] }
             let directory = self.directories[index].directory
             for checkpoint in OffsetCheckpoint.allCases {
-                let offsets = try directory.offsets(checkpoint)
+                let offsets = try directory.offsets(checkpoint, reportingTo: self.log)
                 let kept = offsets.filter { !outdated.contains($0.key) }.sorted { $0.key < $1.key }
                 if kept.count < offsets.count { try directory.write(kept.map { ($0.key, $0.value) }, checkpoint) }
             }
@@ -334,8 +322,6 @@ extension LogStore {
         return groups
     }
 
-    func isOpen(_ id: TopicIDPartition) -> Bool { self.places.withLock { $0[id] != nil } }
-
     /// Whether the replica is in a failed log directory.
     func isFailed(_ id: TopicIDPartition) -> Bool {
         guard !self.failed.withLock({ $0.isEmpty }), let index = self.places.withLock({ $0[id] }) else { return false }
@@ -348,9 +334,10 @@ extension LogStore {
     }
 
     /// Marks the log directory of an open replica as failed.
-    package func fail(directoryOf id: TopicIDPartition) {
-        guard let index = self.places.withLock({ $0[id] }) else { return }
-        self.fail(index, nil)
+    package func fail(directoryOf partition: Partition) {
+        guard let index = self.places.withLock({ $0[partition.id] }) else { return }
+        let unknown = LogError(.storage, "the log of \(partition.topicPartition) has failed; see the previous errors")
+        self.fail(index, partition.withState { $0.failure } ?? unknown)
     }
 
     /// Calls `work` for every working log directory, and marks those in which it fails. A lack of file descriptors is
@@ -373,13 +360,13 @@ extension LogStore {
     func isFailed(directory index: Int) -> Bool { self.failed.withLock { $0.contains(index) } }
 
     /// Marks the log directory at `index` as failed.
-    private func fail(_ index: Int, _ error: LogError?) {
+    private func fail(_ index: Int, _ error: LogError) {
         guard self.failed.withLock({ $0.insert(index).inserted }) else { return }
-        self.log.error(
-            "log directory has failed",
-            [
-                "directory": LogValue(self.directories[index].directory.path),
-                "error": LogValue(error?.message ?? "I/O error in a log file"),
-            ])
+        Self.logFailure(of: self.directories[index].directory.path, error.message, to: self.log)
+    }
+
+    /// Logs that a log directory is offline.
+    package static func logFailure(of path: String, _ cause: String, to log: Logger) {
+        log.error("log directory has failed", ["directory": LogValue(path), "error": LogValue(cause)])
     }
 }

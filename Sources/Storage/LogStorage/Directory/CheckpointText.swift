@@ -31,8 +31,7 @@ enum CheckpointText {
     /// which Kafka creates initially, has no entries.
     static func decode(_ bytes: ByteSlice) -> [[Substring]]? {
         if bytes.isEmpty { return [] }
-        let text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+        let lines = bytes.textLines
         guard lines.count >= 3, lines[0] == "\(Self.version)", let count = Int(lines[1]), count >= 0,
             count <= Self.entriesMax, lines.count >= count + 3, lines[(count + 2)...].allSatisfy(\.isEmpty)
         else { return nil }

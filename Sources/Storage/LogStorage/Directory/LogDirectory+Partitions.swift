@@ -1,12 +1,81 @@
 package import ApusCore
 import FileSystem
+import Glibc
+import KafkaPrimitives
+
+/// What an entry with the name of a partition directory turns out to be.
+package enum FolderContent: Hashable, Sendable {
+    /// A log of the topic with this id.
+    case log(TopicID)
+    /// Segments without a valid `partition.metadata`.
+    case unidentified
+    /// No topic id and no records, as a crash during the creation leaves it.
+    case blank
+    /// A directory with other files.
+    case foreign
+    /// A file, or a symbolic link that leads to no directory.
+    case notDirectory
+    /// A directory that this user has no permission to read.
+    case unreadable
+}
 
 extension LogDirectory {
-    /// The partition directories, sorted by name, without the metadata log.
+    /// The file in a stray directory that allows its deletion. It contains the name of the directory, so that it has no
+    /// effect after an operator has renamed the directory.
+    private static let deletableName = "apus-deletable"
+
+    /// The entries with the name of a partition directory, sorted by name, without the metadata log.
     package func partitionFolders() throws(LogError) -> [PartitionFolder] {
         let entries = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.list(self.path) }
-        return entries.filter(\.isDirectory).compactMap { PartitionFolder(name: $0.name) }
+        return entries.compactMap { PartitionFolder(name: $0.name) }
             .filter { $0.partition.topic != PartitionFolder.metadataTopic }
+    }
+
+    /// Inspects an entry without changing it. Returns nil if it does not exist.
+    package func content(of folder: PartitionFolder) throws(LogError) -> FolderContent? {
+        let path = self.path(of: folder)
+        do throws(LogError) {
+            let attributes = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.attributes(path) }
+            guard let attributes else { return try self.isLink(folder) ? .notDirectory : nil }
+            guard attributes.isDirectory else { return .notDirectory }
+            if let topicID = try self.validTopicID(of: folder) { return .log(topicID) }
+            if try self.isBlank(folder) { return .blank }
+            let entries = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.list(path) }
+            return entries.contains { SegmentFileName.parse($0.name)?.kind == .log } ? .unidentified : .foreign
+        } catch {
+            guard error.cause?.errno == EACCES else { throw error }
+            return .unreadable
+        }
+    }
+
+    /// Whether the directory has only the files of a new log, and no records.
+    package func isBlank(_ folder: PartitionFolder) throws(LogError) -> Bool {
+        let path = self.path(of: folder)
+        return try LogError.storage { () throws(FileSystemError) in
+            for entry in try self.fileSystem.list(path) {
+                if entry.isDirectory { return false }
+                if [PartitionMetadata.name, PartitionMetadata.name + ".tmp"].contains(entry.name) { continue }
+                guard [SegmentFileName.name(0, .log), "gaps-recorded"].contains(entry.name),
+                    try self.fileSystem.attributes("\(path)/\(entry.name)")?.size == 0
+                else { return false }
+            }
+            return true
+        }
+    }
+
+    /// Whether the entry is a symbolic link.
+    package func isLink(_ folder: PartitionFolder) throws(LogError) -> Bool {
+        try LogError.storage { () throws(FileSystemError) in try self.fileSystem.isLink(self.path(of: folder)) }
+    }
+
+    /// The topic id; nil if `partition.metadata` is missing, damaged or not a small file.
+    private func validTopicID(of folder: PartitionFolder) throws(LogError) -> TopicID? {
+        do {
+            return try self.topicID(of: folder)
+        } catch {
+            guard error.code == .corruptFile || [EISDIR, EFBIG].contains(error.cause?.errno) else { throw error }
+            return nil
+        }
     }
 
     package func path(of folder: PartitionFolder) -> String { "\(self.path)/\(folder.name)" }
@@ -26,7 +95,7 @@ extension LogDirectory {
     ) throws(LogError) {
         let path = self.path(of: folder)
         // Replacing a durable file could make it non-durable.
-        if try PartitionMetadata.read(folder: path, self.fileSystem) == topicID, !durable { return }
+        if try self.validTopicID(of: folder) == topicID, !durable { return }
         try LogError.storage { () throws(FileSystemError) in
             if try self.fileSystem.attributes(path) == nil { try self.fileSystem.createDirectory(path) }
             try self.fileSystem.replaceContents(
@@ -81,41 +150,31 @@ extension LogDirectory {
         return renamed
     }
 
-    /// Deletes a partition directory without a topic id. After a power loss during the call, the directory may remain,
-    /// still without an id.
-    package func discard(_ folder: PartitionFolder) throws(LogError) {
-        precondition(folder.state == .current, "only current directories can be discarded")
+    /// Allows the deletion of a stray directory. A power loss may undo this, and the directory is kept then.
+    package func markDeletable(_ folder: PartitionFolder) throws(LogError) {
         try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.removeTree(self.path(of: folder))
+            try self.fileSystem.replaceContents(
+                of: "\(self.path(of: folder))/\(Self.deletableName)", with: Array(folder.name.utf8), durable: false)
         }
     }
 
-    /// Whether the directory exists.
-    package func exists(_ folder: PartitionFolder) throws(LogError) -> Bool {
-        try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.attributes(self.path(of: folder)) != nil
+    /// When `markDeletable` was called for a stray directory; nil if it was not.
+    package func deletableSince(_ folder: PartitionFolder) throws(LogError) -> Timestamp? {
+        let path = "\(self.path(of: folder))/\(Self.deletableName)"
+        let name = Array(folder.name.utf8)
+        do throws(FileSystemError) {
+            guard let mark = try self.fileSystem.attributes(path), !mark.isDirectory, mark.size == Int64(name.count),
+                try self.fileSystem.contents(of: path, maxBytes: name.count)?.array == name
+            else { return nil }
+            return Timestamp(mark.modified)
+        } catch {
+            guard error.errno == EACCES else { throw LogError(error) }
+            return nil
         }
     }
 
-    /// When an entry of the directory was last created or removed.
-    package func modified(_ folder: PartitionFolder) throws(LogError) -> Timestamp {
-        let attributes = try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.attributes(self.path(of: folder))
-        }
-        return Timestamp(attributes?.modified ?? .max)
-    }
-
-    /// Sets the modification time of the directory to now.
-    package func touch(_ folder: PartitionFolder) throws(LogError) {
-        try LogError.storage { () throws(FileSystemError) in
-            let path = "\(self.path(of: folder))/.touched"
-            try self.fileSystem.replaceContents(of: path, with: [], durable: false)
-            try self.fileSystem.remove(path)
-        }
-    }
-
-    /// Deletes a directory with its contents. After a power loss during the call, some files may remain under the
-    /// deleted or stray name.
+    /// Deletes a directory with its contents, but never the target of a symbolic link. After a power loss during the
+    /// call, some files may remain under the deleted or stray name.
     package func remove(_ folder: PartitionFolder) throws(LogError) {
         precondition(folder.state == .deleted || folder.state == .stray, "the directory must be renamed first")
         try LogError.storage { () throws(FileSystemError) in

@@ -34,6 +34,15 @@ package final class LogDirectory: Sendable {
         }
     }
 
+    private init(path: String, sharing other: LogDirectory) {
+        self.path = path
+        self.cache = other.cache
+        self.lock = other.lock
+    }
+
+    /// The same directory and lock with another spelling of the path.
+    package func spelled(_ path: String) -> LogDirectory { LogDirectory(path: path, sharing: self) }
+
     private static func create(_ path: String, _ fileSystem: FileSystemPort) throws(FileSystemError) {
         let parent = FileSystemPort.parent(of: path)
         if try fileSystem.attributes(path) == nil {
@@ -44,8 +53,22 @@ package final class LogDirectory: Sendable {
             // Also for an existing directory, because a crash may have occurred after its creation.
             try fileSystem.synchronizeDirectory(parent)
         } catch {
-            // A parent directory without permission was not created by us.
-            guard error.errno == EACCES else { throw error }
+            // A parent directory that cannot be written or flushed was not created by us.
+            guard [EACCES, EROFS, EINVAL].contains(error.errno) else { throw error }
+        }
+    }
+
+    /// Throws `storage` if files cannot be created. A full disk passes, because retention may free it.
+    package func checkWritable() throws(LogError) {
+        // The next checkpoint replaces this file if a crash leaves it behind.
+        let path = "\(self.path)/\(OffsetCheckpoint.recoveryPoint.rawValue).tmp"
+        do throws(LogError) {
+            try LogError.storage { () throws(FileSystemError) in
+                _ = try self.fileSystem.open(path, .createOrTruncate)
+                try self.fileSystem.remove(path)
+            }
+        } catch {
+            guard error.isDiskFull else { throw error }
         }
     }
 
@@ -58,7 +81,9 @@ package final class LogDirectory: Sendable {
             try self.fileSystem.contents(of: "\(self.path)/\(name)", maxBytes: bytesMax)
         }
         guard let bytes else { return nil }
-        guard let content = decode(bytes) else { throw LogError(.corruptFile, "\(self.path)/\(name) cannot be read") }
+        guard let content = decode(bytes) else {
+            throw LogError(.corruptFile, "\(self.path)/\(name) is damaged or has an unknown version")
+        }
         return content
     }
 
@@ -97,7 +122,13 @@ package final class LogDirectory: Sendable {
 
     /// The clean shutdown file, or nil if there is none. All logs must be recovered then.
     package func cleanShutdownMark() throws(LogError) -> CleanShutdownMark? {
-        try self.read(CleanShutdownMark.name, bytesMax: CleanShutdownMark.bytesMax) { CleanShutdownMark($0) }
+        do {
+            return try self.read(CleanShutdownMark.name, bytesMax: CleanShutdownMark.bytesMax) { CleanShutdownMark($0) }
+        } catch {
+            // No broker writes such a file.
+            guard error.cause?.errno == EFBIG else { throw error }
+            return nil
+        }
     }
 
     /// Deletes the clean shutdown file. Call it after reading the file and before opening a log, so that a later crash
@@ -119,4 +150,9 @@ package final class LogDirectory: Sendable {
     package func volume() throws(LogError) -> FileSystemPort.Volume {
         try LogError.storage { () throws(FileSystemError) in try self.fileSystem.volume(of: self.path) }
     }
+}
+
+extension LogError {
+    /// Whether the error takes a log directory offline, in contrast to invalid contents and a lack of descriptors.
+    package var isDirectoryFailure: Bool { self.code == .storage && self.cause?.isForWantOfDescriptors != true }
 }

@@ -26,33 +26,23 @@ package struct MetaProperties: Hashable, Sendable {
         return Array(text.utf8)
     }
 
-    /// Parses lines `key=value`. Returns nil if a key is missing or invalid.
+    /// Parses lines `key=value` or `key: value`. Returns nil if a key is missing or invalid.
     init?(_ bytes: ByteSlice) {
-        var values: [Substring: Substring] = [:]
-        let text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-        for line in text.split(whereSeparator: \.isNewline) where !line.hasPrefix("#") && !line.hasPrefix("!") {
-            let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 2 else { return nil }
-            values[parts[0].trimmingBlanks] = parts[1].trimmingBlanks
+        var values: [String: String] = [:]
+        for line in bytes.textLines.map(\.trimmed) where !line.hasPrefix("#") && !line.hasPrefix("!") {
+            guard let separator = line.firstIndex(where: { $0 == "=" || $0 == ":" }) else { continue }
+            values[line[..<separator].trimmed] = line[line.index(after: separator)...].trimmed
         }
-        guard values["version"] == Substring(Self.version), let clusterID = values["cluster.id"], !clusterID.isEmpty,
+        guard values["version"] == Self.version, let clusterID = values["cluster.id"], !clusterID.isEmpty,
             let node = values["node.id"].flatMap({ Int32($0) })
         else { return nil }
-        self.clusterID = String(clusterID)
+        self.clusterID = clusterID
         self.nodeID = NodeID(node)
         guard let directory = values["directory.id"] else {
             self.directoryID = nil
             return
         }
-        guard let directoryID = KafkaUUID(String(directory)) else { return nil }
+        guard let directoryID = KafkaUUID(directory) else { return nil }
         self.directoryID = directoryID
-    }
-}
-
-extension Substring {
-    fileprivate var trimmingBlanks: Substring {
-        let front = self.drop { $0 == " " || $0 == "\t" }
-        guard let last = front.lastIndex(where: { $0 != " " && $0 != "\t" }) else { return "" }
-        return front[...last]
     }
 }

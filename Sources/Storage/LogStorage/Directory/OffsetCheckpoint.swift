@@ -14,6 +14,9 @@ package enum OffsetCheckpoint: String, CaseIterable, Hashable, Sendable {
 
     static let bytesMax = 256 * 1024 * 1024
 
+    /// No log reaches this offset, and adding to a larger one could overflow.
+    private static let offsetMax = Int64.max / 2
+
     /// The length of a line with a topic name of usual length.
     private static let lineBytes = 32
 
@@ -35,7 +38,9 @@ package enum OffsetCheckpoint: String, CaseIterable, Hashable, Sendable {
         guard let lines = CheckpointText.decode(bytes) else { return nil }
         var offsets: [TopicPartition: Offset] = [:]
         for line in lines {
-            guard line.count == 3, let index = Int32(line[1]), let offset = Int64(line[2]) else { return nil }
+            guard line.count == 3, let index = Int32(line[1]), let offset = Int64(line[2]),
+                (0...Self.offsetMax).contains(offset)
+            else { return nil }
             offsets[TopicPartition(topic: String(line[0]), partition: PartitionIndex(index))] = Offset(offset)
         }
         return offsets

@@ -21,6 +21,8 @@ package struct PartitionFolder: Hashable, Sendable {
     package static let metadataTopic = "__cluster_metadata"
     /// The maximum length of a file name.
     private static let nameBytesMax = 255
+    /// The number of hexadecimal digits of the id in a name.
+    private static let idCount = 32
 
     /// The folder of a partition's log.
     package init(_ partition: TopicPartition) {
@@ -29,25 +31,33 @@ package struct PartitionFolder: Hashable, Sendable {
         self.state = .current
     }
 
-    /// Parses the name of a directory. Returns nil if it does not belong to a partition. A long topic name may have
+    /// Parses the name of a directory. Returns nil unless a broker spells it exactly so. A long topic name may have
     /// been truncated.
     package init?(name: String) {
         var rest = Substring(name)
         var state = State.current
         for (suffix, suffixState) in Self.suffixes where name.hasSuffix(suffix) {
             guard let dot = name.dropLast(suffix.count).lastIndex(of: ".") else { continue }
+            let id = name.dropLast(suffix.count)[dot...].utf8.dropFirst()
+            guard id.count == Self.idCount, id.allSatisfy("0123456789abcdef".utf8.contains) else { return nil }
             rest = name[..<dot]
             state = suffixState
             break
         }
         guard let dash = rest.lastIndex(of: "-"), dash != rest.startIndex else { return nil }
         let digits = rest[rest.index(after: dash)...]
-        guard !digits.isEmpty, digits.utf8.allSatisfy({ (48...57).contains($0) }), let index = Int32(digits) else {
-            return nil
-        }
+        guard let index = Int32(digits), String(index) == digits, rest[..<dash].utf8.allSatisfy(Self.isLegalInTopic)
+        else { return nil }
         self.name = name
         self.partition = TopicPartition(topic: String(rest[..<dash]), partition: PartitionIndex(index))
         self.state = state
+    }
+
+    private static func isLegalInTopic(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "a"..."z", "A"..."Z", "0"..."9", ".", "_", "-": true
+        default: false
+        }
     }
 
     private static let suffixes: [(String, State)] = [("-delete", .deleted), ("-future", .future), ("-stray", .stray)]

@@ -15,7 +15,7 @@ package enum PartitionMetadata {
     /// Length of an id as text.
     private static let idCount = 22
 
-    /// The topic id, or nil if the file is missing or was truncated by a power loss. Throws `corruptFile` if it has
+    /// The topic id, or nil if the file is missing, or was truncated or zeroed by a power loss. Throws `corruptFile` if it has
     /// other contents.
     static func read(folder: String, _ fileSystem: FileSystemPort) throws(LogError) -> TopicID? {
         let path = "\(folder)/\(Self.name)"
@@ -23,14 +23,12 @@ package enum PartitionMetadata {
             try fileSystem.contents(of: path, maxBytes: Self.bytesMax)
         }
         guard let bytes else { return nil }
-        let text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+        let text = bytes.textLines.map(\.trimmed).filter { !$0.isEmpty }.joined(separator: "\n")
         let isCut =
             text.utf8.count < Self.front.utf8.count + Self.idCount
             && (text.hasPrefix(Self.front) || Self.front.hasPrefix(text))
         if isCut { return nil }
-        let lines = text.split(separator: "\n")
-        guard lines.count == 2, text.hasPrefix(Self.front),
-            let uuid = KafkaUUID(String(lines[1].dropFirst("topic_id: ".count)))
+        guard text.hasPrefix(Self.front), let uuid = KafkaUUID(String(text.dropFirst(Self.front.count))), uuid != .zero
         else { throw LogError(.corruptFile, "\(path) has no topic id") }
         return TopicID(uuid)
     }

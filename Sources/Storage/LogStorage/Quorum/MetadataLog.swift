@@ -12,6 +12,8 @@ package final class MetadataLog {
     /// The completed snapshots, ascending.
     package private(set) var snapshots: [SnapshotID]
     private let directory: LogDirectory
+    /// The paths of the snapshots that were deleted since `takeDeletedSnapshots`.
+    private var deletedSnapshots: [String] = []
 
     /// The name of the directory in a log directory.
     package static let folderName = "__cluster_metadata-0"
@@ -28,7 +30,7 @@ package final class MetadataLog {
     ///
     /// The log starts at the offset of a snapshot or at 0. If a crash interrupted the replacement of the log by a
     /// snapshot, it is completed now. Blocks on the disk. Throws `corruptFile` if records are missing that no snapshot
-    /// contains.
+    /// contains, or if the latest snapshot is damaged.
     package static func open(
         in directory: LogDirectory, configuration: LogConfiguration, now: Timestamp, seed: UInt64
     ) throws(LogError) -> sending MetadataLog {
@@ -41,7 +43,8 @@ package final class MetadataLog {
             }
             try directory.createFolder(name, topicID: TopicID(.clusterMetadata))
         }
-        let snapshots = try Self.snapshots(in: folder, fileSystem)
+        let (snapshots, deleted) = try Self.snapshots(in: folder, fileSystem)
+        if let newest = snapshots.last { try Self.checkSnapshot("\(folder)/\(newest.fileName)", fileSystem) }
         let log = try PartitionLog.open(
             PartitionLog.Origin(folder: folder, configuration: configuration, seed: seed), cache: directory.cache,
             now: now)
@@ -53,21 +56,39 @@ package final class MetadataLog {
             }
             _ = try log.advanceLogStart(to: first.offset)
         }
-        return MetadataLog(log: log, folder: folder, snapshots: snapshots, directory: directory)
+        let opened = MetadataLog(log: log, folder: folder, snapshots: snapshots, directory: directory)
+        opened.deletedSnapshots = deleted
+        return opened
     }
 
-    /// The completed snapshots. Deletes incomplete ones.
-    private static func snapshots(in folder: String, _ fileSystem: FileSystemPort) throws(LogError) -> [SnapshotID] {
+    /// The completed snapshots. Deletes incomplete ones, and returns their paths.
+    private static func snapshots(
+        in folder: String, _ fileSystem: FileSystemPort
+    ) throws(LogError) -> (found: [SnapshotID], deleted: [String]) {
         try LogError.storage { () throws(FileSystemError) in
             var found: [SnapshotID] = []
+            var deleted: [String] = []
             for entry in try fileSystem.list(folder) where !entry.isDirectory {
                 if let id = SnapshotID(fileName: entry.name) {
                     found.append(id)
-                } else if entry.name.hasSuffix(SnapshotID.suffix + SnapshotID.partSuffix) {
+                } else if SnapshotID.isIncomplete(fileName: entry.name) {
                     try fileSystem.remove("\(folder)/\(entry.name)")
+                    deleted.append("\(folder)/\(entry.name)")
                 }
             }
-            return found.sorted()
+            return (found.sorted(), deleted)
+        }
+    }
+
+    /// A damaged snapshot must neither replace the log nor pass for the metadata of an empty cluster.
+    private static func checkSnapshot(_ path: String, _ fileSystem: FileSystemPort) throws(LogError) {
+        let file = try LogError.storage { () throws(FileSystemError) in try fileSystem.open(path, .readOnly) }
+        let size = try LogError.storage { () throws(FileSystemError) in try file.size() }
+        guard try SnapshotWriter.isSound(file, size: Int(size)) else {
+            throw LogError(
+                .corruptFile,
+                "the metadata snapshot \(path) is damaged; replace it with a copy, or move it away if the log before "
+                    + "it still exists")
         }
     }
 
@@ -139,8 +160,15 @@ package final class MetadataLog {
                 try self.directory.fileSystem.removeIfPresent(self.path(oldest))
             }
             self.snapshots.removeFirst()
+            self.deletedSnapshots.append(self.path(oldest))
         }
         return true
+    }
+
+    /// The paths of the old and incomplete snapshots that were deleted since the last call.
+    package func takeDeletedSnapshots() -> [String] {
+        defer { self.deletedSnapshots = [] }
+        return self.deletedSnapshots
     }
 
     // MARK: Quorum state

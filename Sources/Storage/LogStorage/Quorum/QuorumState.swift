@@ -44,7 +44,8 @@ package struct QuorumState: Hashable, Sendable {
 
     /// Returns nil if the content is damaged.
     init?(_ bytes: ByteSlice) {
-        guard let content = JSONValue(bytes.array), let version = content["data_version"]?.integer,
+        guard let content = JSONValue(Array(bytes.textLines.joined().utf8)),
+            let version = content["data_version"]?.integer,
             version == 0 || version == 1, let leaderID = content["leaderId"]?.int32,
             let leaderEpoch = content["leaderEpoch"]?.int32, leaderEpoch >= 0, let votedID = content["votedId"]?.int32
         else { return nil }
@@ -69,8 +70,9 @@ package struct QuorumState: Hashable, Sendable {
         let bytes = try LogError.storage { () throws(FileSystemError) in
             try directory.fileSystem.contents(of: path, maxBytes: Self.bytesMax)
         }
-        guard let bytes else { return nil }
-        guard let state = QuorumState(bytes) else {
+        let isLink = try LogError.storage { () throws(FileSystemError) in try directory.fileSystem.isLink(path) }
+        if case nil = bytes, !isLink { return nil }
+        guard let state = bytes.flatMap({ QuorumState($0) }) else {
             throw LogError(.corruptFile, "\(path) is not a valid quorum state")
         }
         return state

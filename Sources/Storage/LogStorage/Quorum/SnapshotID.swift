@@ -26,6 +26,15 @@ package struct SnapshotID: Hashable, Comparable, Sendable, CustomStringConvertib
         self.init(offset: Offset(offset), epoch: LeaderEpoch(epoch))
     }
 
+    /// Whether a file is a snapshot that was not completed. Kafka adds random digits to the id in its name.
+    static func isIncomplete(fileName: String) -> Bool {
+        let ending = Self.suffix + Self.partSuffix
+        let stem = fileName.dropLast(ending.count)
+        let idCount = SnapshotID(offset: 0, epoch: 0).description.count
+        return fileName.hasSuffix(ending) && SnapshotID(fileName: stem.prefix(idCount) + Self.suffix) != nil
+            && stem.dropFirst(idCount).allSatisfy(\.isNumber)
+    }
+
     package var fileName: String { self.description + Self.suffix }
 
     package static func < (lhs: SnapshotID, rhs: SnapshotID) -> Bool {

@@ -67,20 +67,23 @@ package struct SnapshotWriter: ~Copyable {
         try LogError.storage { () throws(FileSystemError) in try fileSystem.remove(path) }
     }
 
-    private static func isSound(_ file: OpenFile, size: Int) throws(LogError) -> Bool {
+    /// Whether the file has only valid batches, and a control batch as its header and another as its footer.
+    static func isSound(_ file: OpenFile, size: Int) throws(LogError) -> Bool {
         var cursor = StoredBatchCursor(file: file, from: 0, to: size)
         var last: RecordBatchHeader?
+        var count = 0
         do {
             while let batch = try cursor.next() {
                 guard let header = batch.header, last != nil || header.isControl,
                     try batch.hasValidChecksum(in: file)
                 else { return false }
                 last = header
+                count += 1
             }
         } catch {
             guard error.code == .corruptBatch else { throw error }
             return false
         }
-        return last?.isControl ?? false
+        return count > 1 && last?.isControl == true
     }
 }

@@ -37,7 +37,8 @@ package struct FormattedDirectories: Hashable, Sendable {
                     found.problems.append("\(path) is not formatted.")
                     continue
                 }
-                let text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+                var text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+                if text.unicodeScalars.first == "\u{feff}" { text.unicodeScalars.removeFirst() }
                 found.properties[path] = try PropertyFile.parse(text, file: file).values
             } catch {
                 throw StorageFormatError(.unreadable, "\(path) is unreadable: \(error)")

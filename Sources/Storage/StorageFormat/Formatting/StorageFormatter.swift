@@ -65,6 +65,8 @@ package struct StorageFormatter {
         try self.check(present)
         var formatted: [Formatted] = []
         for path in self.configuration.allDirectories where present.properties[path] == nil {
+            // Two paths may be spellings of one directory.
+            if try FormattedDirectories.read([path], fileSystem: self.fileSystem).first != nil { continue }
             formatted.append(try self.format(path, now: now, using: &random))
         }
         return formatted

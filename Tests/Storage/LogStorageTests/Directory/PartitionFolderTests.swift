@@ -9,14 +9,20 @@ struct PartitionFolderTests {
         let plain = try #require(PartitionFolder(name: "a-b.c-12"))
         #expect(plain.partition == TopicPartition(topic: "a-b.c", partition: 12))
         #expect(plain.state == .current)
-        let deleted = try #require(PartitionFolder(name: "a-b.c-12.0123456789abcdef-delete"))
+        let id = String(repeating: "0123456789abcdef", count: 2)
+        let deleted = try #require(PartitionFolder(name: "a-b.c-12.\(id)-delete"))
         #expect(deleted.partition == TopicPartition(topic: "a-b.c", partition: 12))
         #expect(deleted.state == .deleted)
-        #expect(PartitionFolder(name: "t-0.1-future")?.state == .future)
-        #expect(PartitionFolder(name: "t-0.1-stray")?.state == .stray)
+        #expect(PartitionFolder(name: "t-0.\(id)-future")?.state == .future)
+        #expect(PartitionFolder(name: "t-0.\(id)-stray")?.state == .stray)
     }
 
-    @Test("other names are ignored", arguments: ["", "topic", "topic-", "-1", "topic-x", "t--x"])
+    @Test(
+        "other names are ignored",
+        arguments: [
+            "", "topic", "topic-", "-1", "topic-x", "t--x", "t-01", "t-+1", "my copy-1", "lost+found", "t-0.old-delete",
+            "t-0.1-stray", "t-0.-future", "t-0-delete", "t-2147483648",
+        ])
     func refused(name: String) {
         #expect(PartitionFolder(name: name) == nil)
     }
