@@ -28,6 +28,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     package let shape: NodeShape
     package let machine: SimulatedMachine
     package private(set) lazy var disk = SimulatedFileSystem(observer: self)
+    /// What an operator has done to the disk.
+    package private(set) lazy var tampering = DiskTampering(self)
     package private(set) var state = State.stopped
     /// The production node; nil while the process is stopped.
     package private(set) var node: Node?
@@ -278,6 +280,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         let isWhole = replaced.count == self.shape.logDirectoryCount
         if isWhole { self.isRotten = false }
         self.world.note(.fault, "\(self.machine.name) gets an empty disk for \(replaced.joined(separator: ", "))")
+        self.tampering.forget(replaced)
         // The new disk works.
         for operation in [DiskOperation.read, .write, .synchronize] { self.failDisk(operation, false) }
         self.disk.limit(bytes: nil)
@@ -344,6 +347,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     }
 
     private func loseUnsynchronized() {
+        self.tampering.lostPower()
         self.disk.restartAfterPowerLoss(
             seed: self.random.next(), misdirecting: self.cluster.faultModel.misdirectsWrites)
     }

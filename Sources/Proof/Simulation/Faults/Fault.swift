@@ -32,6 +32,8 @@ package enum Fault: Hashable, Sendable {
     case reinstall(NodeID)
     /// Bits of flushed records change. In the end, an operator replaces the disk.
     case rot(NodeID)
+    /// `kill -9` and a restart with the log directories in this state.
+    case tamper(NodeID, DiskState)
     /// About one of `interval` reads of records returns a wrong bit, although the file is correct.
     case flipReads(NodeID, interval: Int)
     /// `kill -9` and a restart with another value of a config.

@@ -87,6 +87,8 @@ package final class FaultInjector {
         case .slowDisk, .failReads, .failWrites, .failSynchronizing, .fillDisk, .rot, .flipReads, .slowProcessor,
             .jumpClock:
             self.performOnMachine(fault)
+        case .tamper(let id, let state):
+            self.tamper(with: self.cluster.node(id), state)
         case .sequence(let sequence):
             self.begin(sequence)
         }
@@ -174,6 +176,20 @@ package final class FaultInjector {
         self.model.damage(node.id)
         node.replaceDisk()
         return self.holdDown([node])
+    }
+
+    private func tamper(with node: SimulatedNode, _ state: DiskState) -> (() -> Void)? {
+        guard !state.losesRecords || self.model.mayReplaceDisk(node.shape) else { return nil }
+        node.kill()
+        guard node.tampering.apply(state, &self.random) else { return nil }
+        if state.losesRecords { self.model.damage(node.id) }
+        guard state == .unreadableDirectory else { return self.holdDown([node]) }
+        self.supervise()
+        return { [weak self] in
+            node.kill()
+            node.tampering.repair()
+            self?.supervise()
+        }
     }
 
     /// The node has time for the controlled shutdown until the end of the fault.

@@ -58,6 +58,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case enforcedACLs = "enforced-acls"
     /// A node can start again after any fault.
     case startsAgain = "starts-again"
+    /// A node never touches foreign files, keeps records that it cannot explain, and refuses to start with two copies.
+    case keptFiles = "kept-files"
     /// The cluster recovers in time after all faults have ended.
     case convergence = "convergence"
     /// The history of the clients has no anomalies.

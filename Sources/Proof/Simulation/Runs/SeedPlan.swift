@@ -88,6 +88,9 @@ package struct SeedPlan: Sendable {
         self.drawCompaction(RandomTree(seed: seed).branch("compaction"))
         self.plan.addRepairs(
             RandomTree(seed: seed).branch("repairs"), shape: &self.shape, duration: self.durationMax)
+        self.plan.addTampering(
+            RandomTree(seed: seed).branch("tampering"), shape: &self.shape, reassigns: self.reassignmentPause != nil,
+            duration: self.durationMax)
     }
 
     // MARK: - The cluster

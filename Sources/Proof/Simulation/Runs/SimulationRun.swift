@@ -178,6 +178,9 @@ package final class SimulationRun {
 
     private func judge() -> Verdict {
         self.writing.abandon()
+        for node in self.cluster.nodes {
+            if let complaint = node.tampering.complaint { self.watch.report(Violation(.keptFiles, complaint)) }
+        }
         self.context.noteUncleanElections()
         var options = CheckOptions()
         for workload in self.workloads { workload.amend(&options) }
