@@ -21,6 +21,11 @@ package struct FuzzRun {
         self.options = options
         self.report = report
         if FileManager.default.fileExists(atPath: options.folder) {
+            let names = try FileManager.default.contentsOfDirectory(atPath: options.folder)
+            // Only the directory of an earlier run is replaced.
+            guard names.isEmpty || names.contains("cluster.json") else {
+                throw HonestComplaint("\(options.folder) has other files than a cluster; specify a new directory")
+            }
             try FileManager.default.removeItem(atPath: options.folder)
         }
         let layout = ClusterLayout(
