@@ -9,27 +9,34 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-ssize_t apus_read_resident(int descriptor, void *buffer, size_t count, int64_t offset) {
-    struct iovec piece = {.iov_base = buffer, .iov_len = count};
+// Returns 1 if the page at `offset` is in the page cache, 0 if it is not, and -1 if the file system does not tell.
+// Unlike a read with RWF_NOWAIT, this does not start to read the page.
+static int cache_state(int descriptor, int64_t offset) {
+    void *page = mmap(NULL, 1, PROT_READ, MAP_SHARED, descriptor, offset - offset % sysconf(_SC_PAGESIZE));
+    if (page == MAP_FAILED) return -1;
+    unsigned char state = 0;
+    int result = mincore(page, 1, &state);
+    munmap(page, 1);
+    return result == 0 ? state & 1 : -1;
+}
+
+int apus_is_resident(int descriptor, int64_t offset) {
+    char byte;
+    struct iovec piece = {.iov_base = &byte, .iov_len = 1};
     ssize_t result;
     do {
         result = preadv2(descriptor, &piece, 1, offset, RWF_NOWAIT);
     } while (result < 0 && errno == EINTR);
-    return result < 0 ? -errno : result;
-}
-
-// Unlike a read with RWF_NOWAIT, this does not start to read the page.
-static int is_cached(int descriptor, int64_t offset) {
-    void *page = mmap(NULL, 1, PROT_READ, MAP_SHARED, descriptor, offset - offset % sysconf(_SC_PAGESIZE));
-    if (page == MAP_FAILED) return 1;
-    unsigned char state = 1;
-    mincore(page, 1, &state);
-    munmap(page, 1);
-    return state & 1;
+    if (result >= 0) return 1;
+    if (errno == EAGAIN) return 0;
+    // The file system (overlayfs, FUSE, NFS) or the kernel does not know the flag.
+    struct stat status;
+    return cache_state(descriptor, offset) == 1 || (fstat(descriptor, &status) == 0 && offset >= status.st_size);
 }
 
 size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offset) {
-    if (count == 0 || (is_cached(descriptor, offset) && is_cached(descriptor, offset + (int64_t)count - 1))) return 0;
+    if (count == 0) return 0;
+    if (cache_state(descriptor, offset) != 0 && cache_state(descriptor, offset + (int64_t)count - 1) != 0) return 0;
     // Other threads use the descriptor, so its flags must not change. The file may have been renamed.
     char path[32];
     snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);

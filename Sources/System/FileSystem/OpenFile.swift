@@ -70,7 +70,7 @@ open class OpenFile: @unchecked Sendable {
         preconditionFailure("abstract")
     }
 
-    /// Whether the data at `offset` is in the page cache. Returns true if the file system does not support the check.
+    /// Whether the data at `offset` is in the page cache. Returns false if the file system does not tell.
     open func isResident(at offset: Int64) -> Bool { true }
 
     /// Starts reading `count` bytes at `offset` into the page cache.

@@ -100,8 +100,7 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     }
 
     override func isResident(at offset: Int64) -> Bool {
-        var byte: UInt8 = 0
-        return apus_read_resident(self.descriptor, &byte, 1, offset) != -Int(EAGAIN)
+        apus_is_resident(self.descriptor, offset) != 0
     }
 
     override func prefetch(at offset: Int64, count: Int64) {

@@ -21,8 +21,7 @@ enum PageCacheRead {
         if !isWarm {
             let count = apus_pread_nowait(region.descriptor, target, region.count, region.offset)
             if count == region.count { return .complete }
-            // A short file, an error, or a file system that does not support the flag. The normal read below determines
-            // which.
+            // Otherwise the file is too short or has an error. The normal read below determines which.
             if count == -Int(EAGAIN) || count > 0 { return .cold }
         }
         var done = 0
@@ -50,7 +49,7 @@ enum PageCacheRead {
         return count == region.count ? .complete : .failed(.fileTruncated)
     }
 
-    /// Whether the first and the last byte of `region` are in the page cache. Also true if this cannot be determined.
+    /// Whether the first and the last byte of `region` are in the page cache. False if this cannot be determined.
     static func isResident(_ region: FileRegion) -> Bool {
         guard region.descriptor >= 0 else {
             return (region.owner as? any RegionFile)?.isResident(at: region.offset) ?? true

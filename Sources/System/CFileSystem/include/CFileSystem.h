@@ -5,11 +5,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/// Reads up to `count` bytes at `offset` that are in the page cache, without waiting for the disk.
-///
-/// Returns the number of bytes, 0 at the end of the file, or a negative errno: -EAGAIN if the data is not cached,
-/// -EOPNOTSUPP if the file system does not support this.
-ssize_t apus_read_resident(int descriptor, void *buffer, size_t count, int64_t offset);
+/// Returns 1 if a read at `offset` does not wait for the disk, because the byte is in the page cache or beyond the end of
+/// the file. Returns 0 otherwise, also if the file system does not tell.
+int apus_is_resident(int descriptor, int64_t offset);
 
 /// Reads `count` bytes at `offset` directly from the disk, unless they are in the page cache. The address of `buffer`,
 /// `count` and `offset` must be multiples of the disk's block size.
