@@ -106,14 +106,14 @@ final class LogCleaner: Sendable {
         let configuration = self.configuration
         if configuration.isEnabled, configuration.threadCount > 0 {
             let free = max(0, configuration.threadCount - self.state.running.count)
-            let due = self.dueLogs()
+            let due = self.dueLogs(housekeeping)
             self.hasBacklog.store(due.count > free, ordering: .relaxed)
             for partition in due.prefix(free) { self.begin(partition, configuration, housekeeping) }
         }
         self.lookLater(housekeeping)
     }
 
-    private func dueLogs() -> [Partition] {
+    private func dueLogs(_ housekeeping: Housekeeping) -> [Partition] {
         var due: [(partition: Partition, ratio: Double)] = []
         var dirtyRatioMax = 0.0
         var delayMax: Int64 = 0
@@ -124,6 +124,7 @@ final class LogCleaner: Sendable {
             if self.state.running[id] != nil || self.state.failures[id].map({ $0.retryAt > self.loop.now }) ?? false {
                 continue
             }
+            self.deleteExpiredSegments(of: partition, housekeeping)
             do throws(LogError) {
                 guard let need = try partition.compactionNeed(time: self.loop.clock.wall) else { continue }
                 dirtyRatioMax = max(dirtyRatioMax, need.dirtyRatio)
@@ -145,6 +146,11 @@ final class LogCleaner: Sendable {
         // Logs with equal dirty ratios are in the order of the replicas.
         return due.enumerated().sorted { ($1.element.ratio, $0.offset) < ($0.element.ratio, $1.offset) }
             .map(\.element.partition)
+    }
+
+    /// Applies retention to a compacted log. Segments that are merged with newer ones would take on their age.
+    private func deleteExpiredSegments(of partition: Partition, _ housekeeping: Housekeeping) {
+        if partition.hasExpiredSegmentsToCompact(time: self.loop.clock.wall) { housekeeping.retain(partition) }
     }
 
     // MARK: - Execution
@@ -176,6 +182,8 @@ final class LogCleaner: Sendable {
 
     private func prepare(_ run: Run) {
         guard !self.state.isStopped else { return }
+        // The flush may have taken long.
+        self.deleteExpiredSegments(of: run.partition, run.housekeeping)
         run.housekeeping.checkpoint()
         let threads = run.configuration.threadCount
         let memory = CompactionMemory(

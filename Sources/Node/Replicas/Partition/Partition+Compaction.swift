@@ -1,5 +1,6 @@
 import ApusCore
 import LogStorage
+import Replication
 import Synchronization
 
 /// The running compaction of a partition's log, if any. Only one thread works on it at a time. Ending it waits for the
@@ -63,6 +64,14 @@ extension Partition {
         try self.withState { (state) throws(LogError) in
             guard state.log.isCompactable else { return nil }
             return try state.log.compactionNeed(lastStableOffset: state.lastStableOffset, now: time)
+        }
+    }
+
+    /// Whether the log is compacted and has segments that retention would delete.
+    func hasExpiredSegmentsToCompact(time: Timestamp) -> Bool {
+        self.withState { state in
+            state.log.isCompactable
+                && state.log.expiredSegmentCount(now: time, highWatermark: state.replica.highWatermark) > 0
         }
     }
 
