@@ -1,5 +1,4 @@
 package import ApusCore
-import KafkaRecords
 package import LogStorage
 package import Replication
 
@@ -62,33 +61,23 @@ extension Partition {
         }
         switch answer {
         case .known(let result): return result
-        case .search(let lookup, let limit): return self.search(lookup, for: query.timestamp, limit: limit)
+        case .search(let lookup, let limit): return self.search(lookup, limit: limit)
         }
     }
 
-    private func search(
-        _ lookup: TimeLookup, for timestamp: Timestamp, limit: ListOffsetsLimit
-    ) -> Result<TimestampedOffset, OffsetQueryError> {
+    private func search(_ lookup: TimeLookup, limit: ListOffsetsLimit) -> Result<TimestampedOffset, OffsetQueryError> {
         let nothing = TimestampedOffset(offset: .unknown, timestamp: .none, leaderEpoch: .unknown)
-        let isNewest = timestamp == ListOffsetsTimestamp.maxTimestamp
-        do {
-            if let batch = try lookup.perform(),
-                let found = try batch.record(where: {
-                    isNewest ? $0.timestamp == batch.maxTimestamp : $0.timestamp >= timestamp
-                }),
-                found.offset < limit.lastFetchableOffset
-            {
+        do throws(LogError) {
+            if let found = try lookup.perform(), found.offset < limit.lastFetchableOffset {
                 let epoch = self.withState { $0.log.epochs.epoch(of: found.offset) }
                 return .success(
                     TimestampedOffset(
                         offset: found.offset, timestamp: found.timestamp, leaderEpoch: epoch ?? .unknown))
             }
-        } catch let error as LogError {
-            return .failure(OffsetQueryError(code: LogErrorCodes.code(of: error)))
         } catch {
-            return .failure(OffsetQueryError(code: .corruptMessage))
+            return .failure(OffsetQueryError(code: LogErrorCodes.code(of: error)))
         }
-        if !isNewest, limit.isAwaitingHighWatermark { return .failure(OffsetQueryError(code: .offsetNotAvailable)) }
+        if limit.isAwaitingHighWatermark { return .failure(OffsetQueryError(code: .offsetNotAvailable)) }
         return .success(nothing)
     }
 }
@@ -147,16 +136,5 @@ extension Partition.State {
             guard timestamp >= 0 else { return .known(.failure(OffsetQueryError(code: .invalidRequest))) }
             return .search(self.log.lookup(notOlderThan: timestamp), limit)
         }
-    }
-}
-
-extension TimeLookup.Batch {
-    /// The first visible record that matches.
-    fileprivate func record(where fits: (Record) -> Bool) throws(RecordError) -> Record? {
-        var iterator = try EntryRecordIterator(at: self.bytes, scratch: CompressionScratch())
-        while let record = try iterator.next() {
-            if record.offset >= self.minOffset, fits(record) { return record }
-        }
-        return nil
     }
 }

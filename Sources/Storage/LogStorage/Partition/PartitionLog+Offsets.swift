@@ -49,27 +49,24 @@ extension PartitionLog {
         return Array(visible.prefix(max(0, countMax)))
     }
 
-    /// A search for the first batch with a record that has `timestamp` or a later one, from the log start offset on.
+    /// A search for the first record that has `timestamp` or a later one, from the log start offset on.
     package func lookup(notOlderThan timestamp: Timestamp) -> TimeLookup {
-        let candidates = self.segments.indices.lazy.filter {
+        self.lookup(.notOlderThan(timestamp), inSegmentsFrom: timestamp)
+    }
+
+    /// A search for the first record with the largest timestamp from the log start offset on, as for Kafka's timestamp -3.
+    /// Finds nothing in a log without timestamps.
+    package func lookupNewest() -> TimeLookup {
+        self.lookup(.newest, inSegmentsFrom: 0)
+    }
+
+    private func lookup(_ target: TimeLookup.Target, inSegmentsFrom timestamp: Timestamp) -> TimeLookup {
+        let candidates = self.segments.indices.filter {
             self.endOffset(ofSegment: $0) > self.logStartOffset
                 && self.segments[$0].maxTimestamp.timestamp >= timestamp
         }
-        // Only in the first segment can the records be below the log start offset.
         return TimeLookup(
-            target: .notOlderThan(timestamp, candidates.prefix(2).map { TimeLookup.Segment(self.segments[$0]) }),
+            target: target, segments: candidates.map { TimeLookup.Segment(self.segments[$0]) },
             minOffset: self.logStartOffset)
-    }
-
-    /// A search for the batch with the largest timestamp, as for Kafka's timestamp -3. Finds nothing in a log without
-    /// timestamps.
-    package func lookupNewest() -> TimeLookup {
-        var newest: LogSegment?
-        for segment in self.segments
-        where segment.maxTimestamp.timestamp > newest?.maxTimestamp.timestamp ?? .none {
-            newest = segment
-        }
-        return TimeLookup(
-            target: .newest(newest.map { $0.search($0.maxTimestamp.offset) }), minOffset: self.logStartOffset)
     }
 }

@@ -1,24 +1,30 @@
 package import ApusCore
 import FileSystem
-package import KafkaPrimitives
+import KafkaPrimitives
+import KafkaRecords
 
 /// A search for a record by timestamp. It reads files and may block on the disk. Only creating it requires the log's
 /// lock, because segments only grow and deleted files remain readable.
+///
+/// Headers and indexes only rule batches out. They also count records that were deleted or compacted, so the search goes on
+/// until a record itself matches.
 package struct TimeLookup: Sendable {
-    /// The batch that contains the record.
-    package struct Batch: Sendable {
-        /// The whole batch, read into memory.
-        package var bytes: ByteSlice
-        /// Records before this offset are ignored.
-        package var minOffset: Offset
-        package var maxTimestamp: Timestamp
+    /// The record that was found.
+    package struct Match: Hashable, Sendable {
+        package var offset: Offset
+        package var timestamp: Timestamp
+
+        package init(offset: Offset, timestamp: Timestamp) {
+            self.offset = offset
+            self.timestamp = timestamp
+        }
     }
 
     enum Target: Sendable {
-        /// Searches the first batch with a record that has this timestamp or a later one.
-        case notOlderThan(Timestamp, [Segment])
-        /// Searches the batch with the largest timestamp; nil in a log without timestamps.
-        case newest(BatchLookup.Search?)
+        /// The first record that has this timestamp or a later one.
+        case notOlderThan(Timestamp)
+        /// The first record with the largest timestamp.
+        case newest
     }
 
     /// A segment at the time when the search was created.
@@ -26,6 +32,7 @@ package struct TimeLookup: Sendable {
         var log: FileSlot
         var baseOffset: Offset
         var size: Int
+        var maxTimestamp: LogSegment.MaxTimestamp
         var offsetIndex: SegmentIndex<OffsetIndexEntry>
         var timeIndex: SegmentIndex<TimeIndexEntry>
 
@@ -33,48 +40,115 @@ package struct TimeLookup: Sendable {
             self.log = segment.log
             self.baseOffset = segment.baseOffset
             self.size = segment.size
+            self.maxTimestamp = segment.maxTimestamp
             self.offsetIndex = segment.offsetIndex
             self.timeIndex = segment.timeIndex
         }
     }
 
     let target: Target
-    /// The log start offset.
+    /// The segments that may have the record, in the order of the log.
+    let segments: [Segment]
+    /// The log start offset. Records before it are ignored.
     let minOffset: Offset
 
-    /// Returns the batch, or nil if there is none. The caller determines the record.
-    package func perform() throws(LogError) -> Batch? {
+    /// Returns the record, or nil if there is none. Throws `corruptBatch` if a batch cannot be read.
+    package func perform() throws(LogError) -> Match? {
         switch self.target {
-        case .newest(let search):
-            guard let search, let batch = try search.batch() else { return nil }
-            return try self.read(batch, search.log)
-        case .notOlderThan(let timestamp, let segments):
-            for segment in segments {
-                guard let batch = try segment.batch(notOlderThan: timestamp, from: self.minOffset) else { continue }
-                return try self.read(batch, segment.log)
+        case .notOlderThan(let timestamp):
+            for segment in self.segments {
+                if let match = try segment.record(notOlderThan: timestamp, from: self.minOffset) { return match }
             }
             return nil
+        case .newest:
+            var newest: Match?
+            let candidates = self.segments.sorted {
+                ($1.maxTimestamp.timestamp, $0.baseOffset) < ($0.maxTimestamp.timestamp, $1.baseOffset)
+            }
+            for segment in candidates {
+                let bound = Match(offset: segment.baseOffset, timestamp: segment.maxTimestamp.timestamp)
+                guard bound.isNewer(than: newest) else { break }
+                if let match = try segment.newestRecord(from: self.minOffset), match.isNewer(than: newest) {
+                    newest = match
+                }
+            }
+            return newest
         }
     }
+}
 
-    private func read(_ batch: StoredBatch, _ log: FileSlot) throws(LogError) -> Batch {
-        let bytes = try LogError.storage { () throws(FileSystemError) in
-            try log.file().readSlice(at: Int64(batch.position), count: batch.size)
-        }
-        return Batch(bytes: bytes, minOffset: self.minOffset, maxTimestamp: batch.maxTimestamp)
+extension TimeLookup.Match {
+    /// Of two records with the same timestamp, the first one counts. A record without a timestamp never does.
+    fileprivate func isNewer(than other: Self?) -> Bool {
+        guard let other else { return self.timestamp >= 0 }
+        return (self.timestamp, other.offset) > (other.timestamp, self.offset)
     }
 }
 
 extension TimeLookup.Segment {
-    /// The first batch from `minOffset` on with a record that has `timestamp` or a later one; nil if there is none.
-    fileprivate func batch(notOlderThan timestamp: Timestamp, from minOffset: Offset) throws(LogError) -> StoredBatch? {
+    /// The first record from `minOffset` on that has `timestamp` or a later one.
+    fileprivate func record(
+        notOlderThan timestamp: Timestamp, from minOffset: Offset
+    ) throws(LogError) -> TimeLookup.Match? {
         let start = max(try self.position(before: timestamp), try self.position(of: minOffset))
-        let file = try LogError.storage { () throws(FileSystemError) in try self.log.file() }
-        var cursor = StoredBatchCursor(file: file, from: start, to: self.size)
+        var cursor = StoredBatchCursor(file: try self.file(), from: start, to: self.size)
         while let batch = try cursor.next() {
-            if batch.maxTimestamp >= timestamp, batch.lastOffset >= minOffset { return batch }
+            guard batch.maxTimestamp >= timestamp else { continue }
+            var found: TimeLookup.Match?
+            try self.forEachRecord(of: batch, from: minOffset) {
+                if found == nil, $0.timestamp >= timestamp { found = $0 }
+            }
+            if let found { return found }
         }
         return nil
+    }
+
+    /// The first record from `minOffset` on with the largest timestamp.
+    fileprivate func newestRecord(from minOffset: Offset) throws(LogError) -> TimeLookup.Match? {
+        if let batch = try self.search(self.maxTimestamp.offset).batch(),
+            let match = try self.newestRecord(of: batch, from: minOffset),
+            match.timestamp >= self.maxTimestamp.timestamp
+        {
+            return match
+        }
+        // The record that the index names is gone. Only the first batch can have deleted records; the headers of the others
+        // are exact.
+        var cursor = StoredBatchCursor(file: try self.file(), from: try self.position(of: minOffset), to: self.size)
+        guard let first = try cursor.next() else { return nil }
+        let early = try self.newestRecord(of: first, from: minOffset)
+        var newest: StoredBatch?
+        while let batch = try cursor.next() {
+            if batch.maxTimestamp > newest?.maxTimestamp ?? early?.timestamp ?? .none { newest = batch }
+        }
+        guard let newest else { return early }
+        return try self.newestRecord(of: newest, from: minOffset) ?? early
+    }
+
+    private func newestRecord(of batch: StoredBatch, from minOffset: Offset) throws(LogError) -> TimeLookup.Match? {
+        var newest: TimeLookup.Match?
+        try self.forEachRecord(of: batch, from: minOffset) { if $0.isNewer(than: newest) { newest = $0 } }
+        return newest
+    }
+
+    private func forEachRecord(
+        of batch: StoredBatch, from minOffset: Offset, _ body: (TimeLookup.Match) -> Void
+    ) throws(LogError) {
+        let bytes = try LogError.storage { () throws(FileSystemError) in
+            try self.log.file().readSlice(at: Int64(batch.position), count: batch.size)
+        }
+        do throws(RecordError) {
+            var iterator = try EntryRecordIterator(at: bytes, scratch: CompressionScratch())
+            while let record = try iterator.next() {
+                guard record.offset >= minOffset else { continue }
+                body(TimeLookup.Match(offset: record.offset, timestamp: record.timestamp))
+            }
+        } catch {
+            throw LogError(.corruptBatch, "batch \(batch.baseOffset) of \(self.log.path): \(error)")
+        }
+    }
+
+    private func file() throws(LogError) -> OpenFile {
+        try LogError.storage { () throws(FileSystemError) in try self.log.file() }
     }
 
     /// The position of a batch before which all records are older than `timestamp`.

@@ -155,7 +155,7 @@ struct DamagedFolderTests {
         try self.forEachTurnedBit(of: kind, { 0..<$0 - entrySize }, fixture, recoveryPoint: 20) { log, change in
             for time in stride(from: Int64(5), to: 190, by: 20) {
                 let found = try log.lookup(notOlderThan: Timestamp(time)).perform()
-                #expect(found?.maxTimestamp == Timestamp(time + 5), "\(change), time \(time)")
+                #expect(found?.timestamp == Timestamp(time + 5), "\(change), time \(time)")
             }
         }
     }

@@ -33,7 +33,7 @@ struct KafkaFilesTests {
             let batch = try #require(try log.headers(from: Offset(offset), maxBytes: 1).first)
             #expect(batch.baseOffset <= Offset(offset) && Offset(offset) <= batch.lastOffset)
         }
-        #expect(try log.lookup(notOlderThan: 1_700_000_100_150).perform()?.maxTimestamp == 1_795_259_573_379)
+        #expect(try log.lookup(notOlderThan: 1_700_000_100_150).perform()?.timestamp == 1_795_259_573_379)
     }
 
     @Test("a partition after a clean shutdown of Kafka is opened without recovery")

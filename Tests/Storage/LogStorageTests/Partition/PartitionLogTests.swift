@@ -238,7 +238,7 @@ struct PartitionLogTests {
                 let read = try log.read(from: Offset(offset), maxBytes: 1, minOneBatch: true, endOffset: Offset(end))
                 #expect(read.baseOffset == Offset(offset))
                 #expect(read.position.positionInSegment == Int(offset) * (read.region?.count ?? 0))
-                #expect(try log.lookup(notOlderThan: Timestamp(offset)).perform()?.maxTimestamp == Timestamp(offset))
+                #expect(try log.lookup(notOlderThan: Timestamp(offset)).perform()?.timestamp == Timestamp(offset))
             }
         }
         try check(5000)

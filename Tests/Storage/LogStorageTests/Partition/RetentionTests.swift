@@ -122,11 +122,10 @@ struct RetentionTests {
         }
         for (timestamp, offset) in [(-5, 0), (0, 0), (1, 1), (30, 3), (55, 6), (90, 9)] as [(Int64, Int64)] {
             let found = try #require(try log.lookup(notOlderThan: Timestamp(timestamp)).perform())
-            #expect(found.bytes.count == 88)
-            #expect(found.maxTimestamp == Timestamp(offset * 10))
+            #expect(found == TimeLookup.Match(offset: Offset(offset), timestamp: Timestamp(offset * 10)))
         }
         #expect(try log.lookup(notOlderThan: 91).perform() == nil)
-        #expect(try log.lookupNewest().perform()?.maxTimestamp == 90)
+        #expect(try log.lookupNewest().perform()?.timestamp == 90)
         #expect(log.earliestOffset == TimestampedOffset(offset: 0, timestamp: .none, leaderEpoch: 0))
     }
 }
