@@ -31,7 +31,7 @@ extension QuorumDriver {
         guard let id = log.latestSnapshot, id.offset > log.log.logStartOffset else { return }
         let last = log.log.epochs.entries.last { $0.startOffset < id.offset }
         guard last?.epoch != id.epoch else { return }
-        try log.install(id, now: wallClock)
+        try log.log.restart(after: id, now: wallClock)
     }
 }
 

@@ -3,6 +3,7 @@ import Configuration
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
+import LogStorage
 import Networking
 import Replication
 import Telemetry
@@ -212,12 +213,33 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     ) {
         var records = ByteSlice.empty
         if case .bytes(let slice) = data.records { records = slice }
-        let progress = partition.append(
-            FetchedRecords(
-                leaderEpoch: leaderEpoch, fetchOffset: offset, records: records, highWatermark: data.highWatermark,
-                logStartOffset: data.logStartOffset),
-            time: time)
-        self.count(records.count, of: partition, isBehind: progress.log.endOffset < data.highWatermark)
+        let fetched = FetchedRecords(
+            leaderEpoch: leaderEpoch, fetchOffset: offset, records: records, highWatermark: data.highWatermark,
+            logStartOffset: data.logStartOffset)
+        let progress = partition.append(fetched, time: time)
+        guard let base = progress.restartOffset else { return self.appended(fetched, to: partition, progress) }
+        // The restart waits for the disk. The partition is left out of the fetches meanwhile, as during a flush.
+        self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
+        self.performOffLoop {
+            var result = partition.truncate(.restart(at: base), endOffset: offset, leaderEpoch: leaderEpoch)
+            if result.error == .noError {
+                var whole = fetched
+                whole.fetchOffset = base
+                result = partition.append(whole, time: time)
+            }
+            if result.error == .noError, result.log.endOffset < offset { result.error = .offsetOutOfRange }
+            return result
+        } then: { result in
+            self.state.flushed(
+                partition.id, leaderEpoch: leaderEpoch, endOffset: offset, latestEpoch: progress.latestEpoch)
+            self.appended(fetched, to: partition, result)
+            self.fetchNext()
+        }
+    }
+
+    private func appended(_ data: FetchedRecords, to partition: Partition, _ progress: FollowerProgress) {
+        let leaderEpoch = data.leaderEpoch
+        self.count(data.records.count, of: partition, isBehind: progress.log.endOffset < data.highWatermark)
         let storageWork = self.services.storageWork
         if progress.mustFlush { storageWork.flush(partition) }
         if progress.mustWriteOut { storageWork.writeOut(partition) }
@@ -309,18 +331,41 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         _ partition: Partition, leaderEpoch: LeaderEpoch,
         _ truncate: @escaping @Sendable () -> FollowerProgress
     ) {
-        let loop = self.loop
-        self.services.storageWork.perform {
-            let progress = truncate()
-            loop.execute {
-                if progress.error == .noError {
-                    self.state.truncated(
-                        partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch)
-                    if progress.isFlushOwed { self.flush(partition, progress, leaderEpoch: leaderEpoch) }
-                }
-                self.fetchNext()
+        let end = partition.progress.log.endOffset
+        self.performOffLoop(truncate) { progress in
+            if progress.error == .noError {
+                self.log.info(
+                    "truncated log",
+                    [
+                        "partition": LogValue(partition.topicPartition), "old_end": LogValue(end),
+                        "new_end": LogValue(progress.log.endOffset), "bytes": LogValue(progress.removedByteCount),
+                    ])
+                self.state.truncated(
+                    partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch)
+                if progress.isFlushOwed { self.flush(partition, progress, leaderEpoch: leaderEpoch) }
+            } else if let failure = progress.failure {
+                self.log.error(
+                    "cannot truncate log",
+                    ["partition": LogValue(partition.topicPartition), "error": LogValue(failure.message)])
             }
+            self.fetchNext()
         }
+    }
+
+    /// How long work waits if the queue of the storage threads is full.
+    private static let queueRetryDelay = Interval.milliseconds(10)
+
+    /// Runs `work` on a thread that may block on the disk, never on the loop, and then `completion` on the loop.
+    private func performOffLoop(
+        _ work: @escaping @Sendable () -> FollowerProgress,
+        then completion: @escaping @Sendable (FollowerProgress) -> Void
+    ) {
+        let isQueued = self.services.storageWork.offer {
+            let progress = work()
+            self.loop.execute { completion(progress) }
+        }
+        guard !isQueued, !self.isStopped else { return }
+        _ = self.loop.schedule(after: Self.queueRetryDelay) { self.performOffLoop(work, then: completion) }
     }
 
     /// Requests the leader's log start and end offsets after OFFSET_OUT_OF_RANGE.

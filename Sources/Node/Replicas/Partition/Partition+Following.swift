@@ -1,12 +1,13 @@
-import ApusCore
+package import ApusCore
 import KafkaPrimitives
 import LogStorage
-import Replication
+package import Replication
+import Synchronization
 
 /// The state of a follower after an append or a truncation.
-struct FollowerProgress: Sendable {
-    var error: ErrorCode = .noError
-    var log: LogBounds
+package struct FollowerProgress: Sendable {
+    package var error: ErrorCode = .noError
+    package var log: LogBounds
     var latestEpoch: LeaderEpoch?
     var highWatermark: Offset
     /// A segment was rolled and must be flushed soon.
@@ -16,10 +17,16 @@ struct FollowerProgress: Sendable {
     var cachedByteCount = 0
     /// `flush.messages` requires a flush before the next fetch acknowledges the records.
     var isFlushOwed = false
+    /// Nothing was appended, because the empty log starts within the first batch. It must restart at this offset first.
+    var restartOffset: Offset?
+    /// The size of the batches that a truncation has removed.
+    package var removedByteCount: Int64 = 0
+    /// Why a truncation has failed.
+    var failure: LogError?
 }
 
 /// The leader's response for one partition.
-struct FetchedRecords {
+struct FetchedRecords: Sendable {
     var leaderEpoch: LeaderEpoch
     /// The fetch offset of the request.
     var fetchOffset: Offset
@@ -41,13 +48,22 @@ extension Partition {
     /// next fetch acknowledges them. If `isFlushOwed` is true, the log must be flushed before that fetch.
     func append(_ data: FetchedRecords, time: Timestamp) -> FollowerProgress {
         self.change { state, effects in
-            let refusal = state.replica.replicationAdmission(leaderEpoch: data.leaderEpoch, at: data.fetchOffset)
+            // During a truncation, the fetch offset is about to become invalid.
+            let refusal: ErrorCode =
+                state.log.isBeingTruncated
+                ? .offsetOutOfRange
+                : state.replica.replicationAdmission(leaderEpoch: data.leaderEpoch, at: data.fetchOffset)
             var mustFlush = false
             var cached = (mustWriteOut: false, count: 0)
             var error = refusal
             if refusal == .noError {
                 do throws(LogError) {
                     if !data.records.isEmpty {
+                        if let base = try state.log.baseOfBatchAroundStart(data.records) {
+                            var progress = state.progress
+                            progress.restartOffset = base
+                            return progress
+                        }
                         mustFlush = try state.log.appendAsFollower(
                             data.records, leaderEpoch: data.leaderEpoch, now: time
                         ).rolled
@@ -74,12 +90,12 @@ extension Partition {
     }
 
     /// Truncates the log as specified by `truncation`, unless its end is not `endOffset` any more.
-    func truncate(
+    ///
+    /// Blocks on the disk, without the partition's lock. The removal survives a power loss when this returns without an error.
+    package func truncate(
         _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch
     ) -> FollowerProgress {
-        self.change { state, effects in
-            state.truncate(truncation, endOffset: endOffset, leaderEpoch: leaderEpoch, effects: &effects)
-        }
+        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch) { _ in truncation }
     }
 
     /// Truncates the log to the point where it diverges from the leader's, based on the leader's response.
@@ -89,11 +105,26 @@ extension Partition {
     func truncate(
         divergingAt leaderEnd: EpochEndOffset, endOffset: Offset, leaderEpoch: LeaderEpoch
     ) -> FollowerProgress {
-        self.change { state, effects in
+        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch) { state in
             let local = state.epochEnd(of: leaderEnd.leaderEpoch)
-            let truncation = FollowerFetchState.truncation(
+            return FollowerFetchState.truncation(
                 leaderEnd: leaderEnd, localEnd: local.flatMap { $0.endOffset >= 0 ? $0 : nil }, log: state.bounds)
-            return state.truncate(truncation, endOffset: endOffset, leaderEpoch: leaderEpoch, effects: &effects)
+        }
+    }
+
+    private func truncate(
+        endOffset: Offset, leaderEpoch: LeaderEpoch, _ decide: @Sendable (State) -> FollowerTruncation
+    ) -> FollowerProgress {
+        var effects = ReplicaEffects()
+        defer {
+            if !effects.isEmpty { self.execute(&effects) }
+        }
+        return self.truncating.withLock { _ -> FollowerProgress in
+            let (work, before) = self.withState { state in
+                state.prepareTruncation(decide(state), endOffset: endOffset, leaderEpoch: leaderEpoch)
+            }
+            guard let outcome = work?.perform() else { return before }
+            return self.withState { state in state.completeTruncation(outcome, effects: &effects) }
         }
     }
 }
@@ -105,26 +136,37 @@ extension Partition.State {
             isFlushOwed: self.replica.dueFlush != nil)
     }
 
-    mutating func truncate(
-        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch, effects: inout ReplicaEffects
+    /// Returns no work if the truncation is refused or not needed.
+    fileprivate func prepareTruncation(
+        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch
+    ) -> (LogTruncation?, FollowerProgress) {
+        var progress = self.progress
+        guard self.log.logEndOffset == endOffset else { return (nil, progress) }
+        progress.error = self.replica.refusal(currentLeaderEpoch: leaderEpoch, leaderOnly: false)
+        if progress.error == .noError, self.replica.isLeader { progress.error = .notLeaderOrFollower }
+        guard progress.error == .noError else { return (nil, progress) }
+        switch truncation {
+        case .none: return (nil, progress)
+        case .truncate(let offset): return (self.log.prepareTruncation(.end(offset)), progress)
+        case .restart(let offset): return (self.log.prepareTruncation(.restart(offset)), progress)
+        }
+    }
+
+    fileprivate mutating func completeTruncation(
+        _ outcome: LogTruncation.Outcome, effects: inout ReplicaEffects
     ) -> FollowerProgress {
-        guard self.log.logEndOffset == endOffset else { return self.progress }
-        var error = self.replica.refusal(currentLeaderEpoch: leaderEpoch, leaderOnly: false)
-        if error == .noError, self.replica.isLeader { error = .notLeaderOrFollower }
-        if error == .noError {
-            do throws(LogError) {
-                switch truncation {
-                case .none: break
-                case .truncate(let offset): _ = try self.log.truncate(to: offset)
-                case .restart(let offset): try self.log.truncateFully(startingAt: offset)
-                }
-                self.replica.truncated(to: self.bounds, effects: &effects)
-            } catch let failure {
-                error = self.fail(failure, effects: &effects)
-            }
+        let size = self.log.size
+        var failure: LogError?
+        do throws(LogError) {
+            try self.log.completeTruncation(outcome)
+            self.replica.truncated(to: self.bounds, effects: &effects)
+        } catch {
+            failure = error
         }
         var progress = self.progress
-        progress.error = error
+        if let failure { progress.error = self.fail(failure, effects: &effects) }
+        progress.failure = failure
+        progress.removedByteCount = size - self.log.size
         return progress
     }
 }

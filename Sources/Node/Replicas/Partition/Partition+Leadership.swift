@@ -7,11 +7,11 @@ extension Partition {
     /// Applies the state of the partition in the metadata.
     ///
     /// When this returns `newEpoch` for a leader, the start offset of the epoch is in the leader-epoch cache.
-    /// No records of that epoch are appended before.
+    /// No records of that epoch are appended before. Waits for a truncation that is in progress.
     package func apply(
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant
     ) -> AssignmentOutcome {
-        self.change { state, effects in
+        self.changeBetweenTruncations { state, effects in
             let outcome = state.replica.partitionChanged(
                 assignment, brokers: brokers, log: state.bounds, now: now, effects: &effects)
             // Only a leader receives all transaction markers in time.

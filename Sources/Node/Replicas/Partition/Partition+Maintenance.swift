@@ -41,16 +41,15 @@ extension Partition {
     }
 
     private func flushNow() throws(LogError) {
-        guard let ticket = try self.withState({ (state) throws(LogError) in try state.log.prepareFlush() }) else {
-            return
-        }
+        let ticket = try self.changeBetweenTruncations { (state, _) throws(LogError) in try state.log.prepareFlush() }
+        guard let ticket else { return }
         do {
             try ticket.perform()
         } catch {
             self.withState { $0.log.fail() }
             throw error
         }
-        self.withState { $0.log.completeFlush(ticket) }
+        self.changeBetweenTruncations { state, _ in state.log.completeFlush(ticket) }
     }
 
     /// Deletes segments according to the retention settings and the log start offset, and rolls the active segment if
@@ -58,7 +57,7 @@ extension Partition {
     ///
     /// - Returns: the number of deleted segments, and the work to be done without the lock.
     func retain(now: Instant, time: Timestamp) throws(LogError) -> RetentionResult {
-        try self.change { (state, effects) throws(LogError) in
+        try self.changeBetweenTruncations { (state, effects) throws(LogError) in
             var result = RetentionResult()
             result.hasRolled = try state.log.rollIfAged(now: time)
             result.deletedSegments = state.log.expiredSegmentCount(
@@ -74,7 +73,7 @@ extension Partition {
 
     /// Flushes and closes the log for a clean shutdown or a deletion. Blocks on the disk.
     func close() throws(LogError) {
-        try self.withState { (state) throws(LogError) in try state.log.close() }
+        try self.changeBetweenTruncations { (state, _) throws(LogError) in try state.log.close() }
     }
 
     /// Whole batches from the one that contains `offset`, up to the log end offset; nil at the end. Blocks on the disk.
@@ -100,7 +99,7 @@ extension Partition {
 
     /// Renames the directory of the log, which will be deleted, and closes its files.
     func retire(in directory: LogDirectory, id: KafkaUUID) throws(LogError) -> PartitionFolder {
-        try self.withState { (state) throws(LogError) in
+        try self.changeBetweenTruncations { (state, _) throws(LogError) in
             state.isRetired = true
             // Also if the directory cannot be renamed.
             state.log.fail()

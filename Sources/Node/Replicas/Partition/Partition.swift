@@ -35,6 +35,10 @@ package final class Partition: Sendable {
     /// Locked during a flush, and before the state.
     let flushing = Mutex(())
 
+    /// Locked while a truncation waits for the disk, and by what must not happen meanwhile: a change of the leader, the start
+    /// and the end of a flush, retention and closing. Acquired after `flushing` and before the state, never on a data loop.
+    let truncating = Mutex(())
+
     /// The state that the lock protects.
     struct State {
         var replica: PartitionReplica
@@ -92,7 +96,20 @@ package final class Partition: Sendable {
         return try self.withState { (state) throws(Failure) in try body(&state, &effects) }
     }
 
-    private func execute(_ effects: inout ReplicaEffects) {
+    /// Like `change`, but waits until no truncation is in progress. Must not be called on a data loop.
+    func changeBetweenTruncations<Result: Sendable, Failure: Error>(
+        _ body: (inout sending State, inout ReplicaEffects) throws(Failure) -> Result
+    ) throws(Failure) -> Result {
+        var effects = ReplicaEffects()
+        defer {
+            if !effects.isEmpty { self.execute(&effects) }
+        }
+        return try self.truncating.withLock { (_) throws(Failure) -> Result in
+            try self.withState { (state) throws(Failure) in try body(&state, &effects) }
+        }
+    }
+
+    func execute(_ effects: inout ReplicaEffects) {
         if effects.mustCheckLastStableOffset {
             effects.mustCheckLastStableOffset = false
             self.withState { state in

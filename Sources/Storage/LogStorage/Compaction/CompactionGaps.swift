@@ -5,33 +5,49 @@ import KafkaPrimitives
 /// Records up to which offset compaction has left gaps between batches.
 ///
 /// After a crash, a gap in the part of a log that was not flushed can also mean that the disk stored a batch at the wrong
-/// position, so that the records before it are missing. Two small files in the partition directory, which Kafka ignores,
-/// tell the two apart.
+/// position or lost the end of a segment, so that records are missing. Two small files in the partition directory, which
+/// Kafka ignores, tell the two apart.
 ///
-/// Format: like the checkpoints, with one line `end`.
+/// Format: like the checkpoints, with a line `end` and an optional line `spareHeadersEnd`.
 enum CompactionGaps: String, CaseIterable {
-    /// The gaps that the compaction of this log has left. Only compactions write the file.
+    /// The gaps that the compaction of this log has left, also between segments. Only compactions and the opening of the
+    /// log write the file.
     case compacted = "compacted-gaps"
-    /// The gaps that a follower has copied from the leader. Only the log itself writes the file.
+    /// The gaps that a follower has copied from the leader, or that Kafka has left. Only the log itself writes the file.
     case copied = "copied-gaps"
+
+    /// The contents of a file.
+    struct Extent: Hashable {
+        /// Batches up to this offset may follow a gap.
+        var end: Offset
+        /// `SpareHeaders` are below this offset.
+        var spareHeadersEnd: Offset
+    }
+
+    /// An empty file that says that the two files are complete. Kafka records no gaps, so without this file any gap is
+    /// expected.
+    static let markName = "gaps-recorded"
 
     private static let bytesMax = 4096
 
-    /// The offset up to which a batch may follow a gap, or -1 if there is no file. With a damaged file, every batch may.
-    func readEnd(folder: String, _ fileSystem: FileSystemPort) throws(FileSystemError) -> Offset {
+    /// Reads the file. Without it there are no gaps. With a damaged file, every batch may follow one.
+    func read(folder: String, _ fileSystem: FileSystemPort) throws(FileSystemError) -> Extent {
         guard let bytes = try fileSystem.contents(of: "\(folder)/\(self.rawValue)", maxBytes: Self.bytesMax) else {
-            return -1
+            return Extent(end: -1, spareHeadersEnd: 0)
         }
-        guard let line = CheckpointText.decode(bytes)?.first, line.count == 1, let end = Int64(line[0]) else {
-            return Offset(.max)
+        let numbers = (CheckpointText.decode(bytes) ?? []).map { $0.count == 1 ? Int64($0[0]) : nil }
+        guard let first = numbers.first, let end = first, end < .max else {
+            return Extent(end: Offset(.max), spareHeadersEnd: Offset(.max))
         }
-        return Offset(end)
+        let spare = numbers.count > 1 ? numbers[1] : nil
+        return Extent(end: Offset(end), spareHeadersEnd: Offset(spare ?? (self == .copied ? end + 1 : end)))
     }
 
     /// Replaces the file. It survives `kill -9` when this returns, and a power loss with `durable`.
-    func write(end: Offset, folder: String, _ fileSystem: FileSystemPort, durable: Bool) throws(FileSystemError) {
+    func write(_ extent: Extent, folder: String, _ fileSystem: FileSystemPort, durable: Bool) throws(FileSystemError) {
         try fileSystem.replaceContents(
-            of: "\(folder)/\(self.rawValue)", with: CheckpointText.encode(["\(end)"]), durable: durable)
+            of: "\(folder)/\(self.rawValue)",
+            with: CheckpointText.encode(["\(extent.end)", "\(extent.spareHeadersEnd)"]), durable: durable)
     }
 }
 
@@ -40,27 +56,34 @@ extension CompactionTicket {
     func noteGaps() throws(LogError) {
         try LogError.storage { () throws(FileSystemError) in
             let (gaps, fileSystem) = (CompactionGaps.compacted, self.cache.fileSystem)
-            guard try gaps.readEnd(folder: self.folder, fileSystem) < self.endOffset else { return }
-            try gaps.write(end: self.endOffset, folder: self.folder, fileSystem, durable: true)
+            let stored = try gaps.read(folder: self.folder, fileSystem)
+            // Nothing beyond the log end offset is compacted, whatever a damaged file says.
+            let extent = CompactionGaps.Extent(
+                end: max(min(stored.end, self.logEndOffset), self.endOffset), spareHeadersEnd: self.spareHeadersEnd)
+            if extent != stored { try gaps.write(extent, folder: self.folder, fileSystem, durable: true) }
         }
     }
 }
 
 extension PartitionLog {
-    /// Records that batches up to `offset`, which are about to be copied, may follow gaps. Survives `kill -9` when this
-    /// returns, and a power loss after the next flush, like the batches.
-    func noteCopiedGaps(to offset: Offset) throws(LogError) {
-        if offset > self.copiedGapsEnd { try self.writeCopiedGaps(end: offset) }
+    /// Records the gaps and empty batches that are about to be copied. Survives `kill -9` when this returns, and a power
+    /// loss after the next flush, like the batches.
+    func noteCopiedGaps(_ extent: CompactionGaps.Extent) throws(LogError) {
+        guard extent.end > self.copiedGapsEnd || extent.spareHeadersEnd > self.spareHeadersEnd else { return }
+        self.spareHeadersEnd = max(self.spareHeadersEnd, extent.spareHeadersEnd)
+        try self.writeCopiedGaps(end: max(self.copiedGapsEnd, extent.end))
     }
 
     /// Forgets the gaps beyond the log end offset after records were removed.
     func forgetRemovedGaps() throws(LogError) {
+        self.spareHeadersEnd = min(self.spareHeadersEnd, self.logEndOffset)
         if self.copiedGapsEnd > self.logEndOffset { try self.writeCopiedGaps(end: self.logEndOffset) }
     }
 
     private func writeCopiedGaps(end: Offset) throws(LogError) {
+        let extent = CompactionGaps.Extent(end: end, spareHeadersEnd: self.spareHeadersEnd)
         try LogError.storage { () throws(FileSystemError) in
-            try CompactionGaps.copied.write(end: end, folder: self.folder, self.fileSystem, durable: false)
+            try CompactionGaps.copied.write(extent, folder: self.folder, self.fileSystem, durable: false)
         }
         self.copiedGapsEnd = end
         self.areCopiedGapsChanged = true

@@ -222,16 +222,15 @@ package final class CompactionPass {
             self.stage = .rewriting(group, index + 1)
             return
         }
-        let groupEnd = self.ticket.segments[group.upperBound - 1].endOffset
-        while let piece = try self.reader?.next() { try self.rewrite(piece, groupEnd: groupEnd) }
+        while let piece = try self.reader?.next() { try self.rewrite(piece) }
         let count = try self.writer?.write() ?? 0
         progress.bytes += count
         self.figures.bytesWritten += Int64(count)
     }
 
-    private func rewrite(_ piece: SegmentReader.Piece, groupEnd: Offset) throws(LogError) {
+    private func rewrite(_ piece: SegmentReader.Piece) throws(LogError) {
         let (header, batch) = try self.batch(of: piece)
-        let keepsHeader = self.keepsHeader(header, groupEnd: groupEnd)
+        let keepsHeader = self.keepsHeader(header)
         var outcome = BatchCompactor.Outcome.stays
         if header.isControl {
             let control = try self.compactor?.control(header, batch, keepsHeader: keepsHeader)
@@ -248,13 +247,10 @@ package final class CompactionPass {
     }
 
     /// Whether to keep the header of a batch without records: of the latest batch of a producer, because its sequence
-    /// number is needed; at the end of the compacted part, so that consumers can advance; and at the end of every
-    /// segment, because recovery uses it to detect missing records.
-    private func keepsHeader(_ header: RecordBatchHeader, groupEnd: Offset) -> Bool {
-        if header.nextOffset == groupEnd || header.nextOffset == self.endOffset { return true }
-        guard header.hasProducerID, let newest = self.ticket.producers[header.producerID] else { return false }
-        if let lastOffset = newest.lastOffset { return header.lastOffset == lastOffset }
-        return header.isControl && header.producerEpoch == newest.epoch
+    /// number is needed, and at the end of the compacted part, so that consumers and followers can advance.
+    private func keepsHeader(_ header: RecordBatchHeader) -> Bool {
+        if header.nextOffset == self.ticket.endOffset { return true }
+        return header.isLatest(of: self.ticket.producers[header.producerID])
     }
 
     /// Completes a segment. Its files remain listed until the next step, in case the log rejects them.

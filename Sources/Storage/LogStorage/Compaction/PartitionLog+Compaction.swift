@@ -18,6 +18,7 @@ package struct CompactionTicket: Sendable {
     let folder: String
     let cache: OpenFileCache
     let changes: Int
+    let spareHeadersEnd: Offset
     let now: Timestamp
 }
 
@@ -73,11 +74,13 @@ extension PartitionLog {
             isOverdue: need.delayMilliseconds > 0, segments: segments,
             aborted: self.abortedTransactions(from: self.segments[0].baseOffset, to: need.endOffset),
             producers: self.producers.table.newestBatches, configuration: self.configuration, folder: self.folder,
-            cache: self.cache, changes: self.closedSegmentChanges, now: now)
+            cache: self.cache, changes: self.closedSegmentChanges, spareHeadersEnd: self.spareHeadersEnd, now: now)
     }
 
     /// Whether the log may be compacted. A change of `cleanup.policy` also ends a running compaction.
-    package var isCompactable: Bool { !self.isFailed && self.configuration.cleanupPolicy.contains(.compact) }
+    package var isCompactable: Bool {
+        !self.isFailed && !self.isBeingTruncated && self.configuration.cleanupPolicy.contains(.compact)
+    }
 
     /// Whether a compaction may go on: its segments are unchanged, and the log is still compacted.
     package func isCurrent(_ ticket: CompactionTicket) -> Bool {
@@ -108,6 +111,8 @@ extension PartitionLog {
             let merged = Set(self.segments[range].dropFirst().map(\.baseOffset))
             self.segments.replaceSubrange(range, with: [segment])
             self.deletions.append(PendingDeletion(slots: retired, due: nil))
+            // A pass replaces the segments in order, from the first one on.
+            if replacement.segment.endOffset >= self.spareHeadersEnd { self.spareHeadersEnd = 0 }
             _ = try LogError.storage { () throws(FileSystemError) in
                 try self.producers.removeSnapshots(folder: self.folder, self.fileSystem) { merged.contains($0) }
             }

@@ -64,12 +64,12 @@ extension AbortedTransactionSearch.Segment {
 extension PartitionLog {
     /// Creates a search for a read from `offset`, in the segment at `index`, to `endOffset`. Returns nil if the read has
     /// no aborted transactions. Reads no files.
+    ///
+    /// - Parameter later: the other segments from which the read may return batches.
     func abortedTransactionSearch(
-        from offset: Offset, in index: Int, to endOffset: Offset
+        from offset: Offset, in index: Int, later: [Int], to endOffset: Offset
     ) -> AbortedTransactionSearch? {
-        // A read returns batches of this segment or of the next one that has any.
-        let next = self.segments[(index + 1)...].firstIndex { $0.size > 0 }
-        let readEnd = min(endOffset, self.endOffset(ofSegment: next ?? index))
+        let readEnd = min(endOffset, self.endOffset(ofSegment: later.last ?? index))
         var indexes: [TransactionIndex] = []
         for segment in self.segments[index...] {
             guard let last = segment.abortedTransactions.entries.last else { continue }
@@ -77,7 +77,7 @@ extension PartitionLog {
             if last.lastStableOffset >= readEnd { break }
         }
         if indexes.isEmpty { return nil }
-        let segments = [index, next].compactMap(\.self).map { index in
+        let segments = ([index] + later).map { index in
             let segment = self.segments[index]
             return AbortedTransactionSearch.Segment(
                 log: segment.log, baseOffset: segment.baseOffset,

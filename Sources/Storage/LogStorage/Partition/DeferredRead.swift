@@ -33,6 +33,8 @@ package struct DeferredRead: Sendable {
     var pieces: [Piece]
     /// Nil if the read has no aborted transactions, or if they are not requested.
     let aborted: AbortedTransactionSearch?
+    /// Nil unless the read may meet empty batches that it must leave out.
+    let spareHeaders: SpareHeaders?
     let endPosition: LogPosition
 
     /// The maximum size of the result, unless the first batch is larger.
@@ -43,10 +45,18 @@ package struct DeferredRead: Sendable {
     /// Whether `perform` can be answered from the page cache, as far as this can be checked. Otherwise run it on a
     /// thread that may block. Results of index lookups are kept.
     package mutating func isResident() -> Bool {
-        guard !self.pieces.isEmpty else { return true }
-        do throws(FileSystemError) {
-            guard try self.pieces[0].first.isResident() else { return false }
-            return try self.pieces[0].end?.isResident() ?? true
+        // All headers of the result have to be read.
+        guard self.spareHeaders == nil else { return false }
+        do {
+            while !self.pieces.isEmpty {
+                guard try self.pieces[0].first.isResident() else { return false }
+                if let first = try self.pieces[0].first.batch() {
+                    self.pieces[0].first = .found(first)
+                    return try self.pieces[0].end?.isResident() ?? true
+                }
+                self.pieces.removeFirst()
+            }
+            return true
         } catch {
             // `perform` throws the same error.
             return true
@@ -56,14 +66,27 @@ package struct DeferredRead: Sendable {
     /// Finds the batches; may block on the disk. Throws the same errors as `PartitionLog.read`, except
     /// `offsetOutOfRange`.
     package func perform() throws(LogError) -> LogRead {
+        var read = try self.batches()
+        if let aborted = self.aborted { read.abortedTransactions = aborted.transactions(in: read) }
+        return read
+    }
+
+    private func batches() throws(LogError) -> LogRead {
+        var skipped: (piece: Piece, place: BatchPlace)?
         for piece in self.pieces {
             guard let first = try piece.first.batch() else { continue }
-            let end = try piece.end?.batch()?.position
-            var read = try piece.read(self.request, first: first, end: end ?? piece.size)
-            if let aborted = self.aborted { read.abortedTransactions = aborted.transactions(in: read) }
-            return read
+            let end = try piece.end?.batch()?.position ?? piece.size
+            guard let spareHeaders = self.spareHeaders else {
+                return try piece.read(self.request, first: first, end: end)
+            }
+            let run = try piece.run(without: spareHeaders, in: first.position..<max(first.position, end), self.request)
+            if let first = run.first { return try piece.read(self.request, first: first, end: run.end) }
+            if let place = run.skipped { skipped = (piece, place) }
+            if piece.end != nil { break }
         }
-        return LogRead(emptyAt: self.endPosition)
+        // No batch follows, so the reader needs this one to get past the gap.
+        guard let (piece, place) = skipped else { return LogRead(emptyAt: self.endPosition) }
+        return try piece.read(self.request, first: place, end: place.position + place.size)
     }
 }
 
@@ -86,6 +109,32 @@ extension BatchLookup {
 }
 
 extension DeferredRead.Piece {
+    /// The first consecutive batches at `positions` that are not spare, and the last spare one before them.
+    fileprivate func run(
+        without spareHeaders: SpareHeaders, in positions: Range<Int>, _ request: DeferredRead.Request
+    ) throws(LogError) -> (skipped: BatchPlace?, first: BatchPlace?, end: Int) {
+        let file = try LogError.storage { () throws(FileSystemError) in try self.log.file() }
+        var cursor = StoredBatchCursor(file: file, from: positions.lowerBound, to: positions.upperBound)
+        var skipped: BatchPlace?
+        var first: BatchPlace?
+        do throws(LogError) {
+            while let batch = try cursor.next() {
+                let isSpare = spareHeaders.contains(batch)
+                if let first {
+                    if batch.position - first.position >= request.maxBytes { break }
+                    if isSpare { return (skipped, first, batch.position) }
+                } else {
+                    let place = BatchPlace(position: batch.position, size: batch.size, baseOffset: batch.baseOffset)
+                    if isSpare { skipped = place } else { first = place }
+                }
+            }
+        } catch {
+            // The batches before a damaged one remain readable.
+            guard error.code == .corruptBatch, first != nil else { throw error }
+        }
+        return (skipped, first, positions.upperBound)
+    }
+
     /// The result if both ends are known without reading a file; otherwise nil.
     func readFromMemory(_ request: DeferredRead.Request) throws(LogError) -> LogRead? {
         guard case .found(let first) = self.first else { return nil }

@@ -4,83 +4,98 @@ import FileSystem
 /// Completes or reverts interrupted compactions.
 ///
 /// Compaction writes segments as `.cleaned`, renames them to `.swap` when they are complete and durable, deletes the
-/// segments that they replace, and removes the suffix. The existing files show how far it had come.
+/// segments that they replace from the first one on, and removes the suffix. The existing files show how far it had come.
 extension LogOpener {
-    /// Completes or reverts interrupted work, and returns the sizes of the remaining files.
-    func tidiedFiles() throws(LogError) -> [String: Int64] {
-        let names = try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.list(self.folder).filter { !$0.isDirectory }.map(\.name)
+    /// Leaves no `.cleaned` or `.swap` file. Returns whether there was one.
+    func finishCompaction(_ entries: [Entry]) throws(LogError) -> Bool {
+        var cleaned: [(offset: Offset, name: String)] = []
+        var swaps: [Offset: [Entry]] = [:]
+        var bases: Set<Offset> = []
+        for entry in entries {
+            if case .cleaned(let offset) = entry.meaning { cleaned.append((offset, entry.name)) }
+            if case .swap(let offset, _) = entry.meaning { swaps[offset, default: []].append(entry) }
+            if case .numbered(let offset, .log) = entry.meaning { bases.insert(offset) }
         }
-        let cleaned = names.compactMap { Self.offset(of: $0, without: SegmentFileName.cleanedSuffix) }.min()
-        var swapped: [Offset] = []
-        for name in names {
-            if name.hasSuffix(SegmentFileName.deletedSuffix) || name.hasSuffix(SegmentFileName.cleanedSuffix)
-                || name.hasSuffix(".tmp")
-            {
-                try self.remove(name)
-            } else if let offset = Self.offset(of: name, without: SegmentFileName.swapSuffix) {
-                // Files are renamed in descending order of offsets. Files up to the last `.cleaned` one were not
-                // renamed yet.
-                if let cleaned, offset >= cleaned {
-                    try self.remove(name)
-                } else if name.hasSuffix(".log" + SegmentFileName.swapSuffix) {
-                    swapped.append(offset)
+        guard !cleaned.isEmpty || !swaps.isEmpty else { return false }
+        for (base, files) in swaps.sorted(by: { $0.key < $1.key }) {
+            // While the first old segment exists, all do, and the compaction can be reverted.
+            let canRevert = bases.contains(base)
+            let log = files.first { $0.meaning == .swap(base, .log) }
+            let indexes = files.map(\.name).filter { $0 != log?.name }
+            if canRevert, log?.size == 0 || cleaned.contains(where: { $0.offset <= base }) {
+                try self.remove(indexes + [log?.name].compactMap(\.self), cause: Self.interrupted)
+                continue
+            }
+            guard let log else {
+                // The log file has its final name. Its indexes are rebuilt, because nothing proves that these belong to it.
+                let offsetIndex = entries.filter { $0.meaning == .numbered(base, .offsetIndex) }.map(\.name)
+                try self.remove(offsetIndex + indexes, cause: Self.interrupted)
+                continue
+            }
+            do throws(LogError) {
+                try self.removeReplaced(by: log, base: base, activeBase: bases.max(), entries)
+            } catch {
+                guard canRevert, error.code == .corruptBatch else { throw error }
+                try self.remove(indexes, cause: Self.interrupted)
+                self.origin.report(RecoveryNotice(.setsEntryAside, [log.name], cause: error.message))
+                try self.setAside(log.name)
+                continue
+            }
+            // A transaction index that is still `.cleaned` is missing here, so the indexes are rebuilt.
+            let isComplete = !cleaned.contains { $0.offset == base }
+            if !isComplete { try self.remove(indexes, cause: Self.interrupted) }
+            try LogError.storage { () throws(FileSystemError) in
+                for name in [log.name] + (isComplete ? indexes : []) {
+                    let path = "\(self.folder)/\(name)"
+                    try self.fileSystem.rename(path, to: String(path.dropLast(SegmentFileName.swapSuffix.count)))
                 }
             }
         }
-        for offset in swapped { try self.removeReplaced(by: offset) }
-        return try self.sizesAfterSwap()
+        // These go last, because they prove that the `.swap` files are incomplete.
+        try self.remove(cleaned.map(\.name), cause: Self.interrupted)
+        return true
     }
 
-    /// The offset in the name of a segment's file with an additional suffix.
-    private static func offset(of name: String, without suffix: String) -> Offset? {
-        guard name.hasSuffix(suffix) else { return nil }
-        return SegmentFileName.parse(String(name.dropLast(suffix.count)))?.offset
-    }
+    private static let interrupted = "they belong to a compaction that was interrupted"
 
-    private func remove(_ name: String) throws(LogError) {
-        try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.removeIfPresent("\(self.folder)/\(name)")
-        }
-    }
-
-    /// Deletes the segments that a `.swap` segment replaces.
-    private func removeReplaced(by base: Offset) throws(LogError) {
+    /// Deletes the segments that a `.swap` segment replaces. Throws `corruptBatch` without any change if it is damaged.
+    private func removeReplaced(by swap: Entry, base: Offset, activeBase: Offset?, _ entries: [Entry]) throws(LogError)
+    {
         let file = try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.open(
-                "\(self.folder)/\(SegmentFileName.name(base, .log))\(SegmentFileName.swapSuffix)", .readOnly)
+            try self.fileSystem.open("\(self.folder)/\(swap.name)", .readOnly)
         }
-        let size = try LogError.storage { () throws(FileSystemError) in try file.size() }
-        var cursor = StoredBatchCursor(file: file, from: 0, to: Int(size))
-        var end = base
-        while let batch = try cursor.next() { end = batch.lastOffset + 1 }
-        let names = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.list(self.folder) }
+        let end: Offset
+        do throws(LogError) {
+            end = try Self.checkedEnd(of: file, size: Int(swap.size ?? 0), base: base)
+        } catch {
+            // A read can return wrong data from a correct file.
+            end = try Self.checkedEnd(of: file, size: Int(swap.size ?? 0), base: base)
+        }
         // No checksum covers the offsets. Compaction never replaces the active segment.
-        let active = names.compactMap { SegmentFileName.parse($0.name) }.filter { $0.kind == .log }.map(\.offset).max()
-        if let active, active > base, active < end {
-            throw LogError(.corruptFile, "\(file.path) ends at offset \(end), after the start of the active segment")
+        if let activeBase, activeBase >= base, activeBase < end {
+            throw LogError(.corruptBatch, "\(file.path) ends at offset \(end), after the start of the active segment")
         }
-        for name in names.map(\.name) {
-            guard let replaced = SegmentFileName.parse(name), replaced.kind != .producerSnapshot,
-                replaced.offset == base || replaced.offset > base && replaced.offset < end
-            else { continue }
-            try self.remove(name)
+        let replaced = entries.filter { entry in
+            guard case .numbered(let offset, let kind) = entry.meaning, kind != .producerSnapshot else { return false }
+            return offset == base || offset > base && offset < end
         }
+        try self.remove(replaced.map(\.name), cause: "the compacted segment \(swap.name) replaces them")
     }
 
-    /// Renames `.swap` files to their final names, and returns all files.
-    private func sizesAfterSwap() throws(LogError) -> [String: Int64] {
-        try LogError.storage { () throws(FileSystemError) in
-            var sizes: [String: Int64] = [:]
-            for entry in try self.fileSystem.list(self.folder) where !entry.isDirectory {
-                var name = entry.name
-                if name.hasSuffix(SegmentFileName.swapSuffix) {
-                    name = String(name.dropLast(SegmentFileName.swapSuffix.count))
-                    try self.fileSystem.rename("\(self.folder)/\(entry.name)", to: "\(self.folder)/\(name)")
-                }
-                sizes[name] = try self.fileSystem.attributes("\(self.folder)/\(name)")?.size ?? 0
+    /// The offset after the last batch of a file whose batches are all valid and in order.
+    private static func checkedEnd(of file: OpenFile, size: Int, base: Offset) throws(LogError) -> Offset {
+        var cursor = StoredBatchCursor(file: file, from: 0, to: size)
+        var end = base
+        do throws(LogError) {
+            while let batch = try cursor.next() {
+                guard batch.baseOffset >= end, batch.lastOffset.rawValue < .max, try batch.hasValidChecksum(in: file)
+                else { throw LogError(.corruptBatch, "wrong offset or checksum at position \(batch.position)") }
+                end = batch.lastOffset + 1
             }
-            return sizes
+        } catch {
+            guard error.code == .corruptBatch else { throw error }
+            throw LogError(.corruptBatch, "\(file.path) is damaged: \(error.message)")
         }
+        return end
     }
 }

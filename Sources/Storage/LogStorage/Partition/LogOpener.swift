@@ -19,6 +19,14 @@ struct LogOpener {
     /// Batches up to here may follow gaps; see `CompactionGaps`.
     var copiedGapsEnd: Offset = -1
     var compactedGapsEnd: Offset = -1
+    var spareHeadersEnd: Offset = 0
+    /// False if any gap is expected, because Kafka has written the log or the log is new.
+    var areGapsRecorded: Bool
+    var hasMetGap = false
+    /// The end of the last batch read; nil if the previous segment was not read.
+    var batchesEnd: Offset?
+    /// The log files that were renamed for deletion, by their old names.
+    var retiredLogs: Set<String> = []
     var folder: String { self.origin.folder }
     var fileSystem: FileSystemPort { self.cache.fileSystem }
 
@@ -27,54 +35,89 @@ struct LogOpener {
         self.cache = cache
         self.now = now
         self.random = SeededRandom(seed: origin.seed)
+        self.areGapsRecorded = !origin.mayHaveGaps
     }
 
     mutating func open() throws(LogError) -> PartitionLog {
         if self.origin.isNew {
             self.isTableCurrent = true
+            try self.recordGaps(endOffset: 0)
             return try self.assemble(startOffset: 0, endOffset: 0)
         }
-        var sizes = try self.tidiedFiles()
+        let entries = try self.tidiedEntries()
+        var sizes: [String: Int64] = [:]
+        for entry in entries { sizes[entry.name] = entry.size }
         let lowered = try LogError.storage { () throws(FileSystemError) in
             try LoweredRecoveryPoint.read(folder: self.folder, self.fileSystem)
         }
         if let lowered { self.origin.recoveryPoint = min(self.origin.recoveryPoint, lowered.recoveryPoint) }
-        try LogError.storage { () throws(FileSystemError) in
-            self.copiedGapsEnd = try CompactionGaps.copied.readEnd(folder: self.folder, self.fileSystem)
-            self.compactedGapsEnd = try CompactionGaps.compacted.readEnd(folder: self.folder, self.fileSystem)
-        }
-        let damaged = try self.loadSegments(&sizes)
+        let damaged = try self.loadSegments(entries, sizes: sizes)
+        try self.readGaps(sizes, lowered: lowered)
         let stored = try LogError.storage { () throws(FileSystemError) in
             try LeaderEpochCheckpoint.read(folder: self.folder, self.fileSystem)
         }
         self.storedEpochs = stored ?? LeaderEpochCache()
         self.epochs = self.storedEpochs
-        self.producers = ProducerStates(
-            table: ProducerStateTable(),
-            snapshots: sizes.keys.compactMap { SegmentFileName.parse($0) }
-                .filter { $0.kind == .producerSnapshot }.map(\.offset).sorted())
+        let snapshots = sizes.keys.compactMap { SegmentFileName.parse($0) }
+            .filter { $0.kind == .producerSnapshot }.map(\.offset).sorted()
+        self.producers = ProducerStates(table: ProducerStateTable(), snapshots: snapshots)
         try self.recover(damaged: damaged, areEpochsLost: stored == nil)
-        var endOffset = try self.segments.last?.endOffset() ?? self.origin.logStartOffset
-        if let last = self.segments.last, last.hasIndexEntry(atOrAfter: endOffset) {
-            _ = try self.recover(last)
-            endOffset = try last.endOffset()
-        }
-        let first = self.segments.first?.baseOffset ?? self.origin.logStartOffset
-        let startOffset = max(self.origin.logStartOffset, first)
-        if endOffset < startOffset {
-            // The records above the log start offset were lost, so there is nothing left to keep.
-            try self.removeSegments(from: 0)
-            endOffset = startOffset
-        }
+        let (startOffset, endOffset) = try self.settleBounds()
         if let last = self.segments.last {
+            try last.checkChangeable()
             try LogError.storage { () throws(FileSystemError) in try last.reopen() }
         }
+        try self.recordGaps(endOffset: endOffset)
         let log = try self.assemble(startOffset: startOffset, endOffset: endOffset)
+        let removed = Set(snapshots).subtracting(log.producers.snapshots).sorted()
+        if !removed.isEmpty {
+            self.origin.report(
+                RecoveryNotice(
+                    .removesFiles, removed.map { SegmentFileName.name($0, .producerSnapshot) },
+                    cause: "the producer snapshots are outdated or damaged"))
+        }
+        log.report = self.origin.report
         log.lowered = lowered
         try log.lowerRecoveryPoint()
         log.copiedGapsEnd = self.copiedGapsEnd
+        log.spareHeadersEnd = self.spareHeadersEnd
         try log.forgetRemovedGaps()
         return log
+    }
+
+    /// The log start offset and the log end offset of the recovered segments.
+    private mutating func settleBounds() throws(LogError) -> (start: Offset, end: Offset) {
+        var end = try self.endOffset()
+        if let last = self.segments.last, last.hasIndexEntry(atOrAfter: end) {
+            self.batchesEnd = nil
+            _ = try self.recover(last)
+            end = try self.endOffset()
+        }
+        let first = self.segments.first?.baseOffset ?? self.origin.logStartOffset
+        let start = max(self.origin.logStartOffset, first)
+        if max(start, end) < self.origin.recoveryPoint, self.origin.recoveryPoint.rawValue < .max {
+            self.origin.report(
+                RecoveryNotice(
+                    .missesRecords, [], cause: "the log ends before the offset up to which it was flushed",
+                    firstOffset: max(start, end), lastOffset: self.origin.recoveryPoint - 1))
+        }
+        guard end < start else { return (start, end) }
+        // The records above the log start offset were lost, so there is nothing left to keep.
+        try self.removeSegments(from: 0, .removesRecords, cause: "they are below the log start offset \(start)")
+        return (start, start)
+    }
+
+    private func endOffset() throws(LogError) -> Offset {
+        guard let last = self.segments.last else { return self.origin.logStartOffset }
+        do throws(LogError) {
+            return try last.endOffset()
+        } catch {
+            guard error.code == .corruptBatch else { throw error }
+            throw LogError(
+                .corruptBatch,
+                "\(last.log.path) is damaged (\(error.message)); restore it, or delete its .index file to have it "
+                    + "truncated at the damage")
+        }
     }
 
     mutating func assemble(
@@ -100,35 +143,52 @@ struct LogOpener {
     }
 
     /// Loads all segments. Returns the indexes of those with damaged index files.
-    mutating func loadSegments(_ sizes: inout [String: Int64]) throws(LogError) -> Set<Int> {
-        let logs = sizes.keys.compactMap { SegmentFileName.parse($0) }.filter { $0.kind == .log }.map(\.offset)
-        let bases = Set(logs)
-        // An index without its segment is left from an interrupted deletion.
-        for name in sizes.keys.sorted() {
-            guard let file = SegmentFileName.parse(name), file.kind != .producerSnapshot, !bases.contains(file.offset)
-            else { continue }
-            try LogError.storage { () throws(FileSystemError) in try self.fileSystem.remove("\(self.folder)/\(name)") }
+    mutating func loadSegments(_ entries: [Entry], sizes: [String: Int64]) throws(LogError) -> Set<Int> {
+        var logs: [(base: Offset, isLink: Bool)] = []
+        for entry in entries {
+            if case .numbered(let base, .log) = entry.meaning { logs.append((base, entry.isLink)) }
         }
+        try self.removeOrphans(entries, bases: Set(logs.map(\.base)))
         var damaged: Set<Int> = []
-        for (index, base) in logs.sorted().enumerated() {
+        for (index, (base, isLink)) in logs.sorted(by: { $0.base < $1.base }).enumerated() {
             let segment = LogSegment.new(
                 folder: self.folder, baseOffset: base, configuration: self.origin.configuration, now: self.now,
                 random: &self.random, cache: self.cache)
+            segment.isLink = isLink
             let path = segment.log.path
             let attributes = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.attributes(path) }
-            let condition = try segment.load(sizes: sizes, modified: Timestamp(attributes?.modified ?? 0))
+            let condition = try segment.load(
+                sizes: sizes, modified: Timestamp(attributes?.modified ?? 0), configuration: self.origin.configuration)
+            if segment.size == 0, !segment.isUnused {
+                self.origin.report(
+                    RecoveryNotice(
+                        .missesRecords, [SegmentFileName.name(base, .log)],
+                        cause: "the segment is empty, but its indexes are not", firstOffset: base))
+            }
             if condition == .damaged { damaged.insert(index) }
             self.segments.append(segment)
         }
         return damaged
     }
 
-    func remove(_ segment: LogSegment) throws(LogError) {
-        try LogError.storage { () throws(FileSystemError) in
-            for slot in segment.slots {
-                slot.close()
-                try self.fileSystem.removeIfPresent(slot.path)
+    /// Deletes indexes without a segment. An interrupted deletion leaves them, and so does the loss of a segment.
+    private func removeOrphans(_ entries: [Entry], bases: Set<Offset>) throws(LogError) {
+        var orphans: [Offset: [String]] = [:]
+        for entry in entries {
+            guard case .numbered(let base, let kind) = entry.meaning, kind != .producerSnapshot, !bases.contains(base)
+            else { continue }
+            orphans[base, default: []].append(entry.name)
+        }
+        for (base, names) in orphans.sorted(by: { $0.key < $1.key }) {
+            let name = SegmentFileName.name(base, .log)
+            if !self.retiredLogs.contains(name), base >= self.origin.logStartOffset {
+                self.origin.report(
+                    RecoveryNotice(
+                        .missesRecords, [name], cause: "the segment is gone, but its indexes are there",
+                        firstOffset: base,
+                        lastOffset: bases.filter { $0 > base }.min().map { $0 - 1 }))
             }
+            try self.remove(names, cause: "their segment is gone")
         }
     }
 }

@@ -119,9 +119,9 @@ extension PartitionLog {
     ) throws(LogError) -> AppendResult {
         let startOffset = self.logStartOffset
         let base = try self.baseOfBatchAroundStart(bytes) ?? self.logEndOffset
-        let (count, lastGap) = try self.checkReplicated(bytes, from: base, leaderEpoch: leaderEpoch)
+        let (count, gaps) = try self.checkReplicated(bytes, from: base, leaderEpoch: leaderEpoch)
         if count > 0, base < self.logEndOffset { try self.truncateFully(startingAt: base, now: now) }
-        let result = try self.append(replicated: bytes, count: count, lastGap: lastGap, now: now)
+        let result = try self.append(replicated: bytes, count: count, gaps: gaps, now: now)
         _ = try self.advanceLogStart(to: startOffset)
         return result
     }
@@ -129,8 +129,9 @@ extension PartitionLog {
     /// The base offset of the first batch, if the log is empty and starts within that batch; otherwise nil.
     ///
     /// DeleteRecords can put the leader's log start offset there, and a new replica begins at that offset. Its segment must
-    /// begin with the whole batch, which blocks on the disk once.
-    private func baseOfBatchAroundStart(_ bytes: ByteSlice) throws(LogError) -> Offset? {
+    /// begin with the whole batch. `appendAsFollower` blocks on the disk for that, unless the caller has restarted the log at
+    /// the returned offset.
+    package func baseOfBatchAroundStart(_ bytes: ByteSlice) throws(LogError) -> Offset? {
         guard self.segments.count == 1, self.active.size == 0, self.logEndOffset > 0 else { return nil }
         let header: RecordBatchHeader?
         do throws(RecordError) {
@@ -147,10 +148,10 @@ extension PartitionLog {
 
     /// Appends the first `count` bytes, which `checkReplicated` has accepted.
     private func append(
-        replicated bytes: ByteSlice, count: Int, lastGap: Offset?, now: Timestamp
+        replicated bytes: ByteSlice, count: Int, gaps: CompactionGaps.Extent, now: Timestamp
     ) throws(LogError) -> AppendResult {
         try self.changing { () throws(LogError) in
-            if let lastGap { try self.noteCopiedGaps(to: lastGap) }
+            try self.noteCopiedGaps(gaps)
             var result = AppendResult(
                 outcomes: [], previousEndOffset: self.logEndOffset, logEndOffset: self.logEndOffset, rolled: false)
             var start = self.active.size
@@ -186,14 +187,14 @@ extension PartitionLog {
         }
     }
 
-    /// Validates all complete batches. Returns the total size of those to append, and the offset of the last one that
-    /// follows a gap.
+    /// Validates all complete batches. Returns the total size of those to append, and what compaction has left
+    /// among them.
     private func checkReplicated(
         _ bytes: ByteSlice, from base: Offset, leaderEpoch: LeaderEpoch?
-    ) throws(LogError) -> (size: Int, lastGap: Offset?) {
+    ) throws(LogError) -> (size: Int, gaps: CompactionGaps.Extent) {
         var scanner = LogEntryScanner(bytes)
         var expected = base
-        var lastGap: Offset?
+        var gaps = CompactionGaps.Extent(end: -1, spareHeadersEnd: 0)
         var size = 0
         var latestEpoch = self.epochs.latest ?? .unknown
         do {
@@ -219,7 +220,8 @@ extension PartitionLog {
                 }
                 // Detect an invalid marker before anything is appended.
                 if header.isControl { _ = try TransactionEnd(header: header, records: batch.records) }
-                if header.baseOffset > expected { lastGap = header.baseOffset }
+                if header.baseOffset > expected { gaps.end = header.baseOffset }
+                if header.recordCount == 0 { gaps.spareHeadersEnd = header.nextOffset }
                 expected = header.nextOffset
                 size = scanner.position
             }
@@ -228,7 +230,7 @@ extension PartitionLog {
         } catch {
             throw LogError(.corruptBatch, "\(error)")
         }
-        return (size, lastGap)
+        return (size, gaps)
     }
 
     /// Validates a message of format 0 or 1, as in logs from before Kafka 0.11, and returns the offset after it.

@@ -16,10 +16,15 @@ extension PartitionLog {
         package var isNew: Bool
         /// The seed for the jitter of `segment.ms`.
         package var seed: UInt64
+        /// Called for everything that the opening removes, renames or misses.
+        package var report: @Sendable (RecoveryNotice) -> Void
+        /// False for a log that is never compacted.
+        var mayHaveGaps = true
 
         package init(
             folder: String, configuration: LogConfiguration, recoveryPoint: Offset = 0, logStartOffset: Offset = 0,
-            isClean: Bool = false, isNew: Bool = false, seed: UInt64 = 0
+            isClean: Bool = false, isNew: Bool = false, seed: UInt64 = 0,
+            report: @escaping @Sendable (RecoveryNotice) -> Void = { _ in }
         ) {
             self.folder = folder
             self.configuration = configuration
@@ -28,6 +33,7 @@ extension PartitionLog {
             self.isClean = isClean
             self.isNew = isNew
             self.seed = seed
+            self.report = report
         }
     }
 
@@ -35,7 +41,8 @@ extension PartitionLog {
     ///
     /// After an unclean shutdown, it reads all batches from the segment with the recovery point on, truncates the log
     /// at the first batch that is damaged, out of order or incomplete, and rebuilds indexes and states. The log then
-    /// has everything that was flushed, and nothing that was not appended.
+    /// has everything that was flushed, and nothing that was not appended. Throws `corruptFile` or `corruptBatch` if the
+    /// log cannot be opened without an operator.
     ///
     /// Records of a killed process may be only in the page cache, and now count as stored. If `flush.messages` does not
     /// allow that many unflushed records, they are flushed before this returns. Reads files and may block on the disk
@@ -48,6 +55,19 @@ extension PartitionLog {
         if !origin.isClean { log.unflushedRecords = log.logEndOffset - log.recoveryPoint }
         if log.isFlushDue { try log.flush() }
         return log
+    }
+
+    /// Replaces the records by a snapshot of the metadata that was found at the start, and reports them. See `truncateFully`
+    /// for what survives a crash.
+    package func restart(after id: SnapshotID, now: Timestamp) throws(LogError) {
+        if self.size > 0 {
+            self.report(
+                RecoveryNotice(
+                    .removesRecords, self.segmentBaseOffsets.map { SegmentFileName.name($0, .log) },
+                    cause: "the snapshot \(id.fileName) replaces them", firstOffset: self.logStartOffset,
+                    lastOffset: self.logEndOffset - 1, byteCount: Int(self.size)))
+        }
+        try self.truncateFully(startingAt: id.offset, now: now)
     }
 }
 

@@ -25,6 +25,8 @@ extension PartitionLog {
     /// whole first batch even if that is larger. Near the end of the log no file is read. Otherwise an index and some
     /// batch headers are read, which may block on the disk; use `planRead` to do this without the lock.
     ///
+    /// The region has no `SpareHeaders`, unless the reader needs one to reach `endOffset`.
+    ///
     /// Throws `offsetOutOfRange` if the offset is below `logStartOffset` or above `logEndOffset`.
     package func read(
         from offset: Offset, maxBytes: Int, minOneBatch: Bool, endOffset: Offset, listsAborted: Bool = false
@@ -51,17 +53,33 @@ extension PartitionLog {
         guard let index = self.segmentIndex(for: offset) else { preconditionFailure("the offset is in range") }
         let first = self.piece(index, from: offset, to: endOffset)
         let request = DeferredRead.Request(offset: offset, maxBytes: maxBytes, minOneBatch: minOneBatch)
+        let spare = offset < self.spareHeadersEnd
+        if !listsAborted, !spare, let read = try first.readFromMemory(request) { return .ready(read) }
+        let later = self.successors(of: index, maySkip: spare)
         let aborted =
-            listsAborted ? self.abortedTransactionSearch(from: offset, in: index, to: endOffset) : nil
-        if aborted == nil, let read = try first.readFromMemory(request) { return .ready(read) }
-        var pieces = [first]
-        // Compaction may have removed all records from the offset to the end of the segment. Continue with the next one
-        // then.
-        if let next = self.segments[(index + 1)...].firstIndex(where: { $0.size > 0 }) {
-            pieces.append(self.piece(next, from: offset, to: endOffset))
-        }
+            listsAborted ? self.abortedTransactionSearch(from: offset, in: index, later: later, to: endOffset) : nil
+        if listsAborted, aborted == nil, !spare, let read = try first.readFromMemory(request) { return .ready(read) }
         return .deferred(
-            DeferredRead(request: request, pieces: pieces, aborted: aborted, endPosition: self.endPosition))
+            DeferredRead(
+                request: request, pieces: [first] + later.map { self.piece($0, from: offset, to: endOffset) },
+                aborted: aborted,
+                spareHeaders: spare
+                    ? SpareHeaders(compactedEnd: self.compactedEnd, producers: self.producers.table) : nil,
+                endPosition: self.endPosition))
+    }
+
+    /// The segments in which a read continues if compaction has removed all records from its offset to the end of the segment
+    /// at `index`.
+    ///
+    /// - Parameter maySkip: whether the read leaves out `SpareHeaders`, which may be all that a segment has.
+    private func successors(of index: Int, maySkip: Bool) -> [Int] {
+        var found: [Int] = []
+        for next in index + 1..<self.segments.count where self.segments[next].size > 0 {
+            found.append(next)
+            // Only batches with records count for the timestamp.
+            guard maySkip, self.segments[next].maxTimestamp.timestamp < 0 else { break }
+        }
+        return found
     }
 
     private func piece(_ index: Int, from offset: Offset, to endOffset: Offset) -> DeferredRead.Piece {

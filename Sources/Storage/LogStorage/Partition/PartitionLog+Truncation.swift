@@ -9,7 +9,7 @@ extension PartitionLog {
     /// anything has such an epoch. The new leader does not know it, so the two logs would diverge forever.
     ///
     /// The removal survives a power loss when this returns, so the call blocks on the disk: otherwise the removed
-    /// records could reappear in place of newer ones.
+    /// records could reappear in place of newer ones. `prepareTruncation` does the same without the log's lock.
     package func truncate(to offset: Offset) throws(LogError) -> Bool {
         precondition(offset >= 0)
         guard offset < self.logEndOffset else {
@@ -22,6 +22,7 @@ extension PartitionLog {
             try self.truncateFully(startingAt: offset)
             return true
         }
+        try self.segments.last { $0.baseOffset <= offset }?.checkChangeable()
         try self.changing { () throws(LogError) in
             self.truncations += 1
             // From the end, so that a crash leaves a prefix of the log.

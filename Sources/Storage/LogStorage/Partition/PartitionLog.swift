@@ -61,8 +61,14 @@ package final class PartitionLog {
     var copiedGapsEnd: Offset = -1
     /// Whether the file with them has changed since it was last synchronized.
     var areCopiedGapsChanged = false
+    /// Reads below this offset may meet `SpareHeaders`.
+    var spareHeadersEnd: Offset = 0
+    /// Whether a `LogTruncation` is working on the files. The log must not be changed or flushed until it is complete.
+    package internal(set) var isBeingTruncated = false
+    /// See `Origin.report`.
+    var report: @Sendable (RecoveryNotice) -> Void = { _ in }
 
-    struct PendingDeletion {
+    struct PendingDeletion: Sendable {
         var slots: [FileSlot]
         /// When to delete the files; nil until the first poll, which starts the delay.
         var due: Instant?
@@ -108,6 +114,7 @@ package final class PartitionLog {
 
     /// Runs a change. If a file operation in it fails, the log rejects all later changes.
     func changing<Result>(_ body: () throws(LogError) -> Result) throws(LogError) -> Result {
+        precondition(!self.isBeingTruncated, "a truncation is in progress")
         if self.isFailed { throw LogError(.unavailable, "an earlier operation on \(self.folder) failed") }
         do {
             return try body()

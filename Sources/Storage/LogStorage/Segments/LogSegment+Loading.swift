@@ -23,7 +23,9 @@ extension LogSegment {
     /// Loads the files of an existing segment as closed.
     ///
     /// `sizes` has the sizes of all files in the directory by name.
-    func load(sizes: [String: Int64], modified: Timestamp) throws(LogError) -> IndexCondition {
+    func load(sizes: [String: Int64], modified: Timestamp, configuration: LogConfiguration) throws(LogError)
+        -> IndexCondition
+    {
         self.modified = modified
         let log = sizes[SegmentFileName.name(self.baseOffset, .log)] ?? 0
         guard let size = Int32(exactly: log) else {
@@ -43,12 +45,20 @@ extension LogSegment {
                 try SegmentIndex(closed: timeSlot, fileSize: times)
             }
             if let last = self.offsetIndex.last, Int(last.position) >= self.size { condition = .damaged }
+            let hasInvalidEntries =
+                Int64(self.offsetIndex.count * OffsetIndexEntry.size) != offsets
+                || Int64(self.timeIndex.count * TimeIndexEntry.size) != times
+            if self.size > 0, hasInvalidEntries { condition = .damaged }
+            if self.size > 0, condition == .intact, try self.lacksIndexEntries(configuration) { condition = .damaged }
         } else if self.size > 0 {
             condition = .damaged
         }
         if let aborted = sizes[SegmentFileName.name(self.baseOffset, .transactionIndex)] {
             do {
                 self.abortedTransactions = try TransactionIndex(in: self.abortedTransactions.slot, size: aborted)
+                // The file exists only with entries. Zeros look like one.
+                let first = self.abortedTransactions.entries.first?.lastOffset ?? 0
+                if first <= 0 || first < self.baseOffset, self.size > 0 { condition = .damaged }
             } catch {
                 guard error.code == .corruptFile else { throw error }
                 condition = .damaged
@@ -59,6 +69,43 @@ extension LogSegment {
                 timestamp: last.timestamp, offset: self.baseOffset + Int64(last.relativeOffset))
         }
         return condition
+    }
+
+    /// Whether an index is empty although the first batches need an entry. Searches by time and retention would miss the
+    /// timestamps of the segment, and every read would begin at its start.
+    private func lacksIndexEntries(_ configuration: LogConfiguration) throws(LogError) -> Bool {
+        let interval = configuration.indexIntervalBytes
+        let (hasNoTimes, hasNoOffsets) = (self.timeIndex.count == 0, self.offsetIndex.count == 0)
+        // A small segment may have been filled in several runs, each of which counts the interval anew.
+        guard hasNoTimes || hasNoOffsets && self.size / 16 > interval else { return false }
+        var cursor = StoredBatchCursor(file: try self.openFile(), from: 0, to: self.size)
+        do throws(LogError) {
+            while let batch = try cursor.next() {
+                if hasNoTimes, batch.maxTimestamp > 0 { return true }
+                if batch.position > interval { return hasNoOffsets }
+            }
+        } catch {
+            // Rebuilding the indexes would not help.
+            guard error.code == .corruptBatch else { throw error }
+        }
+        return false
+    }
+
+    /// The last offset in the headers that can still be read from any of `positions` on; nil if there is none.
+    func lastOffset(from positions: [Int], to endPosition: Int) throws(LogError) -> Offset? {
+        var last: Offset?
+        for position in positions {
+            var cursor = StoredBatchCursor(file: try self.openFile(), from: position, to: endPosition)
+            do throws(LogError) {
+                while let batch = try cursor.next() {
+                    // The damage may be in a header, so the last one counts.
+                    if self.relative(batch.lastOffset) != nil { last = batch.lastOffset }
+                }
+            } catch {
+                guard error.code == .corruptBatch else { throw error }
+            }
+        }
+        return last
     }
 
     /// Whether the loaded files have neither batches nor index entries, so that there is nothing to recover.

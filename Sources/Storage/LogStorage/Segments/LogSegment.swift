@@ -31,6 +31,20 @@ final class LogSegment {
     /// The modification time of the file when it was opened, for retention if no record has a timestamp.
     var modified: Timestamp
     var tail = TailPositions()
+    /// Whether the log file is a symbolic link.
+    var isLink = false
+
+    /// The whole state as a value, to pass it to another thread.
+    struct Image: Sendable {
+        let closed: ClosedSegment
+        let writtenOutSize: Int
+        let bytesSinceIndexEntry: Int
+        let firstTimestamp: Timestamp?
+        let created: Timestamp
+        let rollJitter: Int64
+        let tail: TailPositions
+        let isLink: Bool
+    }
 
     struct MaxTimestamp: Hashable, Sendable {
         var timestamp: Timestamp
@@ -71,6 +85,40 @@ final class LogSegment {
         self.created = closed.modified
         self.modified = closed.modified
         self.rollJitter = 0
+    }
+
+    /// Creates a second segment object on the same files.
+    init(_ image: Image) {
+        self.baseOffset = image.closed.baseOffset
+        self.log = image.closed.log
+        self.offsetIndex = image.closed.offsetIndex
+        self.timeIndex = image.closed.timeIndex
+        self.abortedTransactions = image.closed.abortedTransactions
+        self.size = image.closed.size
+        self.maxTimestamp = image.closed.maxTimestamp
+        self.modified = image.closed.modified
+        self.writtenOutSize = image.writtenOutSize
+        self.bytesSinceIndexEntry = image.bytesSinceIndexEntry
+        self.firstTimestamp = image.firstTimestamp
+        self.created = image.created
+        self.rollJitter = image.rollJitter
+        self.tail = image.tail
+        self.isLink = image.isLink
+    }
+
+    var image: Image {
+        Image(
+            closed: ClosedSegment(self, endOffset: .unknown), writtenOutSize: self.writtenOutSize,
+            bytesSinceIndexEntry: self.bytesSinceIndexEntry, firstTimestamp: self.firstTimestamp, created: self.created,
+            rollJitter: self.rollJitter, tail: self.tail, isLink: self.isLink)
+    }
+
+    /// Throws `corruptFile` if the log file is a link. Nothing is removed or written through a link.
+    func checkChangeable() throws(LogError) {
+        guard self.isLink else { return }
+        throw LogError(
+            .corruptFile,
+            "\(self.log.path) must be changed, but it is a link; replace it with the file that it points to")
     }
 
     /// `offset` relative to the base offset; nil if it does not fit into the indexes.

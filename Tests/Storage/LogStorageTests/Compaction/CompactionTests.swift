@@ -399,8 +399,8 @@ struct CompactionTests {
         var bytes = try #require(try fixture.fileSystem.contents(of: first, maxBytes: 1000)).array
         bytes[5] = 1
         try fixture.fileSystem.open("\(first).swap", .createNew).write(bytes, at: 0)
-        #expect(throws: LogError.self) { try fixture.open() }
-        #expect(try fixture.fileNames.contains("00000000000000000001.log"))
+        #expect(try fixture.open().records() == [KeyedRecord(0, "a", "1"), KeyedRecord(1, "a", "2")])
+        #expect(try fixture.fileNames.contains("00000000000000000000.log.swap.set-aside"))
     }
 
     @Test("is copied by a new replica from a start within a batch, also across a crash")

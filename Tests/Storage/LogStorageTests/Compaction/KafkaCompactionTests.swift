@@ -102,9 +102,7 @@ struct KafkaCompactionTests {
         let count = try ours.records().count
         try ours.compact(now: 1_900_000_000_000)
         let (left, expected) = (try ours.batches().map(Batch.init), try kafkas.batches().map(Batch.init))
-        #expect(left.filter { !$0.records.isEmpty } == expected.filter { !$0.records.isEmpty })
-        // Unlike Kafka, we also keep the header at the end of each segment.
-        #expect(Set(left).isSuperset(of: expected))
+        #expect(left == expected)
         #expect(
             ours.abortedTransactions(from: 0, to: ours.logEndOffset)
                 == kafkas.abortedTransactions(from: 0, to: kafkas.logEndOffset))

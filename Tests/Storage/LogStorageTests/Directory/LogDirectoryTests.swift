@@ -132,7 +132,7 @@ struct LogDirectoryTests {
         }
     }
 
-    @Test("a log without records has one file, also after a crash")
+    @Test("a log without records has no indexes, also after a crash")
     func unusedLog() throws {
         let folder = PartitionFolder(TopicPartition(topic: "orders", partition: 0))
         for isNew in [true, false] {
@@ -144,7 +144,7 @@ struct LogDirectoryTests {
             #expect(log.logEndOffset == 0)
             #expect(
                 try self.fileSystem.list("/var/data/orders-0").map(\.name)
-                    == ["00000000000000000000.log", "partition.metadata"])
+                    == ["00000000000000000000.log", "gaps-recorded", "partition.metadata"])
             self.fileSystem.restartAfterKill()
         }
         let directory = try self.open()

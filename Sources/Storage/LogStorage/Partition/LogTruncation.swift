@@ -1,0 +1,113 @@
+package import ApusCore
+import FileSystem
+
+/// A truncation that waits for the disk without the log's lock. Created with the lock, performed by an I/O thread without
+/// it, and completed with it.
+///
+/// It truncates a second `PartitionLog` on the same files, whose state then replaces that of the first. Meanwhile the first
+/// one serves reads with its old bounds, and the owner must not change, flush or close it (`isBeingTruncated`).
+package struct LogTruncation: Sendable {
+    package enum Target: Hashable, Sendable {
+        /// See `PartitionLog.truncate(to:)`.
+        case end(Offset)
+        /// See `PartitionLog.truncateFully(startingAt:now:)`.
+        case restart(Offset)
+    }
+
+    /// The state of the log after the truncation, or after the part of it that succeeded.
+    package struct Outcome: Sendable {
+        fileprivate let state: PartitionLog.Image
+        fileprivate let failure: LogError?
+    }
+
+    fileprivate let target: Target
+    fileprivate let state: PartitionLog.Image
+
+    /// Truncates the files and blocks on the disk. The removal survives a power loss if `completeTruncation` does not throw.
+    package func perform() -> Outcome {
+        let log = PartitionLog(self.state)
+        do throws(LogError) {
+            switch self.target {
+            case .end(let offset): _ = try log.truncate(to: offset)
+            case .restart(let offset): try log.truncateFully(startingAt: offset)
+            }
+        } catch {
+            return Outcome(state: log.image, failure: error)
+        }
+        return Outcome(state: log.image, failure: nil)
+    }
+}
+
+extension PartitionLog {
+    /// Begins a truncation; `completeTruncation` must follow. Uses no file.
+    package func prepareTruncation(_ target: LogTruncation.Target) -> LogTruncation {
+        precondition(!self.isBeingTruncated, "a truncation is in progress")
+        self.isBeingTruncated = true
+        return LogTruncation(target: target, state: self.image)
+    }
+
+    /// Takes over the result of a truncation, and throws its error if it has failed. Uses no file.
+    package func completeTruncation(_ outcome: LogTruncation.Outcome) throws(LogError) {
+        precondition(self.isBeingTruncated, "no truncation is in progress")
+        self.isBeingTruncated = false
+        self.take(outcome.state)
+        self.highWatermarkAdvanced(to: min(self.highWatermark, self.logEndOffset))
+        if let failure = outcome.failure { throw failure }
+    }
+
+    /// Everything that a truncation reads or changes, as a value.
+    fileprivate struct Image: Sendable {
+        let folder: String
+        let configuration: LogConfiguration
+        let cache: OpenFileCache
+        let segments: [LogSegment.Image]
+        let offsets: (start: Offset, end: Offset, recoveryPoint: Offset, compactedEnd: Offset)
+        let unflushedRecords: Int64
+        let epochs: (cache: LeaderEpochCache, areChanged: Bool, isLatestUnwritten: Bool)
+        let producers: ProducerStates
+        let random: SeededRandom
+        let deletions: [PendingDeletion]
+        let isFolderChanged: Bool
+        let isFailed: Bool
+        let changes: (truncations: Int, closedSegments: Int)
+        let lowered: LoweredRecoveryPoint?
+        let gaps: (copiedEnd: Offset, areChanged: Bool, spareHeadersEnd: Offset)
+    }
+
+    fileprivate var image: Image {
+        Image(
+            folder: self.folder, configuration: self.configuration, cache: self.cache,
+            segments: self.segments.map(\.image),
+            offsets: (self.logStartOffset, self.logEndOffset, self.recoveryPoint, self.compactedEnd),
+            unflushedRecords: self.unflushedRecords,
+            epochs: (self.epochs, self.areEpochsChanged, self.isLatestEpochUnwritten), producers: self.producers,
+            random: self.random, deletions: self.deletions, isFolderChanged: self.isFolderChanged,
+            isFailed: self.isFailed, changes: (self.truncations, self.closedSegmentChanges), lowered: self.lowered,
+            gaps: (self.copiedGapsEnd, self.areCopiedGapsChanged, self.spareHeadersEnd))
+    }
+
+    fileprivate convenience init(_ image: Image) {
+        self.init(
+            folder: image.folder, configuration: image.configuration, cache: image.cache,
+            segments: image.segments.map { LogSegment($0) }, logStartOffset: image.offsets.start,
+            logEndOffset: image.offsets.end, recoveryPoint: image.offsets.recoveryPoint, epochs: image.epochs.cache,
+            producers: image.producers, isFolderNew: false, random: image.random)
+        self.take(image)
+    }
+
+    private func take(_ image: Image) {
+        self.segments = image.segments.map { LogSegment($0) }
+        (self.logStartOffset, self.logEndOffset, self.recoveryPoint, self.compactedEnd) = image.offsets
+        self.unflushedRecords = image.unflushedRecords
+        (self.epochs, self.areEpochsChanged, self.isLatestEpochUnwritten) = image.epochs
+        self.producers = image.producers
+        self.random = image.random
+        self.deletions = image.deletions
+        self.isFolderChanged = image.isFolderChanged
+        // A flush may have failed meanwhile.
+        self.isFailed = self.isFailed || image.isFailed
+        (self.truncations, self.closedSegmentChanges) = image.changes
+        self.lowered = image.lowered
+        (self.copiedGapsEnd, self.areCopiedGapsChanged, self.spareHeadersEnd) = image.gaps
+    }
+}

@@ -1,0 +1,58 @@
+import ApusCore
+import FileSystem
+import LogStorage
+import SimulatedStorage
+import Testing
+
+@Suite("A truncation without the log's lock")
+struct LogTruncationTests {
+    private func filled(_ fileSystem: SimulatedFileSystem) throws -> (LogFixture, PartitionLog) {
+        var fixture = try LogFixture(fileSystem)
+        fixture.configuration.segmentBytes = 300
+        let log = try fixture.open()
+        for number in 0..<9 { try log.put(["a": "\(number)"], BatchWriter(id: 7)) }
+        try log.flush()
+        return (fixture, log)
+    }
+
+    @Test(
+        "uses files only in between, and leaves the same log as one with the lock",
+        arguments: [.end(9), .end(8), .end(2), .end(0), .restart(20)] as [LogTruncation.Target])
+    func same(target: LogTruncation.Target) throws {
+        let (disk, otherDisk) = (SimulatedFileSystem(), SimulatedFileSystem())
+        let (log, other) = (try self.filled(disk).1, try self.filled(otherDisk).1)
+        switch target {
+        case .end(let offset): _ = try other.truncate(to: offset)
+        case .restart(let offset): try other.truncateFully(startingAt: offset)
+        }
+        var operations = disk.operationCount
+        let truncation = log.prepareTruncation(target)
+        #expect(disk.operationCount == operations)
+        let outcome = truncation.perform()
+        #expect(log.logEndOffset == 9)
+        operations = disk.operationCount
+        try log.completeTruncation(outcome)
+        #expect(disk.operationCount == operations)
+        #expect(log.recoveryPoint == other.recoveryPoint)
+        for log in [log, other] {
+            try log.put(["b": "1"], BatchWriter(id: 7))
+            try log.flush()
+        }
+        #expect(try log.records() == other.records())
+        #expect(log.epochs == other.epochs && log.hasPendingDeletions == other.hasPendingDeletions)
+        #expect(disk.files(under: "/data") == otherDisk.files(under: "/data"))
+        for path in disk.files(under: "/data") {
+            #expect(disk.content(of: path) == otherDisk.content(of: path), "\(path)")
+        }
+    }
+
+    @Test("fails the log if the disk fails")
+    func failure() throws {
+        let disk = SimulatedFileSystem()
+        let log = try self.filled(disk).1
+        disk.fail(.synchronize, errno: 5)
+        let outcome = log.prepareTruncation(.end(8)).perform()
+        #expect(throws: LogError(.storage, "")) { try log.completeTruncation(outcome) }
+        #expect(log.isFailed)
+    }
+}
