@@ -1,4 +1,4 @@
-"""What one node does with damaged and compacted logs, also with those of a killed Kafka."""
+"""What nodes do with damaged and compacted logs, also with those of a killed Kafka."""
 
 import struct
 import subprocess
@@ -10,7 +10,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from cluster import KAFKA, free_port, is_listening, wait_until
-from wire import FetchRequest, ListOffsetsRequest, ProduceRequest, Wire
+from test_semantics import create, leader
+from wire import FetchRequest, ListOffsetsRequest, ProduceRequest, Wire, batch
 
 TOPIC = "table"
 
@@ -64,7 +65,8 @@ class Node:
         topic = ListOffsetsRequest.ListOffsetsTopic
         wanted = topic(name=TOPIC, partitions=[topic.ListOffsetsPartition(partition_index=0, timestamp=timestamp)])
         with Wire(self.port) as wire:
-            return wire.ask(ListOffsetsRequest, 7, replica_id=-1, isolation_level=0, topics=[wanted]).topics[0].partitions[0]
+            response = wire.ask(ListOffsetsRequest, 7, replica_id=-1, isolation_level=0, topics=[wanted])
+        return response.topics[0].partitions[0]
 
     def batches(self):
         """The base offset and the record count of every batch that a consumer gets."""
@@ -173,3 +175,27 @@ def test_the_compacted_log_of_a_killed_kafka_opens_whole(node):
         node.await_leader()
         assert node.batches() == expected
         node.kill()
+
+
+def test_a_replica_restarts_within_a_batch(own_cluster):
+    cluster = own_cluster
+    admin = AdminClient({"bootstrap.servers": cluster.plain})
+    name = create(admin, **{"retention.ms": "-1"})
+    first = leader(cluster, name).leader_id
+    late = (first + 1) % 3
+    cluster.kill(late)
+    try:
+        wait_until(lambda: len(leader(cluster, name).isr_nodes) == 2, 30, "the killed node is out of sync")
+        topic = ProduceRequest.TopicProduceData
+        data = topic(name=name, partition_data=[topic.PartitionProduceData(index=0, records=batch([b"a"] * 5))])
+        with Wire(cluster.port + first) as wire:
+            response = wire.ask(ProduceRequest, 8, acks=-1, timeout_ms=20_000, topic_data=[data])
+        assert response.responses[0].partition_responses[0].error_code == 0
+        [deletion] = admin.delete_records([TopicPartition(name, 0, 3)]).values()
+        assert deletion.result(30).low_watermark == 3
+    finally:
+        cluster.start(late)
+    wait_until(lambda: cluster.is_in_sync(name), 30, "the restarted node is in sync")
+    segment = f"data/{name}-0/{0:020}.log"
+    copies = [(cluster.folder / str(node) / segment).read_bytes() for node in (first, late)]
+    assert copies[0] == copies[1]
