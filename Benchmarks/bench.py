@@ -20,13 +20,15 @@ from pathlib import Path
 import confluent_kafka
 
 sys.path.insert(0, str(Path(__file__).parent))
-from harness import compaction, connections, failover, figures, groups, partitions, security, traffic, transactions  # noqa: E402
+from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
+from harness import security, traffic, transactions  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 
 ROOT = Path(__file__).resolve().parent.parent
 
 #: The basic measurements. Without `--only`, these and those of `SCALE` run.
-USUAL = ["start", "idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency", "neighbour", "failover"]
+USUAL = ["start", "idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency", "neighbour", "failover",
+         "cold-read", "changes"]
 #: Those with many partitions or many clients: `--only scale`.
 SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "gzip"]
 #: What `--only` accepts instead of several names.
@@ -34,6 +36,8 @@ GROUPS = {"scale": SCALE, "transactions": sorted(transactions.NAMES), "security"
           "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS)}
 #: Measurements that take Kafka half an hour. It has its figures in `figures.py`, or none.
 SLOW = ["partitions", "more-partitions"]
+#: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
+ALONE = [*SLOW, "cold-read", "changes"]
 
 
 class Plan:
@@ -120,7 +124,7 @@ def measure(kind, make, plan, wanted):
             cluster.format()
             cluster.start()
             measure_clients(kind, cluster, plan, wanted, found)
-    for name, run in {**groups.MEASUREMENTS, **compaction.MEASUREMENTS}.items():
+    for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan.is_quick, say)
     # Last, because the system is busy for a while after so many files were deleted.
@@ -218,7 +222,7 @@ def main():
     parser.add_argument("--no-kafka", action="store_true")
     parser.add_argument("--quick", action="store_true", help="use small loads to test the harness")
     parser.add_argument("--only", default=",".join(USUAL + SCALE), help=f"measurements, or groups of them: {', '.join(GROUPS)}")
-    parser.add_argument("--alone", default=",".join(SLOW), help="measurements that are not repeated with Kafka")
+    parser.add_argument("--alone", default=",".join(ALONE), help="measurements that are not repeated with Kafka")
     parser.add_argument("--output", help="also write the table to this file")
     options = parser.parse_args()
     plan, wanted = Plan(options.quick), {name for word in options.only.split(",") for name in GROUPS.get(word, [word])}

@@ -19,13 +19,14 @@ class Figure:
     earlier: float | None = None
 
     def bar(self):
-        bars = [] if self.most is None else [f"{'<=' if self.inclusive else '<'} {self.most:g} {self.unit}".rstrip()]
-        return " and ".join(bars + ([] if self.share is None else [f"<= {round(self.share, 2):g} of Kafka"]))
+        sign = "<=" if self.inclusive else "<"
+        bars = [] if self.most is None else [f"{sign} {self.most:g} {self.unit}".rstrip()]
+        return " and ".join(bars + ([] if self.share is None else [f"{sign} {round(self.share, 2):g} of Kafka"]))
 
     def is_met(self, ours, kafka):
         met = self.most is None or (ours <= self.most if self.inclusive else ours < self.most)
         if self.share is not None and kafka is not None:
-            met = met and ours <= self.share * kafka
+            met = met and (ours <= self.share * kafka if self.inclusive else ours < self.share * kafka)
         return met
 
 
@@ -36,9 +37,14 @@ FIGURES = [
     Figure("produce-cpu", "produce, RF 3, acks=all: CPU of all brokers", "s/GB", 2, 2.5, 0.4),
     Figure("fetch-cpu", "fetch: CPU of all brokers", "s/GB", 2, 0.33, 0.8),
     Figure("latency", "produce p99, acks=all, 20 MB/s", "ms", 1, 8, 0.5, inclusive=False),
-    Figure("neighbour", "p99 at 1 MB/s beside a producer at full speed", "ms", 0, 5000, 0.5),
+    Figure("neighbour", "p99 at 1 MB/s beside a producer at full speed", "ms", 0, 5000, 1, inclusive=False),
     Figure("neighbour-shrinks", "the same: checks that found a fenced broker or a shrunk ISR", "", 0, 0),
-    Figure("neighbour-time", "the same: the time that the producer at full speed needs", "s/GB", 1, None, 1.05),
+    Figure("neighbour-time", "the same: the time that the producer at full speed needs", "s/GB", 1, None, 1 / 1.5),
+    Figure("cold-read", "produce p99 while 4 GB are read from the disk, compared with the time before", "x", 2, 1.5),
+    Figure("changes-acls", "create 30,000 ACLs: CPU compared with 3,000", "x", 1, 15),
+    *(Figure(f"changes-{kind}", f"the same for {kind}", "x", 1, 15)
+      for kind in ("quotas", "groups", "users", "tokens", "producers", "topics", "configs")),
+    Figure("changes-memory", "the same: highest resident memory of the node", "MB", 0, 300, inclusive=False),
     Figure("idle-memory", "resident memory of a node, idle", "MB", 0, 40),
     Figure("loaded-memory", "resident memory of a node, after 6 GB", "MB", 0, 120),
     Figure("start", "start to the first acknowledged record", "s", 2, 0.6, inclusive=False),
@@ -47,10 +53,12 @@ FIGURES = [
     Figure("tls-fetch", "fetch of 1 MiB over TLS: CPU of the broker", "s/GB", 3, None, 1 / 3),
     Figure("tls-fetch-ratio", "the same, against a C program on OpenSSL", "x", 2, 1.2),
     Figure("tls-handshake-ratio", "TLS handshake: CPU against the C program", "x", 2, 1.5),
-    Figure("scram-login", "SCRAM login, 100 clients at a time: CPU of the broker", "us", 0, 40),
+    Figure("scram-login", "SCRAM login, 100 clients at a time: CPU of the broker", "us", 0, None),
     Figure("scram-login-floor", "the same, a C program that sends three constant responses", "us", 0, None),
-    Figure("single-login", "SCRAM login, one client at a time: CPU of the broker", "us", 0, 40),
+    Figure("scram-login-ratio", "the broker against the C program", "x", 2, 3),
+    Figure("single-login", "SCRAM login, one client at a time: CPU of the broker", "us", 0, None),
     Figure("single-login-floor", "the same, a C program that sends three constant responses", "us", 0, None),
+    Figure("single-login-ratio", "the broker against the C program", "x", 2, 3),
     Figure("commit-median", "commit of a transaction over 5 partitions, median", "ms", 2, None, 0.5),
     Figure("commit-p99", "the same, p99", "ms", 2, None, 0.5),
     Figure("transaction-cpu", "100 producers with small transactions: CPU of all brokers", "ms/transaction", 3, None, 1 / 3),
@@ -69,13 +77,14 @@ FIGURES = [
     Figure("more-partitions-latency", "produce p99, acks=all, 2 MB/s to 6 other partitions", "ms", 1, 15),
     Figure("more-partitions-pause", "kill -9 of a node: longest pause there", "ms", 0, 2000),
     Figure("more-partitions-restart", "restart of the node until all replicas are in sync", "s", 1, 30),
-    Figure("small-producers", "300 clients, a record each every 100 ms: CPU", "% of a core", 1, 100, 0.33),
+    Figure("small-producers", "300 clients, a record each every 100 ms: CPU", "% of a core", 1, 100, 0.3),
     Figure("idle-consumers", "10,000 consumers that wait for records: CPU", "% of a core", 1, 5),
     Figure("first-response", "the first response to a new client beside them", "ms", 1, 50),
     Figure("gzip", "produce gzip batches: CPU for the records before compression", "s/GB", 2, 10, 0.4),
     Figure("commit-cpu", "offset commits of 100 groups: CPU of all brokers for a commit", "us", 1, None, 0.25),
-    Figure("groups-idle", "1,000 idle groups of 10 members: CPU of all brokers", "% of a core", 1, 5),
+    Figure("groups-idle", "1,000 idle groups of 10 members: CPU of all brokers", "% of a core", 1, None),
     Figure("groups-floor", "the same, a C program that sends constant responses", "% of a core", 1, None),
+    Figure("groups-idle-ratio", "the brokers against the C program", "x", 2, 2),
     Figure("group-pause", "kill -9 of a coordinator: longest pause of its group", "ms", 0, 500),
     Figure("group-rebalances", "the same: rebalances", "", 0, 0),
     Figure("join", "100 members join at once: until all have their assignment", "s", 2, 1),

@@ -64,7 +64,10 @@ def idle_groups(make, kind, quick, say):
         swarm.run(lambda: all(member.assigned_at for member in members), 120, "all members have an assignment")
         share = idle_share(swarm, cluster, seconds)
     say(f"{kind}: {groups} idle groups of 10 members cost {share:.1f} % of a core")
-    return {"groups-idle": share} | ({"groups-floor": idle_floor(len(members), seconds)} if kind == "apus" else {})
+    if kind != "apus":
+        return {"groups-idle": share}
+    floor = idle_floor(len(members), seconds)
+    return {"groups-idle": share, "groups-floor": floor, "groups-idle-ratio": share / floor}
 
 
 def idle_floor(members, seconds):

@@ -210,5 +210,6 @@ def measure(kind, cluster, plan, found, say):
         if kind == "apus":
             with Floor(1) as floor:
                 found[f"{name}-floor"] = logins(floor.ports[0], plan.handshakes, floor.cpu_seconds, clients, ask_three_times)
+            found[f"{name}-ratio"] = found[name] / found[f"{name}-floor"]
     say(f"{kind}: TLS fetch {found['tls-fetch']:.3f} CPU s/GB, the program on OpenSSL {plain_fetch:.3f}; handshake "
         f"{handshake:.0f} us and {plain_handshake:.0f} us; SCRAM login {found['scram-login']:.0f} us")

@@ -64,8 +64,8 @@ def varint(number):
     return bytes(encoded) + bytes([number])
 
 
-def record_batch(values, compressed=False):
-    """A batch of records without keys."""
+def record_batch(values, compressed=False, producer=(-1, -1, -1)):
+    """A batch of records without keys. `producer` is the id, the epoch and the first sequence number."""
     records = bytearray()
     for index, value in enumerate(values):
         record = b"\0" + varint(0) + varint(index) + b"\1" + varint(len(value)) + value + varint(0)
@@ -74,7 +74,7 @@ def record_batch(values, compressed=False):
         records = gzipped(records)
     now = int(time.time() * 1000)
     checked = struct.pack(
-        ">hiqqqhii", 1 if compressed else 0, len(values) - 1, now, now, -1, -1, -1, len(values)) + records
+        ">hiqqqhii", 1 if compressed else 0, len(values) - 1, now, now, *producer, len(values)) + records
     return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
 
 
