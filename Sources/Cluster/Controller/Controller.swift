@@ -25,7 +25,10 @@ package struct Controller: ReplicatedStateMachine {
     var random: SeededRandom
     let rules: any ConfigurationRules
     /// Topic names by collision key, for names with characters that can collide.
-    var collisions: [String: Set<String>] = [:]
+    var collisions = PersistentDictionary<String, Set<String>>()
+    private(set) var tokenCounts = TokenCounts()
+    /// The expired tokens that the current sweep has yet to remove, in descending order of their ids.
+    var expiredTokens: [String] = []
     /// The partitions that clients created and deleted recently. Not replicated: a new controller starts without it.
     var partitionChanges: PartitionChangeUsage
 
@@ -53,6 +56,7 @@ package struct Controller: ReplicatedStateMachine {
             self.sessions.registered(id, epoch: broker.epoch, at: Offset(broker.epoch.rawValue))
         }
         image.topics.forEach { _, topic in self.noteName(topic.name) }
+        for (_, token) in image.delegationTokens { self.tokenCounts.replace(nil, by: token) }
         if !image.drainedZones.isEmpty { self.schedule.relocate() }
     }
 
@@ -61,7 +65,15 @@ package struct Controller: ReplicatedStateMachine {
     ) throws(MetadataError) {
         let removedName: String? =
             if case .removeTopic(let removal) = record { self.image.topic(id: removal.topicId)?.name } else { nil }
+        let tokenID: String? =
+            switch record {
+            case .delegationToken(let record): record.tokenId
+            case .removeDelegationToken(let record): record.tokenId
+            default: nil
+            }
+        let oldToken = tokenID.flatMap { self.image.delegationTokens[$0] }
         try self.image.apply(record, at: offset, epoch: epoch)
+        if let tokenID { self.tokenCounts.replace(oldToken, by: self.image.delegationTokens[tokenID]) }
         switch record {
         case .registerBroker(let record):
             self.sessions.registered(record.brokerId, epoch: record.brokerEpoch, at: offset)
@@ -72,12 +84,17 @@ package struct Controller: ReplicatedStateMachine {
             self.partitionChanges.limits.set(record.remove ? nil : record.value, of: record.key, for: entity)
         case .removeTopic: if let removedName { self.forgetName(removedName) }
         case .config(let record) where record.name == PartitionPolicy.uncleanLeaderElectionKey:
-            self.schedule.electUncleanly()
+            if self.concerns(record, partitionsWhere: { !$0.hasLeader }) { self.schedule.electUncleanly() }
         case .config(let record) where record.name == ZoneConfigKey.drained:
             // Leaders leave drained zones immediately. Leaders return to restored zones with the next check.
             self.schedule.relocate()
             self.schedule.balance()
         case .config(let record) where record.name == ZoneConfigKey.leaders:
+            let preference = self.image.leaderPreference(ofTopic: record.resourceName)
+            let hasOtherLeaders = self.concerns(record) {
+                $0.leader != preference.preferredLeader(of: $0.replicas, brokers: self.image.brokers)
+            }
+            guard hasOtherLeaders else { break }
             self.schedule.relocate()
             self.schedule.balance()
         default: break
@@ -107,9 +124,16 @@ package struct Controller: ReplicatedStateMachine {
         return registration
     }
 
+    /// Whether a config may apply to a partition that satisfies `condition`. The checks that it starts visit all
+    /// partitions, which is too much for each config of a topic.
+    private func concerns(_ config: ConfigRecord, partitionsWhere condition: (PartitionState) -> Bool) -> Bool {
+        guard config.resourceType == ConfigResource.Kind.topic.rawValue else { return true }
+        return self.image.topic(named: config.resourceName)?.partitions.contains(where: condition) ?? false
+    }
+
     private mutating func noteName(_ name: String) {
         guard TopicName.hasCollisionCharacter(name) else { return }
-        self.collisions[TopicName.collisionKey(name), default: []].insert(name)
+        self.collisions.update(TopicName.collisionKey(name)) { $0 = ($0 ?? []).union([name]) }
     }
 
     private mutating func forgetName(_ name: String) {

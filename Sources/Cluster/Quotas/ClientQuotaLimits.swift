@@ -1,3 +1,4 @@
+import ApusCore
 package import ClusterMetadata
 
 /// The client quota types. The raw values are Kafka's quota keys.
@@ -78,9 +79,15 @@ package struct ClientQuotaLimits: Equatable, Sendable {
     /// Creates an empty set of quotas.
     package init() {}
 
-    package init(_ quotas: [ClientQuotaEntity: [String: Double]]) {
-        for (entity, rates) in quotas {
-            for (key, rate) in rates { self.set(rate, of: key, for: entity) }
+    package init(_ quotas: ClientQuotas) {
+        self.update(from: ClientQuotas(), to: quotas)
+    }
+
+    /// Applies the changes between two versions of the metadata. These limits must be those of `old`.
+    package mutating func update(from old: ClientQuotas, to new: ClientQuotas) {
+        for entity in new.changedKeys(from: old) {
+            let rates = new[entity] ?? [:]
+            for key in ClientQuotaKey.allCases { self.set(rates[key.rawValue], of: key.rawValue, for: entity) }
         }
     }
 
@@ -97,6 +104,7 @@ package struct ClientQuotaLimits: Equatable, Sendable {
             default: return
             }
         }
+        guard rate != nil || self.rates[key] != nil else { return }
         self.rates[key, default: [:]][scope] = rate
         if self.rates[key]?.isEmpty == true { self.rates[key] = nil }
     }

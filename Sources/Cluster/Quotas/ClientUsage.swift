@@ -1,9 +1,12 @@
 package import ApusCore
+package import ClusterMetadata
 
 /// Measures the recent usage of clients on one broker and computes their throttle times.
 package struct ClientUsage: Sendable {
     /// The current quotas. Earlier usage is counted against them.
     package var limits = ClientQuotaLimits()
+    /// The quotas in the metadata that `limits` has followed so far.
+    private var followed = ClientQuotas()
     private let windows: QuotaWindows
     private var rates: [ClientQuotaLimits.Bucket: SampledRate] = [:]
     /// When unused rates are removed next.
@@ -15,6 +18,12 @@ package struct ClientUsage: Sendable {
 
     package init(windows: QuotaWindows) {
         self.windows = windows
+    }
+
+    /// Takes the quotas of new metadata, at the cost of those that have changed.
+    package mutating func follow(_ quotas: ClientQuotas) {
+        self.limits.update(from: self.followed, to: quotas)
+        self.followed = quotas
     }
 
     /// Records a Produce request of `size` bytes.

@@ -8,7 +8,7 @@ package import ClusterMetadata
 /// Kafka 4.3. A wait is never longer than one window.
 package struct ConnectionRates: Sendable {
     /// Limits in connections per second. A missing value means no limit.
-    package struct Limits: Hashable, Sendable {
+    package struct Limits: Equatable, Sendable {
         /// `max.connection.creation.rate`
         package var total: Double?
         /// `max.connection.creation.rate` by listener name.
@@ -16,7 +16,7 @@ package struct ConnectionRates: Sendable {
         /// The default of the quota `connection_creation_rate`.
         package var perAddress: Double?
         /// The quota `connection_creation_rate` by numeric address.
-        package var byAddress: [String: Double] = [:]
+        package var byAddress = PersistentDictionary<String, Double>()
 
         package init() {}
     }

@@ -2,44 +2,58 @@ package import ApusCore
 
 /// All ACLs, indexed by id as in the metadata log, and by resource and principal for decisions.
 ///
-/// Copies share their storage; the metadata image contains one. The cost of a decision depends on the number of
-/// different lengths of prefixed names and on the number of ACLs of a principal for a resource, but not on the total
-/// number of ACLs.
+/// Copies share their storage, also after a change; the metadata image contains one. The cost of a decision depends on
+/// the number of different lengths of prefixed names and on the number of ACLs of a principal for a resource, but not on
+/// the total number of ACLs.
 package struct AccessControlList: Sendable {
-    package private(set) var entries: [KafkaUUID: AccessControlEntry] = [:]
+    package private(set) var entries = PersistentDictionary<KafkaUUID, AccessControlEntry>()
     /// A new object after every change. Results derived from the list are valid while it is the same.
     package private(set) var stamp = Stamp()
-    private var resources: [ResourceKey: ResourceEntries] = [:]
+    private(set) var resources = PersistentDictionary<ResourceKey, ResourceEntries>()
+    /// The ids of the ACLs of each principal.
+    private(set) var holdings = PersistentDictionary<ExactText, PersistentDictionary<Grant, IDs>>()
+    /// The kinds of resource patterns that have or had ACLs.
+    private(set) var kinds: Set<PatternKind> = []
     /// The number of prefixed resources for each length of their names, by type.
-    private var prefixLengths: [ResourceType: [Int: Int]] = [:]
-    /// The ACLs of each principal, by resource type.
-    private var holdings: [HoldingKey: Set<KafkaUUID>] = [:]
+    private var prefixLengths: [ResourceType: PersistentDictionary<Int, Int>] = [:]
 
     package final class Stamp: Sendable {
         package init() {}
+    }
+
+    struct PatternKind: Hashable {
+        let type: ResourceType
+        let pattern: PatternType
     }
 
     struct ResourceKey: Hashable {
         let type: ResourceType
         let pattern: PatternType
         let name: ExactText
+
+        static func literal(_ type: ResourceType, _ name: String) -> ResourceKey {
+            ResourceKey(type: type, pattern: .literal, name: ExactText(name))
+        }
     }
 
-    struct HoldingKey: Hashable {
+    /// What an ACL allows or denies, on which type of resources.
+    struct Grant: Hashable {
         let type: ResourceType
-        let principal: ExactText
+        let operation: AccessOperation
+        let permission: AccessPermission
     }
 
-    /// The ACLs of a resource pattern.
-    struct ResourceEntries {
-        var byPrincipal: [ExactText: [Rule]] = [:]
-    }
+    typealias IDs = PersistentDictionary<KafkaUUID, Void>
+    /// The ACLs of a resource pattern, by principal and then by host.
+    typealias ResourceEntries = PersistentDictionary<ExactText, PersistentDictionary<ExactText, [Rule]>>
 
     /// The part of an ACL that depends on neither its resource nor its principal.
     struct Rule {
         let id: KafkaUUID
         let host: HostPattern
         let permission: AccessPermission
+        let operation: AccessOperation
+        /// With the operations that `operation` implies.
         let operations: OperationSet
     }
 
@@ -59,19 +73,13 @@ package struct AccessControlList: Sendable {
         self.remove(id)
         self.stamp = Stamp()
         self.entries[id] = entry
-        let principal = ExactText(entry.principal)
-        self.holdings[HoldingKey(type: entry.resourceType, principal: principal), default: []].insert(id)
-        let key = Self.key(of: entry)
-        if self.resources[key] == nil {
-            self.resources[key] = ResourceEntries()
-            if entry.patternType == .prefixed {
-                self.prefixLengths[entry.resourceType, default: [:]][entry.resourceName.utf8.count, default: 0] += 1
-            }
-        }
-        self.resources[key]?.byPrincipal[principal, default: []].append(
-            Rule(
-                id: id, host: HostPattern(entry.host), permission: entry.permission,
-                operations: OperationSet(coveredBy: entry.operation, entry.permission)))
+        let kind = PatternKind(type: entry.resourceType, pattern: entry.patternType)
+        if !self.kinds.contains(kind) { self.kinds.insert(kind) }
+        let rule = Rule(
+            id: id, host: HostPattern(entry.host), permission: entry.permission, operation: entry.operation,
+            operations: OperationSet(coveredBy: entry.operation, entry.permission))
+        self.changeHolding(of: entry) { $0[id] = () }
+        self.changeRules(of: entry) { $0.append(rule) }
     }
 
     /// Removes the ACL with this id. Returns nil if it does not exist.
@@ -79,23 +87,34 @@ package struct AccessControlList: Sendable {
     package mutating func remove(_ id: KafkaUUID) -> AccessControlEntry? {
         guard let entry = self.entries.removeValue(forKey: id) else { return nil }
         self.stamp = Stamp()
-        let principal = ExactText(entry.principal)
-        let holding = HoldingKey(type: entry.resourceType, principal: principal)
-        self.holdings[holding]?.remove(id)
-        if self.holdings[holding]?.isEmpty == true { self.holdings[holding] = nil }
-        let key = Self.key(of: entry)
-        self.resources[key]?.byPrincipal[principal]?.removeAll { $0.id == id }
-        if self.resources[key]?.byPrincipal[principal]?.isEmpty == true {
-            self.resources[key]?.byPrincipal[principal] = nil
-        }
-        guard self.resources[key]?.byPrincipal.isEmpty == true else { return entry }
-        self.resources[key] = nil
-        if entry.patternType == .prefixed {
-            let length = entry.resourceName.utf8.count
-            let count = self.prefixLengths[entry.resourceType]?[length] ?? 0
-            self.prefixLengths[entry.resourceType]?[length] = count > 1 ? count - 1 : nil
-        }
+        self.changeHolding(of: entry) { $0[id] = nil }
+        self.changeRules(of: entry) { rules in rules.removeAll { $0.id == id } }
         return entry
+    }
+
+    private mutating func changeHolding(of entry: AccessControlEntry, _ change: (inout IDs) -> Void) {
+        let grant = Grant(type: entry.resourceType, operation: entry.operation, permission: entry.permission)
+        self.holdings.updateNested(ExactText(entry.principal)) { $0.updateNested(grant, change) }
+    }
+
+    /// Changes the rules with the resource, principal and host of `entry`.
+    private mutating func changeRules(of entry: AccessControlEntry, _ change: (inout [Rule]) -> Void) {
+        let before = self.resources.count
+        self.resources.updateNested(Self.key(of: entry)) { principals in
+            principals.updateNested(ExactText(entry.principal)) { hosts in
+                hosts.update(ExactText(entry.host)) { stored in
+                    var rules = stored.take() ?? []
+                    change(&rules)
+                    if !rules.isEmpty { stored = rules }
+                }
+            }
+        }
+        let growth = self.resources.count - before
+        guard growth != 0, entry.patternType == .prefixed else { return }
+        self.prefixLengths[entry.resourceType, default: [:]].update(entry.resourceName.utf8.count) { stored in
+            let count = (stored ?? 0) + growth
+            stored = count == 0 ? nil : count
+        }
     }
 
     private static func key(of entry: AccessControlEntry) -> ResourceKey {
@@ -104,34 +123,54 @@ package struct AccessControlList: Sendable {
 
     // MARK: - Look-ups
 
-    /// Calls `body` with the ACLs of every pattern that matches a resource: its name, `*`, and prefixes of its name
-    /// from the shortest on.
+    /// Whether the list has an equal ACL.
+    package func contains(_ entry: AccessControlEntry) -> Bool {
+        let rules = self.resources[Self.key(of: entry)]?[ExactText(entry.principal)]?[ExactText(entry.host)] ?? []
+        return rules.contains { $0.operation == entry.operation && $0.permission == entry.permission }
+    }
+
+    /// Calls `body` with the ACLs of every pattern that matches a resource: its name, `*`, and prefixes of its name.
     func forEachPattern(covering type: ResourceType, _ name: String, _ body: (ResourceEntries) -> Void) {
         guard !self.resources.isEmpty else { return }
-        let exact = ResourceKey(type: type, pattern: .literal, name: ExactText(name))
-        if let entries = self.resources[exact] { body(entries) }
+        if let entries = self.resources[.literal(type, name)] { body(entries) }
         if name != AccessControlEntry.wildcard {
-            let wildcard = ExactText(AccessControlEntry.wildcard)
-            if let entries = self.resources[ResourceKey(type: type, pattern: .literal, name: wildcard)] {
-                body(entries)
-            }
+            if let entries = self.resources[.literal(type, AccessControlEntry.wildcard)] { body(entries) }
         }
-        guard let lengths = self.prefixLengths[type], !lengths.isEmpty else { return }
-        let bytes = name.utf8
-        for length in lengths.keys.sorted() where length <= bytes.count {
-            // A prefix that ends within a character does not match any name.
-            guard let prefix = String(bytes.prefix(length)) else { continue }
-            let key = ResourceKey(type: type, pattern: .prefixed, name: ExactText(prefix))
+        for key in self.prefixes(of: name, type) {
             if let entries = self.resources[key] { body(entries) }
         }
     }
 
-    /// The ACLs for resources of `type` and for the principal or all principals, in no particular order.
-    func entries(on type: ResourceType, for principal: Principal) -> [AccessControlEntry] {
-        var ids = self.holdings[HoldingKey(type: type, principal: ExactText(principal.description))] ?? []
-        ids.formUnion(
-            self.holdings[HoldingKey(type: type, principal: ExactText(AccessControlEntry.everyPrincipal))] ?? [])
-        return ids.compactMap { self.entries[$0] }
+    /// The prefixes of a name, including the name itself, that are as long as a prefixed pattern of this type. They are
+    /// in no particular order.
+    func prefixes(of name: String, _ type: ResourceType) -> [ResourceKey] {
+        guard let lengths = self.prefixLengths[type] else { return [] }
+        let bytes = name.utf8
+        var keys: [ResourceKey] = []
+        for (length, _) in lengths where length <= bytes.count {
+            // A prefix that ends within a character does not match any name.
+            guard let prefix = String(bytes.prefix(length)) else { continue }
+            keys.append(ResourceKey(type: type, pattern: .prefixed, name: ExactText(prefix)))
+        }
+        return keys
+    }
+
+    /// Whether one of the ACLs of a principal with this grant satisfies `condition`.
+    func hasEntry(of principal: ExactText, _ grant: Grant, where condition: (AccessControlEntry) -> Bool) -> Bool {
+        guard let ids = self.holdings[principal]?[grant] else { return false }
+        return ids.contains { self.entries[$0.key].map(condition) ?? false }
+    }
+}
+
+extension PersistentDictionary {
+    /// Changes the dictionary of `key` in place. Only dictionaries with entries are stored.
+    fileprivate mutating func updateNested<InnerKey, InnerValue>(_ key: Key, _ change: (inout Value) -> Void)
+    where Value == PersistentDictionary<InnerKey, InnerValue> {
+        self.update(key) { stored in
+            var inner = stored.take() ?? Value()
+            change(&inner)
+            if !inner.isEmpty { stored = inner }
+        }
     }
 }
 

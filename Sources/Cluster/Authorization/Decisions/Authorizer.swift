@@ -57,9 +57,18 @@ package struct Authorizer: Sendable {
         let everyone = ExactText(AccessControlEntry.everyPrincipal)
         list.forEachPattern(covering: type, type == .topic ? Self.topic(name) : name) { entries in
             found = true
-            for rule in entries.byPrincipal[principal] ?? [] where rule.host.matches(subject.host) { body(rule) }
-            guard principal != everyone else { return }
-            for rule in entries.byPrincipal[everyone] ?? [] where rule.host.matches(subject.host) { body(rule) }
+            Self.forEachRule(of: principal, from: subject.host, in: entries, body)
+            if principal != everyone { Self.forEachRule(of: everyone, from: subject.host, in: entries, body) }
+        }
+    }
+
+    private static func forEachRule(
+        of principal: ExactText, from host: HostAddress, in entries: AccessControlList.ResourceEntries,
+        _ body: (AccessControlList.Rule) -> Void
+    ) {
+        guard let hosts = entries[principal] else { return }
+        for (_, rules) in hosts {
+            for rule in rules where rule.host.matches(host) { body(rule) }
         }
     }
 
@@ -127,40 +136,36 @@ extension Authorizer {
     ) -> Bool {
         // Kafka checks a resource with this name first, which covers super users and permissive defaults.
         if self.operations(allowedTo: subject, on: type, "hardcode", in: list).allows(operation) { return true }
-        var allowed = PatternNames()
-        var denied = PatternNames()
-        for entry in list.entries(on: type, for: subject.principal) {
-            // Implied operations do not count here.
-            guard entry.operation == operation || entry.operation == .all,
-                HostPattern(entry.host).matches(subject.host)
-            else { continue }
-            switch entry.permission {
-            case .allow: allowed.insert(entry)
-            case .deny: denied.insert(entry)
-            default: break
+        let principals = [ExactText(subject.principal.description), ExactText(AccessControlEntry.everyPrincipal)]
+        // Implied operations do not count here.
+        let operations = [operation, .all]
+        func isDenied(_ pattern: AccessControlList.ResourceKey) -> Bool {
+            guard let entries = list.resources[pattern] else { return false }
+            var isFound = false
+            for principal in principals {
+                Self.forEachRule(of: principal, from: subject.host, in: entries) { rule in
+                    if rule.permission == .deny, operations.contains(rule.operation) { isFound = true }
+                }
             }
+            return isFound
         }
-        let wildcard = ExactText(AccessControlEntry.wildcard)
-        if denied.literal.contains(wildcard) { return false }
-        if allowed.literal.contains(wildcard) { return true }
-        return allowed.literal.contains { !denied.literal.contains($0) && !denied.hasPrefix(of: $0.text) }
-            || allowed.prefixed.contains { !denied.hasPrefix(of: $0.text) }
-    }
-
-    private struct PatternNames {
-        var literal: Set<ExactText> = []
-        var prefixed: Set<ExactText> = []
-
-        mutating func insert(_ entry: AccessControlEntry) {
+        func isEffective(_ entry: AccessControlEntry) -> Bool {
+            guard HostPattern(entry.host).matches(subject.host) else { return false }
+            let name = entry.resourceName
             switch entry.patternType {
-            case .literal: self.literal.insert(ExactText(entry.resourceName))
-            case .prefixed: self.prefixed.insert(ExactText(entry.resourceName))
-            default: break
+            case .literal where name == AccessControlEntry.wildcard: return true
+            case .literal: if isDenied(.literal(type, name)) { return false }
+            case .prefixed: break
+            default: return false
             }
+            return !list.prefixes(of: name, type).contains(where: isDenied)
         }
-
-        func hasPrefix(of name: String) -> Bool {
-            !self.prefixed.isEmpty && self.prefixed.contains { name.utf8.starts(with: $0.text.utf8) }
+        if isDenied(.literal(type, AccessControlEntry.wildcard)) { return false }
+        return principals.contains { principal in
+            operations.contains { operation in
+                list.hasEntry(
+                    of: principal, .init(type: type, operation: operation, permission: .allow), where: isEffective)
+            }
         }
     }
 }

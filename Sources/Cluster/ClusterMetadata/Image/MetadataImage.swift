@@ -3,9 +3,9 @@ package import Authorization
 
 /// The metadata of a cluster at one offset of the metadata log. Immutable after it was published.
 ///
-/// Copying is cheap. Only `apply(_:at:epoch:)` changes an image, on brokers and on the controller. Topics and configs
-/// share most of their storage with earlier copies, so an image can be published after each batch even with tens of
-/// thousands of partitions.
+/// Copying is cheap. Only `apply(_:at:epoch:)` changes an image, on brokers and on the controller. Everything that
+/// clients can create shares most of its storage with earlier copies, so an image can be published after each batch
+/// whatever its size is.
 package struct MetadataImage: Equatable, Sendable {
     /// The offset of the last applied record; -1 if there is none.
     package internal(set) var lastOffset: Offset = -1
@@ -15,14 +15,14 @@ package struct MetadataImage: Equatable, Sendable {
     package internal(set) var features: [String: Int16] = [:]
     package internal(set) var brokers: [NodeID: BrokerRegistration] = [:]
     package internal(set) var controllers: [NodeID: ControllerRegistration] = [:]
-    package internal(set) var topics = ShardedDictionary<TopicID, TopicImage>()
-    package internal(set) var topicIDs = ShardedDictionary<String, TopicID>()
+    package internal(set) var topics = PersistentDictionary<TopicID, TopicImage>()
+    package internal(set) var topicIDs = PersistentDictionary<String, TopicID>()
     /// The dynamic configs by resource. Resources without configs are omitted.
-    package internal(set) var configurations = ShardedDictionary<ConfigResource, [String: String]>()
-    package internal(set) var clientQuotas: [ClientQuotaEntity: [String: Double]] = [:]
-    package internal(set) var scramCredentials: [ScramCredential.Key: ScramCredential] = [:]
+    package internal(set) var configurations = PersistentDictionary<ConfigResource, [String: String]>()
+    package internal(set) var clientQuotas = ClientQuotas()
+    package internal(set) var scramCredentials = PersistentDictionary<ScramCredential.Key, ScramCredential>()
     package internal(set) var accessControl = AccessControlList()
-    package internal(set) var delegationTokens: [String: DelegationToken] = [:]
+    package internal(set) var delegationTokens = PersistentDictionary<String, DelegationToken>()
     /// The first producer id that was not allocated; nil if none was allocated.
     package internal(set) var nextProducerID: ProducerID?
 

@@ -9,20 +9,12 @@ extension MetadataDelta {
         self.changedBrokers = Self.differences(old.brokers, new.brokers)
         self.changedControllers = Self.differences(old.controllers, new.controllers)
         self.changedFeatures = Self.differences(old.features, new.features)
-        self.changedClientQuotas = Self.differences(old.clientQuotas, new.clientQuotas)
-        self.changedScramUsers = Set(
-            Self.differences(old.scramCredentials, new.scramCredentials).map(\.user))
+        self.changedClientQuotas = Set(new.clientQuotas.changedKeys(from: old.clientQuotas))
+        self.changedScramUsers = Set(new.scramCredentials.changedKeys(from: old.scramCredentials).map(\.user))
         self.hasChangedAccessControl = old.accessControl != new.accessControl
         self.hasChangedDelegationTokens = old.delegationTokens != new.delegationTokens
         self.hasChangedProducerIDs = old.nextProducerID != new.nextProducerID
-        var resources: Set<ConfigResource> = []
-        old.configurations.forEach { resource, configuration in
-            if new.configurations[resource] != configuration { resources.insert(resource) }
-        }
-        new.configurations.forEach { resource, configuration in
-            if old.configurations[resource] != configuration { resources.insert(resource) }
-        }
-        self.changedConfigurations = resources
+        self.changedConfigurations = Set(new.configurations.changedKeys(from: old.configurations))
     }
 
     private mutating func compareTopics(_ old: MetadataImage, _ new: MetadataImage) {

@@ -1,3 +1,8 @@
+package import ApusCore
+
+/// The quotas of each entity, by key.
+package typealias ClientQuotas = PersistentDictionary<ClientQuotaEntity, [String: Double]>
+
 /// The entity of a client quota: parts such as (`user`, name) and (`client-id`, name), sorted by type.
 package struct ClientQuotaEntity: Hashable, Sendable, Comparable, CustomStringConvertible {
     package var parts: [Part]

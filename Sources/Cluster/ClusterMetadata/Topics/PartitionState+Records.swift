@@ -56,7 +56,10 @@ extension PartitionState {
     /// The value in a change record that does not change the recovery state.
     package static let recoveryStateUnchanged: Int8 = -1
 
-    var hasEligibleLeaderState: Bool { !self.eligibleLeaders.isEmpty || !self.lastKnownEligibleLeaders.isEmpty }
+    /// Whether the partition has an ELR or a last known ELR.
+    package var hasEligibleLeaderState: Bool {
+        !self.eligibleLeaders.isEmpty || !self.lastKnownEligibleLeaders.isEmpty
+    }
 
     /// Clears the ELR, like a change record.
     mutating func clearEligibleLeaders() {

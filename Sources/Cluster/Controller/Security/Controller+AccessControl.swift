@@ -17,12 +17,11 @@ extension Controller {
             response.results = entries.map { _ in Self.creation(ControllerError(.unknownServerError)) }
             return CommandResult(records: [], response: response)
         }
-        var known = Set(self.image.accessControl.entries.values)
         var draft = self.draft(at: context.appendOffset)
         for entry in entries {
             let problem = Self.problem(with: entry)
             response.results.append(Self.creation(problem))
-            guard problem == nil, known.insert(entry).inserted else { continue }
+            guard problem == nil, !draft.image.accessControl.contains(entry) else { continue }
             guard draft.records.count < RecordDraft.userRecordsMax else {
                 let tooMany = ControllerError(
                     .policyViolation, "Unable to perform excessively large batch operation.")
@@ -38,7 +37,7 @@ extension Controller {
     /// The maximum number of ACLs in the response to DeleteAcls. Each filter returns all ACLs that it matches, even if
     /// others match them too. An ACL counts once more for every 512 bytes.
     private static let matchesMax = 50_000
-    /// The maximum number of different filters times the number of ACLs.
+    /// The maximum number of ACLs that the different filters of a request examine.
     private static let comparisonsMax = 20_000_000
 
     /// DeleteAcls, key 31, versions 1-3: deletes the ACLs that match the filters.
@@ -50,17 +49,23 @@ extension Controller {
     ) -> CommandResult<MetadataRecord, DeleteAclsResponse> {
         var response = DeleteAclsResponse()
         var removed: Set<KafkaUUID> = []
-        let entries = self.image.accessControl.entries.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
         // Equal filters have the same result.
         var results: [AccessControlFilter: DeleteAclsResponse.DeleteAclsFilterResult] = [:]
-        var matchCount = 0
+        var (matchCount, comparisons) = (0, 0)
         for filter in request.filters.map(AccessControlFilter.init) {
-            let result = results[filter] ?? Self.remove(entries.filter { filter.matches($0.value) }, from: &removed)
-            results[filter] = result
+            let result: DeleteAclsResponse.DeleteAclsFilterResult
+            if let known = results[filter] {
+                result = known
+            } else {
+                let search = self.image.accessControl.search(filter)
+                comparisons += search.cost
+                result = Self.remove(search.matches, from: &removed)
+                results[filter] = result
+            }
             for acl in result.matchingAcls {
                 matchCount += 1 + (acl.resourceName.utf8.count + acl.principal.utf8.count + acl.host.utf8.count) / 512
             }
-            guard matchCount <= Self.matchesMax, results.count * entries.count <= Self.comparisonsMax else {
+            guard matchCount <= Self.matchesMax, comparisons <= Self.comparisonsMax else {
                 let tooMany = Self.refusal(
                     matchCount > Self.matchesMax
                         ? "The filters match more than \(Self.matchesMax) acls in total."
@@ -91,7 +96,7 @@ extension Controller {
         removed.formUnion(added)
         var result = DeleteAclsResponse.DeleteAclsFilterResult()
         result.errorMessage = nil
-        result.matchingAcls = matching.map { .init($0.value) }
+        result.matchingAcls = matching.map(\.value).sorted().map { .init($0) }
         return result
     }
 

@@ -105,10 +105,16 @@ extension Controller {
     /// Removes expired tokens.
     ///
     /// - Returns: false if there are more than one tick can remove.
-    func removeExpiredTokens(_ draft: inout RecordDraft, time: Timestamp) -> Bool {
-        let expired = self.image.delegationTokens.filter { $0.value.isExpired(at: time) }.keys.sorted()
-        for id in expired.prefix(Self.electionsMax) { draft.removeDelegationToken(id) }
-        return expired.count <= Self.electionsMax
+    mutating func removeExpiredTokens(_ draft: inout RecordDraft, time: Timestamp) -> Bool {
+        let tokens = self.image.delegationTokens
+        if self.expiredTokens.isEmpty {
+            self.expiredTokens = tokens.filter { $0.value.isExpired(at: time) }.map(\.key).sorted(by: >)
+        }
+        while draft.records.count < Self.electionsMax, let id = self.expiredTokens.popLast() {
+            // A client may have removed the token since the sweep began, or the clock may have been set back.
+            if tokens[id]?.isExpired(at: time) == true { draft.removeDelegationToken(id) }
+        }
+        return self.expiredTokens.isEmpty
     }
 
     // MARK: - Parts
@@ -138,11 +144,8 @@ extension Controller {
         guard request.renewers.count <= Self.renewersMax, renewerBytes <= Self.renewerBytesMax,
             owner == requester || owner.name.utf8.count <= Self.ownerBytesMax
         else { throw ControllerError(.policyViolation) }
-        let tokens = self.image.delegationTokens
-        guard tokens.count >= Self.tokensMax else { return }
-        let (owner, requester) = (owner.description, requester.description)
-        guard tokens.values.count(where: { $0.owner == owner }) < Self.tokensMax,
-            tokens.values.count(where: { $0.requester == requester }) < Self.tokensMax
+        guard self.tokenCounts.byOwner[owner.description, default: 0] < Self.tokensMax,
+            self.tokenCounts.byRequester[requester.description, default: 0] < Self.tokensMax
         else { throw ControllerError(.policyViolation) }
     }
 

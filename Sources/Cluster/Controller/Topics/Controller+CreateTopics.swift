@@ -71,7 +71,7 @@ extension Controller {
 
     private mutating func create(
         _ topic: CreateTopicsRequest.CreatableTopic, in draft: inout RecordDraft,
-        collisions: inout [String: Set<String>], charge: inout PartitionChangeUsage.Charge,
+        collisions: inout PersistentDictionary<String, Set<String>>, charge: inout PartitionChangeUsage.Charge,
         configurations: inout NewTopicConfigurations, context: ControllerContext
     ) throws(ControllerError) -> CreateTopicsResponse.CreatableTopicResult {
         try self.checkNewName(topic.name, in: draft.image, collisions: collisions)
@@ -91,7 +91,7 @@ extension Controller {
             draft.append(.partition(state.record(topic: id, partition: PartitionIndex(Int32(index)))))
         }
         if TopicName.hasCollisionCharacter(topic.name) {
-            collisions[TopicName.collisionKey(topic.name), default: []].insert(topic.name)
+            collisions.update(TopicName.collisionKey(topic.name)) { $0 = ($0 ?? []).union([topic.name]) }
         }
         var result = CreateTopicsResponse.CreatableTopicResult()
         result.name = topic.name
@@ -109,7 +109,7 @@ extension Controller {
     }
 
     private func checkNewName(
-        _ name: String, in image: MetadataImage, collisions: [String: Set<String>]
+        _ name: String, in image: MetadataImage, collisions: PersistentDictionary<String, Set<String>>
     ) throws(ControllerError) {
         guard name != TopicName.clusterMetadata else {
             throw ControllerError(.topicAuthorizationFailed, "Authorization failed.")

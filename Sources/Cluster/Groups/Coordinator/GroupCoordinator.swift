@@ -240,7 +240,9 @@ extension GroupCoordinator {
         hasChangedTopics: Bool = true
     ) {
         self.environment.topics.update(image, hasNewTopics: hasNewTopics, hasChangedTopics: hasChangedTopics)
-        self.cleanup.forget(deletedTopics.values, before: self.endOffset)
+        // The deletion visits all groups, which is not needed for topics that never had offsets here.
+        let committed = deletedTopics.values.filter { self.topics.number(of: $0) != nil }
+        self.cleanup.forget(committed, before: self.endOffset)
     }
 }
 

@@ -62,7 +62,12 @@ extension GroupCoordinator {
         let renewed = entry.offsets.pendingPartitions { topic, offset in
             !self.isOfDeletedTopic(offset, round.deletedTopics[self.topics[topic]])
         }
-        for (topic, offsets) in entry.offsets.sortedTopics {
+        let visitsAll = round.expires || round.visitsAllTopics || entry.offsets.count <= round.deletedTopics.count
+        let visited =
+            visitsAll
+            ? entry.offsets.sortedTopics
+            : entry.offsets.sortedTopics(among: round.deletedTopics.keys.compactMap(self.topics.number(of:)))
+        for (topic, offsets) in visited {
             let name = self.topics[topic]
             let deletion = round.deletedTopics[name]
             let mayExpire = expiry != .never && !entry.group.isSubscribed(to: name)

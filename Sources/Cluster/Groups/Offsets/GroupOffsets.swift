@@ -61,6 +61,11 @@ struct GroupOffsets: Equatable, Sendable {
         self.topics.map { (topic: $0.key, offsets: $0.value) }.sorted { $0.topic < $1.topic }
     }
 
+    /// Those of `numbers` that have committed offsets, in ascending order.
+    func sortedTopics(among numbers: [TopicNames.Number]) -> [(topic: TopicNames.Number, offsets: PartitionOffsets)] {
+        numbers.sorted().compactMap { number in self.topics[number].map { (topic: number, offsets: $0) } }
+    }
+
     /// The partitions with pending offsets, in ascending order.
     var sortedPendingPartitions: [Partition] { self.producers.keys.sorted() }
 

@@ -43,21 +43,21 @@ struct DescribeScramCredentialsHandler: Sendable {
         var response = DescribeUserScramCredentialsResponse()
         response.errorMessage = nil
         let asked = (message.users ?? []).map { ExactText($0.name) }
-        let all = Set(credentials.keys.map { ExactText($0.user) })
         // Both null and an empty list request all users.
-        let names = asked.isEmpty ? all : Set(asked)
+        let names = Set(asked.isEmpty ? credentials.keys.map { ExactText($0.user) } : asked)
         let repeated = Set(Dictionary(grouping: asked) { $0 }.filter { $0.value.count > 1 }.keys)
         response.results = names.sorted().map { name in
-            Self.describe(name.text, credentials, isKnown: all.contains(name), isRepeated: repeated.contains(name))
+            Self.describe(name.text, credentials, isRepeated: repeated.contains(name))
         }
         request.respond(response)
     }
 
     private static func describe(
-        _ name: String, _ credentials: [ScramCredential.Key: ScramCredential], isKnown: Bool, isRepeated: Bool
+        _ name: String, _ credentials: PersistentDictionary<ScramCredential.Key, ScramCredential>, isRepeated: Bool
     ) -> DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult {
         var result = DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult()
         result.user = name
+        let isKnown = ScramCredential.mechanisms.contains { credentials[.init(user: name, mechanism: $0)] != nil }
         if isRepeated {
             result.errorCode = .duplicateResource
             result.errorMessage =

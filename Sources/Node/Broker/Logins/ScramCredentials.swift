@@ -14,10 +14,12 @@ import Telemetry
 package final class ScramCredentials: Sendable {
     /// The credentials on the disk of a node at startup.
     package struct Stored: Sendable {
-        package var credentials: [ScramCredential.Key: ScramCredential]
+        package var credentials: PersistentDictionary<ScramCredential.Key, ScramCredential>
         package var endOffset: Offset
 
-        package init(credentials: [ScramCredential.Key: ScramCredential] = [:], endOffset: Offset = 0) {
+        package init(
+            credentials: PersistentDictionary<ScramCredential.Key, ScramCredential> = [:], endOffset: Offset = 0
+        ) {
             self.credentials = credentials
             self.endOffset = endOffset
         }

@@ -18,17 +18,20 @@ final class ConnectionLimits: Sendable {
     private let log: Logger
     /// The newest settings in the metadata.
     private let demand = Mutex(Demand())
+    private let quotas = Mutex(AddressQuotas())
 
     /// The settings for connections in the metadata.
     private struct Demand: Equatable {
         var dynamicBroker: [String: String] = [:]
         var dynamicDefault: [String: String] = [:]
-        /// The quotas of addresses in connections per second.
+        /// The quotas of numeric addresses in connections per second.
+        var numericAddresses = PersistentDictionary<String, Double>()
+        /// The default quota of addresses, and those of host names.
         var addresses: [ClientQuotaEntity: Double] = [:]
 
         init() {}
 
-        init(_ image: MetadataImage, of node: NodeID) {
+        init(_ image: MetadataImage, of node: NodeID, quotas: inout AddressQuotas) {
             func limits(_ resource: ConfigResource) -> [String: String] {
                 image.configuration(of: resource).filter {
                     BrokerConfigValidator.key($0.key)?.name.hasPrefix("max.connection") == true
@@ -36,9 +39,9 @@ final class ConnectionLimits: Sendable {
             }
             self.dynamicBroker = limits(.broker(node))
             self.dynamicDefault = limits(.defaultBroker)
-            for (entity, quotas) in image.clientQuotas where entity.isAddress {
-                self.addresses[entity] = quotas[ClientQuotaEntity.connectionRateKey]
-            }
+            quotas.update(to: image.clientQuotas)
+            self.numericAddresses = quotas.numeric
+            self.addresses = quotas.others
         }
     }
 
@@ -52,13 +55,13 @@ final class ConnectionLimits: Sendable {
 
     /// Whether `delta` may contain changes of connection limits.
     func isAffected(by delta: MetadataDelta) -> Bool {
-        !delta.changedClientQuotas.isEmpty || delta.changedConfigurations.contains(.defaultBroker)
+        delta.changedClientQuotas.contains(where: \.isAddress) || delta.changedConfigurations.contains(.defaultBroker)
             || delta.changedConfigurations.contains(.broker(self.configuration.nodeID))
     }
 
     /// Applies the settings in `image` on one of `threads`, because host names must be resolved. Called on `loop`.
     func follow(_ image: MetadataImage, on loop: EventLoop, threads: RemoteCallThreads) {
-        let demand = Demand(image, of: self.configuration.nodeID)
+        let demand = self.quotas.withLock { Demand(image, of: self.configuration.nodeID, quotas: &$0) }
         let isNew = self.demand.withLock { newest in
             defer { newest = demand }
             return newest != demand
@@ -79,6 +82,7 @@ final class ConnectionLimits: Sendable {
             let configuration = try BrokerConfiguration(layers)
             var broker = try ConnectionBudget.Limits(configuration, controllers: false)
             var controller = try ConnectionBudget.Limits(configuration, controllers: true)
+            broker.rates.byAddress = demand.numericAddresses
             self.add(demand.addresses, to: &broker.rates)
             (controller.rates.perAddress, controller.rates.byAddress) = (
                 broker.rates.perAddress, broker.rates.byAddress

@@ -31,7 +31,7 @@ struct DescribeClientQuotasHandler: Sendable {
     }
 
     static func answer(
-        to request: DescribeClientQuotasRequest, from quotas: [ClientQuotaEntity: [String: Double]]
+        to request: DescribeClientQuotasRequest, from quotas: ClientQuotas
     ) -> DescribeClientQuotasResponse {
         var response = DescribeClientQuotasResponse()
         response.errorMessage = nil
@@ -41,6 +41,12 @@ struct DescribeClientQuotasHandler: Sendable {
             response.errorCode = error.code
             response.errorMessage = error.message
             response.entries = nil
+            return response
+        }
+        if request.strict, request.components.allSatisfy({ $0.matchType != Self.any }) {
+            // The filter names one entity. Kafka's tools send it before each change.
+            let entity = ClientQuotaEntity(request.components.map { .init(type: $0.entityType, name: $0.match) })
+            response.entries = quotas[entity].map { [Self.entry(entity, $0)] } ?? []
             return response
         }
         let chosen = quotas.filter { entity, _ in

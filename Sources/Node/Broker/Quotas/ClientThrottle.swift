@@ -25,10 +25,11 @@ package final class ClientThrottle: Sendable {
     var whereNeeded: ClientThrottle? { self.hasQuotas.load(ordering: .relaxed) ? self : nil }
 
     /// The quotas in the metadata have changed.
-    func apply(_ quotas: [ClientQuotaEntity: [String: Double]]) {
-        let limits = ClientQuotaLimits(quotas)
-        self.usage.withLock { $0.limits = limits }
-        self.hasQuotas.store(!limits.isEmpty, ordering: .relaxed)
+    func apply(_ quotas: ClientQuotas) {
+        self.usage.withLock { usage in
+            usage.follow(quotas)
+            self.hasQuotas.store(!usage.limits.isEmpty, ordering: .relaxed)
+        }
     }
 
     /// Whether requests of an API count towards the request quota. The excluded APIs are needed to authenticate and to

@@ -17,10 +17,9 @@ package final class DelegationTokens: Sendable {
     private let state = Mutex(State())
 
     private struct State {
-        /// The ids of known tokens by HMAC.
+        /// The ids of the tokens in `indexed` by HMAC.
         var ids: [[UInt8]: String] = [:]
-        /// The values of `ids`.
-        var known: Set<String> = []
+        var indexed = PersistentDictionary<String, DelegationToken>()
         var credentials: [CredentialKey: TokenCredential] = [:]
     }
 
@@ -40,15 +39,12 @@ package final class DelegationTokens: Sendable {
     func hmac(of id: String) -> [UInt8] { self.key.hmac(of: id) }
 
     /// The id of the token with this HMAC; nil if there is none among `tokens`.
-    func id(of hmac: [UInt8], among tokens: [String: DelegationToken]) -> String? {
+    func id(of hmac: [UInt8], among tokens: PersistentDictionary<String, DelegationToken>) -> String? {
         self.state.withLock { state in
-            if let id = state.ids[hmac] { return tokens[id] == nil ? nil : id }
-            // Tokens are added here when one of them is used for the first time.
-            if state.known.count > 2 * tokens.count {
-                state.ids = state.ids.filter { tokens[$0.value] != nil }
-                state.known = Set(state.ids.values)
+            for id in tokens.changedKeys(from: state.indexed) {
+                state.ids[self.hmac(of: id)] = tokens[id] == nil ? nil : id
             }
-            for id in tokens.keys where state.known.insert(id).inserted { state.ids[self.hmac(of: id)] = id }
+            state.indexed = tokens
             return state.ids[hmac]
         }
     }

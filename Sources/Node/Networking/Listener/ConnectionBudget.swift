@@ -12,7 +12,7 @@ import Synchronization
 /// It also limits the rate of new connections (`max.connection.creation.rate` and the quotas of addresses): see
 /// `ConnectionRates`.
 package final class ConnectionBudget: Sendable {
-    package struct Limits: Hashable, Sendable {
+    package struct Limits: Equatable, Sendable {
         package var total = Int.max
         /// The limits by listener name.
         package var byListener: [String: Int] = [:]

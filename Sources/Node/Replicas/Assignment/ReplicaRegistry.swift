@@ -7,6 +7,7 @@ package final class ReplicaRegistry: Sendable {
     private struct Index {
         var byID: [TopicIDPartition: Partition] = [:]
         var byName: [TopicPartition: Partition] = [:]
+        var byTopic: [TopicID: Set<PartitionIndex>] = [:]
         /// All replicas in order; created on demand.
         var inOrder: [Partition]?
         var changes = 0
@@ -41,6 +42,17 @@ package final class ReplicaRegistry: Sendable {
         return sorted
     }
 
+    /// The replicas of some topics, in the same order as in `all`.
+    package func partitions(of topics: some Sequence<TopicID>) -> [Partition] {
+        let topics = Array(topics)
+        let partitions = self.index.withLock { index in
+            topics.flatMap { topic in
+                index.byTopic[topic, default: []].compactMap { index.byID[.init(topicID: topic, partition: $0)] }
+            }
+        }
+        return partitions.sorted { ($0.topicPartition, $0.id) < ($1.topicPartition, $1.id) }
+    }
+
     /// The number of added and removed replicas.
     package var changes: Int { self.index.withLock { $0.changes } }
 
@@ -48,6 +60,7 @@ package final class ReplicaRegistry: Sendable {
         self.index.withLock { index in
             index.byID[partition.id] = partition
             index.byName[partition.topicPartition] = partition
+            index.byTopic[partition.id.topicID, default: []].insert(partition.id.partition)
             index.changed()
         }
     }
@@ -70,6 +83,8 @@ package final class ReplicaRegistry: Sendable {
         self.flushIntervals.withLock { $0[partition.id] = nil }
         self.index.withLock { index in
             index.byID[partition.id] = nil
+            index.byTopic[partition.id.topicID]?.remove(partition.id.partition)
+            if index.byTopic[partition.id.topicID]?.isEmpty == true { index.byTopic[partition.id.topicID] = nil }
             index.changed()
             // A new topic with the same name may have replaced the entry.
             if index.byName[partition.topicPartition] === partition { index.byName[partition.topicPartition] = nil }
