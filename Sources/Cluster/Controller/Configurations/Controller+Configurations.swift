@@ -13,7 +13,8 @@ extension Controller {
     ) -> CommandResult<MetadataRecord, IncrementalAlterConfigsResponse> {
         var response = IncrementalAlterConfigsResponse()
         var draft = self.draft(at: context.appendOffset)
-        var seen: Set<ConfigResource> = []
+        let repeated = Self.repeated(
+            request.resources.map { ConfigResource(kind: .init(rawValue: $0.resourceType), name: $0.resourceName) })
         for target in request.resources {
             let resource = ConfigResource(kind: .init(rawValue: target.resourceType), name: target.resourceName)
             var answer = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
@@ -21,8 +22,9 @@ extension Controller {
             answer.resourceName = target.resourceName
             answer.errorMessage = nil
             do throws(ControllerError) {
-                guard seen.insert(resource).inserted else { throw Self.duplicateResource }
-                try self.checkExists(resource, in: draft.image)
+                try Self.check(resource, isRepeated: repeated.contains(resource))
+                // As in Kafka, a broker is checked before its configs, and a topic after them.
+                if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
                 let current = draft.image.configuration(of: resource)
                 let changes = try self.changes(target.configs, of: resource, current: current)
                 try self.write(changes, to: resource, current: current, in: &draft)
@@ -43,7 +45,8 @@ extension Controller {
     ) -> CommandResult<MetadataRecord, AlterConfigsResponse> {
         var response = AlterConfigsResponse()
         var draft = self.draft(at: context.appendOffset)
-        var seen: Set<ConfigResource> = []
+        let repeated = Self.repeated(
+            request.resources.map { ConfigResource(kind: .init(rawValue: $0.resourceType), name: $0.resourceName) })
         for target in request.resources {
             let resource = ConfigResource(kind: .init(rawValue: target.resourceType), name: target.resourceName)
             var answer = AlterConfigsResponse.AlterConfigsResourceResponse()
@@ -51,10 +54,14 @@ extension Controller {
             answer.resourceName = target.resourceName
             answer.errorMessage = nil
             do throws(ControllerError) {
-                guard seen.insert(resource).inserted else { throw Self.duplicateResource }
-                try self.checkExists(resource, in: draft.image)
+                try Self.check(resource, isRepeated: repeated.contains(resource))
+                // As in Kafka, a broker is checked before its configs, and a topic after them.
+                if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
                 let current = draft.image.configuration(of: resource)
                 try Self.checkDistinct(target.configs.map(\.name))
+                if let config = target.configs.first(where: { $0.value == nil }) {
+                    throw ControllerError(.invalidRequest, "Null value not supported for : \(config.name)")
+                }
                 var changes = target.configs.map { ConfigurationChange(key: $0.name, value: $0.value) }
                 let kept = Set(target.configs.map(\.name))
                 changes += current.keys.sorted().filter { !kept.contains($0) }.map { .init(key: $0, value: nil) }
@@ -70,8 +77,23 @@ extension Controller {
         return self.finish(draft, response, now: context.now)
     }
 
-    private static var duplicateResource: ControllerError {
-        ControllerError(.invalidRequest, "Each resource must appear at most once.")
+    private static func repeated(_ resources: [ConfigResource]) -> Set<ConfigResource> {
+        var seen: Set<ConfigResource> = []
+        return Set(resources.filter { !seen.insert($0).inserted })
+    }
+
+    /// No entry of a repeated resource is applied, because a client could not tell which of them failed.
+    private static func check(_ resource: ConfigResource, isRepeated: Bool) throws(ControllerError) {
+        if isRepeated { throw ControllerError(.invalidRequest, "Each resource must appear at most once.") }
+        guard [.topic, .broker, .group].contains(resource.kind) else {
+            throw ControllerError(.invalidRequest, "Configs of this resource type are not supported.")
+        }
+    }
+
+    private static func checkName(of resource: ConfigResource) throws(ControllerError) {
+        guard resource.kind == .topic, !TopicName.isValid(resource.name) else { return }
+        if resource.name.isEmpty { throw ControllerError(.invalidRequest, "A topic resource needs a name.") }
+        throw ControllerError(.invalidTopicException, "The name of the topic is not valid.")
     }
 
     /// Only the last value of a key would be validated.
@@ -100,13 +122,13 @@ extension Controller {
         current: [String: String]
     ) throws(ControllerError) -> [ConfigurationChange] {
         try Self.checkDistinct(configs.map(\.name))
+        if let config = configs.first(where: { $0.configOperation != Operation.delete.rawValue && $0.value == nil }) {
+            throw ControllerError(.invalidRequest, "Null value not supported for : \(config.name)")
+        }
         var changes: [ConfigurationChange] = []
         for config in configs {
             guard let operation = Operation(rawValue: config.configOperation) else {
                 throw ControllerError(.invalidRequest, "Unknown operation type \(config.configOperation)")
-            }
-            guard operation == .delete || config.value != nil else {
-                throw ControllerError(.invalidRequest, "Null value not supported for : \(config.name)")
             }
             switch operation {
             case .set: changes.append(.init(key: config.name, value: config.value))
@@ -130,10 +152,16 @@ extension Controller {
         }
         let before = current[config.name] ?? self.rules.defaultValue(of: config.name, kind: resource.kind) ?? ""
         var parts = before.split(separator: ",").map(String.init)
-        let given = (config.value ?? "").split(separator: ",").map(String.init)
+        // As with Java's `split`, only empty elements at the end are dropped. The others make the list invalid.
+        var given = (config.value ?? "").split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        while given.last?.isEmpty == true, config.value?.isEmpty == false { given.removeLast() }
         if operation == .subtract {
-            let removed = Set(given)
-            parts.removeAll(where: removed.contains)
+            // Each element removes one occurrence.
+            var counts = Dictionary(given.map { ($0, 1) }, uniquingKeysWith: +)
+            parts = parts.filter { part in
+                counts[part, default: 0] -= 1
+                return counts[part, default: 0] < 0
+            }
         } else {
             var known = Set(parts)
             parts += given.filter { known.insert($0).inserted }
@@ -145,10 +173,10 @@ extension Controller {
         _ changes: [ConfigurationChange], to resource: ConfigResource, current: [String: String],
         in draft: inout RecordDraft
     ) throws(ControllerError) {
+        try Self.checkName(of: resource)
         var configuration = current
         var records: [ConfigRecord] = []
         for change in changes {
-            try Self.checkAllowed(change, of: resource, in: draft.image)
             configuration[change.key] = change.value
             // Write a broker config even if the value is unchanged, because the broker may have to reload a file.
             guard change.value != current[change.key] || resource.kind == .broker else { continue }
@@ -161,6 +189,8 @@ extension Controller {
         }
         if let tooLong = Self.valueTooLong(configuration) { throw tooLong }
         if let problem = self.rules.problem(in: configuration, previous: current, of: resource) { throw problem }
+        for change in changes { try Self.checkAllowed(change, of: resource, in: draft.image) }
+        if resource.kind == .topic { try self.checkExists(resource, in: draft.image) }
         guard draft.records.count + records.count <= RecordDraft.userRecordsMax else {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")
         }

@@ -14,9 +14,9 @@ extension Controller {
         _ request: ElectLeadersRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, ElectLeadersResponse> {
         var response = ElectLeadersResponse()
+        if request.topicPartitions?.isEmpty == true { return CommandResult(records: [], response: response) }
         guard let election = ElectionKind(rawValue: context.apiVersion == 0 ? 0 : request.electionType) else {
-            response.errorCode = .invalidRequest
-            return CommandResult(records: [], response: response)
+            return CommandResult(records: [], response: Self.refusal(ofUnknownElection: request))
         }
         var draft = self.draft(at: context.appendOffset)
         var explanations = ErrorExplanations()
@@ -44,6 +44,23 @@ extension Controller {
             response.replicaElectionResults.append(result)
         }
         return self.finish(draft, response, now: context.now, isAtomic: false)
+    }
+
+    private static func refusal(ofUnknownElection request: ElectLeadersRequest) -> ElectLeadersResponse {
+        var response = ElectLeadersResponse()
+        response.errorCode = .invalidRequest
+        response.replicaElectionResults = (request.topicPartitions ?? []).map { topic in
+            var result = ElectLeadersResponse.ReplicaElectionResult()
+            result.topic = topic.topic
+            result.partitionResult = topic.partitions.map { partition in
+                var answer = ElectLeadersResponse.PartitionResult()
+                answer.partitionId = partition
+                answer.errorCode = .invalidRequest
+                return answer
+            }
+            return result
+        }
+        return response
     }
 
     private enum ElectionKind: Int8 {

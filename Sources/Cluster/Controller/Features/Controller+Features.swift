@@ -63,6 +63,9 @@ extension Controller {
         }
         guard level >= 0 else { throw refuse("A feature version cannot be less than 0.") }
         if let reason = self.reasonNotSupported(name, level: level) { throw refuse(reason) }
+        guard self.configuration.supportedFeatures[name] != nil || draft.image.features[name] != nil else {
+            throw refuse("There is no such feature.")
+        }
         let current = draft.image.features[name] ?? 0
         if level < current, type == .upgrade {
             throw refuse(

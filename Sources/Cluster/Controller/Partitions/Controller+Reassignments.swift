@@ -14,6 +14,7 @@ extension Controller {
     ) -> CommandResult<MetadataRecord, AlterPartitionReassignmentsResponse> {
         var response = AlterPartitionReassignmentsResponse()
         response.errorMessage = nil
+        if request.topics.isEmpty { return CommandResult(records: [], response: response) }
         response.allowReplicationFactorChange = request.allowReplicationFactorChange
         let count = request.topics.reduce(0) { $0 + $1.partitions.count }
         guard count <= RecordDraft.userRecordsMax else {

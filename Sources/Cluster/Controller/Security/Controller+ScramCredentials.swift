@@ -25,16 +25,12 @@ extension Controller {
         for upsertion in request.upsertions { counts[ExactText(upsertion.name), default: 0] += 1 }
         var answered: Set<ExactText> = []
         var response = AlterUserScramCredentialsResponse()
-        func answer(_ user: String, _ body: () throws(ControllerError) -> Void) {
+        func answer(_ user: String, _ body: () throws(ControllerError) -> MetadataRecord) {
             guard answered.insert(ExactText(user)).inserted else { return }
             var result = AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult()
             result.user = user
             result.errorMessage = nil
             do throws(ControllerError) {
-                guard counts[ExactText(user)] == 1 else {
-                    throw ControllerError(
-                        .duplicateResource, "A user credential cannot be altered twice in the same request")
-                }
                 guard draft.records.count < RecordDraft.userRecordsMax else {
                     throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")
                 }
@@ -42,7 +38,12 @@ extension Controller {
                     throw ControllerError(
                         .unsupportedVersion, "The current metadata.version does not support SCRAM")
                 }
-                try body()
+                let record = try body()
+                guard counts[ExactText(user)] == 1 else {
+                    throw ControllerError(
+                        .duplicateResource, "A user credential cannot be altered twice in the same request")
+                }
+                draft.append(record)
             } catch {
                 result.errorCode = error.code
                 result.errorMessage = error.message
@@ -50,12 +51,12 @@ extension Controller {
             response.results.append(result)
         }
         for deletion in request.deletions {
-            answer(deletion.name) { () throws(ControllerError) in draft.append(try self.removal(deletion)) }
+            answer(deletion.name) { () throws(ControllerError) -> MetadataRecord in try self.removal(deletion) }
         }
         for upsertion in request.upsertions {
-            answer(upsertion.name) { () throws(ControllerError) in
+            answer(upsertion.name) { () throws(ControllerError) -> MetadataRecord in
                 try Self.check(upsertion)
-                draft.append(Self.record(upsertion, keys(upsertion)))
+                return Self.record(upsertion, keys(upsertion))
             }
         }
         return self.finish(draft, response, now: context.now)
@@ -96,6 +97,10 @@ extension Controller {
         }
         if upsertion.iterations > ScramCredential.iterationsMax {
             throw ControllerError(.unacceptableCredential, "Too many iterations")
+        }
+        // Every client could compute the proof for an empty key.
+        if upsertion.saltedPassword.isEmpty {
+            throw ControllerError(.unacceptableCredential, "The salted password must not be empty")
         }
         if upsertion.salt.count > Self.saltBytesMax {
             throw ControllerError(.unacceptableCredential, "Salt is too long")

@@ -21,8 +21,16 @@ extension Controller {
         }
         let repeatedNames = Self.repeated(targets.compactMap(\.name))
         let repeatedIDs = Self.repeated(targets.map(\.topicId).filter { $0 != .zero })
+        // A topic that is named once by name and once by id is not deleted, and has one result.
+        let ids = Set(targets.filter { $0.name == nil }.map(\.topicId)).subtracting(repeatedIDs)
+        let namedTwice = Set(
+            targets.compactMap { target -> TopicID? in
+                guard let name = target.name, target.topicId == .zero, !repeatedNames.contains(name) else { return nil }
+                return self.image.topic(named: name)?.id
+            }
+        ).intersection(ids)
         var charge = context.charge(strictFrom: 5)
-        for target in targets {
+        for target in targets where target.name != nil || !namedTwice.contains(target.topicId) {
             var result = DeleteTopicsResponse.DeletableTopicResult()
             result.name = target.name
             result.topicId = target.topicId
@@ -36,6 +44,9 @@ extension Controller {
                 let topic = try Self.topic(target, in: draft.image)
                 result.name = topic.name
                 result.topicId = topic.id
+                guard !namedTwice.contains(topic.id) else {
+                    throw ControllerError(.invalidRequest, "The request has both the name and the id of this topic.")
+                }
                 try self.charge(topic.partitions.count, to: &charge)
                 var record = RemoveTopicRecord()
                 record.topicId = topic.id

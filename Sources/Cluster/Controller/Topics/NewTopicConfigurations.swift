@@ -24,10 +24,10 @@ struct NewTopicConfigurations {
         self.common = common
         guard !overrides.isEmpty else { return common }
         var entries = common
-        let own = self.entries(
-            names: Set(overrides.map(\.key)),
-            overrides: Dictionary(overrides.map { ($0.key, $0.value) }, uniquingKeysWith: { _, last in last }))
-        for entry in own {
+        let values = Dictionary(overrides.map { ($0.key, $0.value) }, uniquingKeysWith: { _, last in last })
+        for var entry in self.entries(names: Set(values.keys), overrides: values) {
+            // Unlike DescribeConfigs, the response has a value as the client wrote it.
+            if !entry.isSensitive, let value = values[entry.name] { entry.value = value }
             // Internal keys are not told.
             if let index = entries.firstIndex(where: { $0.name == entry.name }) { entries[index] = entry }
         }

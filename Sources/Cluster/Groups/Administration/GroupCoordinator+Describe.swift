@@ -15,7 +15,7 @@ extension GroupCoordinator {
         case .classic(let group):
             description.groupState = group.phase.name
             description.protocolType = group.protocolType ?? ""
-            // While the group is not stable, members and assignments are inconsistent.
+            // During a rebalance no protocol is selected, and the assignments are those of the last generation.
             let isStable = group.phase == .stable
             description.protocolData = isStable ? group.protocolName ?? "" : ""
             description.members = group.orderedMembers.map { member in
@@ -25,7 +25,7 @@ extension GroupCoordinator {
                 entry.clientId = member.clientID
                 entry.clientHost = member.clientHost
                 entry.memberMetadata = isStable ? member.metadata(for: group.protocolName) : .empty
-                entry.memberAssignment = isStable ? member.assignment : .empty
+                entry.memberAssignment = member.assignment
                 return entry
             }
         }
@@ -44,7 +44,7 @@ extension GroupCoordinator {
 
     /// ListGroups, versions 0-5: the groups with the requested states and types, ignoring case.
     func listGroups(_ request: ListGroupsRequest) -> [ListGroupsResponse.ListedGroup] {
-        let states = Set(request.statesFilter.map { $0.lowercased() })
+        let states = Set(request.statesFilter.map { $0.trimmed.lowercased() })
         let types = Set(request.typesFilter.map { $0.lowercased() })
         return self.groups.positionRange.compactMap { position in
             guard let entry = self.groups[position: position],

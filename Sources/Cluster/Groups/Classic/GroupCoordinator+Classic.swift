@@ -43,7 +43,7 @@ extension GroupCoordinator {
         } catch {
             turn.records = []
             turn.effects = []
-            turn.answer(join.call, .join(ClassicGroup.refusal(error.code, memberID: join.request.memberId)))
+            turn.answer(join.call, .join(ClassicGroup.refusal(error.code, memberID: "")))
         }
     }
 

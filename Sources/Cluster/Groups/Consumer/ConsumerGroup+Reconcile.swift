@@ -52,7 +52,10 @@ extension ConsumerGroup {
             var kept = current.filter { target.contains($0.key) }
             next.revoking[topic] = current.filter { !target.contains($0.key) }
             for partition in target where current[partition] == nil {
-                if self.isOwned(TopicIDPartition(topicID: topic, partition: partition)) {
+                // The member has released the partitions that it had to revoke, and may get them back.
+                if member.revoking[topic][partition] == nil,
+                    self.isOwned(TopicIDPartition(topicID: topic, partition: partition))
+                {
                     hasUnreleased = true
                 } else {
                     kept[partition] = goal.targetEpoch

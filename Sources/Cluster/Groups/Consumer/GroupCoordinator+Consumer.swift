@@ -77,13 +77,13 @@ extension GroupCoordinator {
     private func check(_ request: ConsumerGroupHeartbeatRequest, version: Int16) throws(GroupRefusal) {
         let mustHaveID = version >= 1 || request.memberEpoch > 0 || request.memberEpoch == -1
         let problem: String? =
-            if mustHaveID, request.memberId.isEmpty {
+            if mustHaveID, request.memberId.trimmed.isEmpty {
                 "MemberId can't be empty."
-            } else if request.groupId.isEmpty {
+            } else if request.groupId.trimmed.isEmpty {
                 "GroupId can't be empty."
-            } else if request.instanceId?.isEmpty == true {
+            } else if request.instanceId?.trimmed.isEmpty == true {
                 "InstanceId can't be empty."
-            } else if request.rackId?.isEmpty == true {
+            } else if request.rackId?.trimmed.isEmpty == true {
                 "RackId can't be empty."
             } else if request.memberEpoch < ConsumerMember.awayEpoch {
                 "MemberEpoch is invalid."
@@ -119,6 +119,10 @@ extension GroupCoordinator {
         }
         var description = ConsumerGroupDescribeResponse.DescribedGroup()
         description.groupId = id.text
+        guard !id.text.isEmpty else {
+            description.errorCode = .invalidGroupID
+            return description
+        }
         description.errorCode = .groupIDNotFound
         description.errorMessage =
             self.groups[id] == nil ? "Group \(id) not found." : "Group \(id) is not a consumer group."

@@ -30,7 +30,14 @@ package struct ConfigKey: Hashable, Sendable {
     ///
     /// - Throws: `ConfigValueError` with Kafka's message if the value is invalid.
     package func parse(_ text: String) throws(ConfigValueError) -> ConfigValue {
-        let value = try self.convert(text)
+        var value = try self.convert(text)
+        // Kafka accepts and stores a repeated choice, as in `compact,compact`.
+        if case .list(let allowed, _) = self.validator, case .list(let values) = value,
+            values.allSatisfy(allowed.contains)
+        {
+            var seen: Set<String> = []
+            value = .list(values.filter { seen.insert($0).inserted })
+        }
         try self.validator.check(value, name: self.name)
         return value
     }

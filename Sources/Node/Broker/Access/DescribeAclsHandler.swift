@@ -13,8 +13,12 @@ struct DescribeAclsHandler: Sendable {
     func handle(_ request: Request) throws {
         let message = try request.decode(DescribeAclsRequest.self)
         let filter = AccessControlFilter(message)
-        guard filter.isKnown else {
-            throw RequestError(.invalidField, "DescribeAcls: a type, pattern, operation or permission is unknown")
+        // Other unknown codes may come from a newer client. They match no ACL.
+        guard
+            ![message.resourceTypeFilter, message.patternTypeFilter, message.operation, message.permissionType]
+                .contains(0)
+        else {
+            throw RequestError(.invalidField, "DescribeAcls: a type, pattern, operation or permission is UNKNOWN")
         }
         var response = DescribeAclsResponse()
         guard request.caller.identity.access.isEnabled else {

@@ -49,7 +49,8 @@ struct DescribeConfigsHandler: Sendable {
                     return result
                 }
             }
-            let names = resource.configurationKeys.map { Set($0) }
+            // An empty list requests all configs, like null.
+            let names = resource.configurationKeys.flatMap { $0.isEmpty ? nil : Set($0) }
             switch self.describe(resource, names: names, image) {
             case .failure(let refusal):
                 result.errorCode = refusal.code

@@ -38,7 +38,8 @@ struct ConsumerGroupHandler: Sendable {
             Self.refuse(waiting, refusal)
             return
         }
-        guard let pattern = message.subscribedTopicRegex, !pattern.isEmpty else {
+        // The subscription of a member that leaves is ignored.
+        guard message.memberEpoch >= 0, let pattern = message.subscribedTopicRegex, !pattern.isEmpty else {
             self.ask(message, waiting)
             return
         }

@@ -14,6 +14,11 @@ extension GroupCalls {
         _ parts: [TxnOffsetCommitRequest], of request: Request, through gate: TransactionGate,
         completion: @escaping @Sendable ([CoordinatorReply<GroupAnswer>]) -> Void
     ) {
+        // Otherwise the transaction coordinator would add a partition for a commit that must fail.
+        guard parts.first?.groupId.isEmpty != true else {
+            completion(parts.map { _ in .refused(.invalidGroupID) })
+            return
+        }
         guard let message = parts.first, let index = self.shards.partition(of: message.groupId),
             let partition = self.shards[index]?.partition
         else {

@@ -6,7 +6,7 @@ import KafkaProtocol
 ///
 /// JoinGroup, key 11, versions 0-9. Version 1: rebalance timeout. 4: MEMBER_ID_REQUIRED. 5: static members. 7: protocol
 /// type. 8: reason. 9: the leader may skip the assignment. SyncGroup, key 14, versions 0-5. Version 3: static members.
-/// 5: protocol type and name are verified. Heartbeat, key 12, versions 0-4. Version 3: static members. LeaveGroup, key
+/// 5: protocol type and name are required. Heartbeat, key 12, versions 0-4. Version 3: static members. LeaveGroup, key
 /// 13, versions 0-5. Version 3: several members with an error for each. 5: reason.
 struct MembershipHandler: Sendable {
     let calls: GroupCalls
@@ -16,7 +16,9 @@ struct MembershipHandler: Sendable {
         let waiting = request.withoutBytes()
         self.calls.ask(request, of: message.groupId, .join(message)) { reply in
             switch reply {
-            case .answer(.join(let response)): waiting.respond(response)
+            case .answer(.join(var response)):
+                if waiting.apiVersion >= 7, response.protocolName?.isEmpty == true { response.protocolName = nil }
+                waiting.respond(response)
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error):
                 var response = JoinGroupResponse()
@@ -29,6 +31,12 @@ struct MembershipHandler: Sendable {
 
     func sync(_ request: Request) throws {
         let message = try request.decode(SyncGroupRequest.self)
+        guard request.apiVersion < 5 || (message.protocolType != nil && message.protocolName != nil) else {
+            var response = SyncGroupResponse()
+            response.errorCode = .inconsistentGroupProtocol
+            request.respond(response)
+            return
+        }
         let waiting = request.withoutBytes()
         self.calls.ask(request, of: message.groupId, .sync(message)) { reply in
             switch reply {

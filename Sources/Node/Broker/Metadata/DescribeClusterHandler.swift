@@ -14,8 +14,6 @@ struct DescribeClusterHandler: Sendable {
         let message = try request.decode(DescribeClusterRequest.self)
         let snapshot = self.broker.metadata.current
         var response = DescribeClusterResponse()
-        response.clusterId = self.broker.clusterID
-        response.endpointType = message.endpointType
         if message.endpointType == ClusterEndpointType.brokers {
             self.describeBrokers(snapshot, message, request, &response)
         } else if message.endpointType == ClusterEndpointType.controllers {
@@ -26,9 +24,6 @@ struct DescribeClusterHandler: Sendable {
             response.errorCode = .unsupportedEndpointType
             response.errorMessage = "Unsupported endpoint type \(message.endpointType)"
         }
-        if message.includeClusterAuthorizedOperations {
-            response.clusterAuthorizedOperations = request.authorizedClusterOperations()
-        }
         request.respond(response)
     }
 
@@ -36,6 +31,10 @@ struct DescribeClusterHandler: Sendable {
         _ snapshot: PublishedMetadata.Snapshot, _ message: DescribeClusterRequest, _ request: Request,
         _ response: inout DescribeClusterResponse
     ) {
+        response.clusterId = self.broker.clusterID
+        if message.includeClusterAuthorizedOperations {
+            response.clusterAuthorizedOperations = request.authorizedClusterOperations()
+        }
         let view = ListenerView(image: snapshot.image, listener: request.connection.listenerName)
         var random = SeededRandom(seed: self.broker.replication.seeds.next())
         response.controllerId = view.brokerForController(random: &random)

@@ -8,7 +8,8 @@ import Replicas
 
 /// DescribeTopicPartitions, key 75, version 0: partitions in pages, with their eligible leader replicas (KIP-966).
 ///
-/// Topics are sorted by name. If the partition limit is reached, the cursor contains the start of the next page.
+/// Topics are sorted by name. If the partition limit is reached, the cursor contains the start of the next page. A
+/// cursor with a negative partition, or in a topic that is not requested, is an INVALID_REQUEST for all topics.
 struct DescribeTopicPartitionsHandler: Sendable {
     let broker: BrokerServices
 
@@ -17,10 +18,15 @@ struct DescribeTopicPartitionsHandler: Sendable {
         let view = ListenerView(
             image: self.broker.metadata.current.image, listener: request.connection.listenerName,
             suspected: self.broker.replication.suspicions.current(now: request.receivedAt))
-        guard message.cursor.map({ $0.partitionIndex >= 0 }) ?? true else {
-            throw RequestError(.invalidField, "DescribeTopicPartitions: the cursor's partition index is negative")
-        }
         let wanted = message.topics.map(\.name)
+        if let cursor = message.cursor,
+            cursor.partitionIndex < 0 || !(wanted.isEmpty || wanted.contains(cursor.topicName))
+        {
+            var response = DescribeTopicPartitionsResponse()
+            response.topics = wanted.map { TopicPartitionPage.refusal(.invalidRequest, $0) }
+            request.respond(response)
+            return
+        }
         let names = wanted.isEmpty ? view.image.topicIDs.sortedKeys() : Set(wanted).sorted()
         var denied: [TopicPartitionPage.Topic] = []
         let limit = min(Int(message.responsePartitionLimit), self.broker.describedPartitionsMax)

@@ -52,13 +52,28 @@ struct ListOffsetsHandler: Sendable {
             }
             answer.partitions = topic.partitions.map { wanted in
                 let name = TopicPartition(topic: topic.name, partition: wanted.partitionIndex)
-                return duplicates.contains(name)
-                    ? Self.refusal(.invalidRequest, wanted)
-                    : self.answer(wanted, name, message, version: request.apiVersion)
+                guard !duplicates.contains(name), (0...1).contains(message.isolationLevel) else {
+                    return Self.refusal(.invalidRequest, wanted)
+                }
+                guard wanted.timestamp.rawValue >= Self.timestampMin(version: request.apiVersion) else {
+                    return Self.refusal(.unsupportedVersion, wanted)
+                }
+                return self.answer(wanted, name, message, version: request.apiVersion)
             }
             return answer
         }
         request.respond(response)
+    }
+
+    /// Negative timestamps stand for special offsets, and newer versions know more of them.
+    private static func timestampMin(version: Int16) -> Int64 {
+        switch version {
+        case ...6: -2
+        case 7: -3
+        case 8: -4
+        case 9, 10: -5
+        default: -6
+        }
     }
 
     private static func refusal(
@@ -97,7 +112,7 @@ struct ListOffsetsHandler: Sendable {
             let isDebug = message.replicaId == -2
             let query = OffsetQuery(
                 timestamp: wanted.timestamp,
-                currentLeaderEpoch: wanted.currentLeaderEpoch >= 0 ? wanted.currentLeaderEpoch : nil,
+                currentLeaderEpoch: wanted.currentLeaderEpoch == -1 ? nil : wanted.currentLeaderEpoch,
                 isolation: message.replicaId >= 0 || isDebug
                     ? .logEnd : message.isolationLevel == 1 ? .lastStable : .highWatermark,
                 leaderOnly: !isDebug)

@@ -44,7 +44,7 @@ struct OffsetForLeaderEpochHandler: Sendable {
         case .missing(let error):
             answer.errorCode = error
         case .here(let partition):
-            let epoch = wanted.currentLeaderEpoch >= 0 ? wanted.currentLeaderEpoch : nil
+            let epoch = wanted.currentLeaderEpoch == -1 ? nil : wanted.currentLeaderEpoch
             switch partition.endOffset(ofEpoch: wanted.leaderEpoch, currentLeaderEpoch: epoch) {
             case .refuse(let error):
                 answer.errorCode = error

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import Controller
 import KafkaProtocol
 import LogStorage
 import Replicas
@@ -18,7 +19,7 @@ struct DescribeProducersHandler: Sendable {
         response.topics = message.topics.map { topic in
             var answer = DescribeProducersResponse.TopicResponse()
             answer.name = topic.name
-            let denial = request.denial(.topic, topic.name)
+            let denial = TopicName.isValid(topic.name) ? request.denial(.topic, topic.name) : .invalidTopicException
             answer.partitions = topic.partitionIndexes.compactMap { index in
                 let name = TopicPartition(topic: topic.name, partition: index)
                 return described.insert(name).inserted ? self.answer(name, denial) : nil
@@ -145,7 +146,10 @@ struct ListTransactionsHandler: Sendable {
         self.patterns.find([pattern], in: { all.transactionStates }, by: \.transactionalId) { matches in
             var response = all
             response.transactionStates = matches?[0] ?? []
-            if matches?[0] == nil { response.errorCode = .invalidRegularExpression }
+            if matches?[0] == nil {
+                response.errorCode = .invalidRegularExpression
+                response.unknownStateFilters = []
+            }
             request.respond(response)
         }
     }

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaProtocol
 import Networking
 import StateMachine
@@ -27,14 +28,21 @@ struct WriteTxnMarkersHandler: Sendable {
                     producer: TransactionalProducer(id: marker.producerId, epoch: marker.producerEpoch),
                     isCommit: marker.transactionResult, coordinatorEpoch: marker.coordinatorEpoch,
                     transactionVersion: Int16(marker.transactionVersion)),
-                partitions: marker.topics.flatMap { topic in
-                    topic.partitionIndexes.map { TopicPartition(topic: topic.name, partition: $0) }
-                })
+                partitions: marker.hasProducer ? marker.partitions : [])
         }
         let loop = self.services.loops.servingLoop(of: request.loop)
         self.writer.write(orders, on: loop) { [message] codes in
-            request.respond(Self.response(to: message, codes))
+            let results = zip(message.markers, codes).map { marker, codes in
+                marker.hasProducer ? codes : self.refusals(of: marker)
+            }
+            request.respond(Self.response(to: message, results))
         }
+    }
+
+    /// A marker without a producer ends no transaction, and Kafka cannot build its batch.
+    private func refusals(of marker: WriteTxnMarkersRequest.WritableTxnMarker) -> [ErrorCode] {
+        let image = self.services.metadata.current.image
+        return marker.partitions.map { image.partition($0) == nil ? .unknownTopicOrPartition : .invalidRequest }
     }
 
     private static func response(to message: WriteTxnMarkersRequest, _ codes: [[ErrorCode]]) -> WriteTxnMarkersResponse
@@ -58,5 +66,13 @@ struct WriteTxnMarkersHandler: Sendable {
             return result
         }
         return response
+    }
+}
+
+extension WriteTxnMarkersRequest.WritableTxnMarker {
+    fileprivate var hasProducer: Bool { self.producerId != .none && self.producerEpoch != .none }
+
+    fileprivate var partitions: [TopicPartition] {
+        self.topics.flatMap { topic in topic.partitionIndexes.map { TopicPartition(topic: topic.name, partition: $0) } }
     }
 }

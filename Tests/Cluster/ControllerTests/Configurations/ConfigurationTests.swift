@@ -110,12 +110,12 @@ struct ConfigurationTests {
     func longList() throws {
         var test = try self.cluster()
         let list = (0..<100_000).map(String.init).joined(separator: ",")
-        for (topic, code) in [("t", ErrorCode.invalidConfig), ("x", .unknownTopicOrPartition)] {
+        for (topic, code) in [("t", ErrorCode.noError), ("x", .unknownTopicOrPartition)] {
             for operation in [Operation.append, .subtract] {
                 let asked = self.request(2, topic, [(operation, "cleanup.policy", list)])
                 let duration = try ContinuousClock().measure {
                     let result = try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
-                    let expected = topic == "t" && operation == .subtract ? .noError : code
+                    let expected = operation == .subtract ? code : .invalidConfig
                     #expect(result.response.responses.map(\.errorCode) == [expected])
                 }
                 // This takes less than a second. Comparing each element with all others takes minutes.

@@ -110,7 +110,7 @@ struct ScramCredentialTests {
         #expect(
             result.outcomes == [
                 "absent: \(ErrorCode.resourceNotFound) Attempt to delete a user credential that does not exist",
-                "twice: \(twice)",
+                "twice: \(ErrorCode.resourceNotFound) Attempt to delete a user credential that does not exist",
                 "strange: \(ErrorCode.unsupportedSASLMechanism) Unknown SCRAM mechanism",
                 "few: \(ErrorCode.unacceptableCredential) Too few iterations",
                 "many: \(ErrorCode.unacceptableCredential) Too many iterations",

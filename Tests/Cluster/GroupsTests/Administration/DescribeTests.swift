@@ -38,7 +38,7 @@ struct DescribeTests {
         #expect(try list([], ["unknown"]) == .listGroups([]))
     }
 
-    @Test("A stable group is described with metadata and assignments, a rebalancing one without")
+    @Test("A stable group is described with metadata and assignments, a rebalancing one without metadata")
     func members() throws {
         let harness = Harness()
         let members = try harness.stableGroup("g", memberCount: 1)
@@ -59,7 +59,8 @@ struct DescribeTests {
         guard case .describeGroup(let rebalancing) = try harness.ask(.describeGroup("g")) else { return }
         #expect(rebalancing.groupState == "PreparingRebalance")
         #expect(rebalancing.protocolData == "")
-        #expect(rebalancing.members.allSatisfy { $0.memberMetadata.isEmpty && $0.memberAssignment.isEmpty })
+        #expect(rebalancing.members.map(\.memberMetadata) == [.empty, .empty])
+        #expect(rebalancing.members.map(\.memberAssignment) == [member.memberAssignment, .empty])
     }
 
     @Test("An unknown group has the state Dead, and from version 6 on an error")

@@ -16,13 +16,14 @@ extension ConsumerGroup {
         let memberID = join.isNewMember ? join.newMemberID : request.memberId
         guard turn.configuration.migrationPolicy != .disabled else { throw GroupRefusal(.inconsistentGroupProtocol) }
         try self.checkRoom(for: memberID, turn.configuration)
-        guard self.supports(request), let subscription = request.protocols.first.flatMap({ $0.metadata.subscription })
-        else { throw GroupRefusal(.inconsistentGroupProtocol) }
+        guard self.supports(request) else { throw GroupRefusal(.inconsistentGroupProtocol) }
         if join.isNewMember, join.mustKnowItsID {
             return ClassicGroup.refusal(.memberIDRequired, memberID: memberID)
         }
-        let owned = Self.identified(subscription.ownedPartitions, environment.topics.image)
+        let subscription = request.protocols.first?.metadata.subscription
+        let owned = Self.identified(subscription?.ownedPartitions ?? [], environment.topics.image)
         var update = try self.admit(request, memberID, join, owned: owned, &turn)
+        guard let subscription else { throw GroupRefusal(.inconsistentGroupProtocol) }
         update.after.update(join, subscription)
         try self.advance(&update, &environment, &turn)
         environment.deadlines.cancel(GroupTimer(group: self.id, purpose: .classicJoin(member: memberID)))
@@ -32,7 +33,8 @@ extension ConsumerGroup {
         environment.deadlines.set(
             GroupTimer(group: self.id, purpose: .classicSync(member: memberID)), after: update.after.rebalanceTimeout,
             &turn)
-        if update.replaced?.classic == nil, update.replaced != nil {
+        if request.groupInstanceId != nil, let former = update.replaced ?? self.members[memberID], former.classic == nil
+        {
             // This may have been the last member with the consumer protocol.
             environment.deadlines.set(GroupTimer(group: self.id, purpose: .conversion), after: .zero, &turn)
         }
@@ -139,23 +141,25 @@ extension ConsumerGroup {
         _ leaving: [LeaveGroupRequest.MemberIdentity], _ environment: inout ConsumerEnvironment, _ turn: inout Turn
     ) -> [LeaveGroupResponse.MemberResponse] {
         var gone: [String: ConsumerMember] = [:]
-        var goneInstances: Set<String?> = []
+        // A short instance id may stand for a long member id, which is looked up only once.
+        var instanceResults: [String?: ErrorCode] = [:]
         let responses = leaving.map { identity in
             var response = LeaveGroupResponse.MemberResponse()
             response.memberId = identity.memberId
             response.groupInstanceId = identity.groupInstanceId
+            let isNamedByInstance = identity.memberId.isEmpty
+            if isNamedByInstance, let result = instanceResults[identity.groupInstanceId] {
+                response.errorCode = result
+                return response
+            }
             do throws(GroupRefusal) {
-                let isNamedByInstance = identity.memberId.isEmpty
-                // A short instance id may stand for a long member id, which is looked up only once.
-                if isNamedByInstance, !goneInstances.insert(identity.groupInstanceId).inserted {
-                    throw GroupRefusal(.unknownMemberID)
-                }
                 let id = isNamedByInstance ? identity.groupInstanceId.flatMap { self.instances[$0] } : identity.memberId
                 let member = try self.anyMember(id ?? "", identity.groupInstanceId)
-                guard gone.updateValue(member, forKey: member.id) == nil else { throw GroupRefusal(.unknownMemberID) }
+                gone[member.id] = member
             } catch {
                 response.errorCode = error.code
             }
+            if isNamedByInstance { instanceResults[identity.groupInstanceId] = response.errorCode }
             return response
         }
         self.remove(gone.values.sorted { $0.id < $1.id }, .memberLeft, &environment, &turn)
