@@ -1,0 +1,325 @@
+"""The differences that docs/protocol.md lists. Each function recognises one, and has the name of its row."""
+
+import typing
+
+from differential.comparison import key_of
+
+UNKNOWN_SERVER_ERROR, INVALID_TOPIC, REBALANCE_IN_PROGRESS, INVALID_REQUEST = -1, 17, 27, 42
+INVALID_TXN_STATE, BROKER_ID_NOT_REGISTERED, TRANSACTION_ABORTABLE, INVALID_REGULAR_EXPRESSION = 48, 102, 120, 128
+OFFSET_METADATA_TOO_LARGE, ILLEGAL_GENERATION, OUT_OF_ORDER, GROUP_ID_NOT_FOUND = 12, 22, 45, 69
+GROUP_APIS = {
+    "JoinGroup",
+    "SyncGroup",
+    "Heartbeat",
+    "LeaveGroup",
+    "DescribeGroups",
+    "ConsumerGroupHeartbeat",
+    "ConsumerGroupDescribe",
+}
+
+
+class Known(typing.NamedTuple):
+    name: str
+    matches: typing.Callable
+    # Whether the sides have different states afterwards, so that the rest of the run proves nothing.
+    ends_run: bool
+
+
+KNOWN = []
+
+
+def known(ends_run=False):
+    def register(matches):
+        KNOWN.append(Known(matches.__name__.replace("_", "-"), matches, ends_run))
+        return matches
+
+    return register
+
+
+def judge(differences):
+    """The differences of one step that are not listed, and the rows for the others."""
+    rows = [next((row for row in KNOWN if row.matches(difference)), None) for difference in differences]
+    listed = {row for row in rows if row}
+    if any(row.ends_run for row in listed):
+        return [], listed
+    return [difference for difference, row in zip(differences, rows) if not row], listed
+
+
+def errors(value):
+    """All error codes in a response except 0."""
+    if isinstance(value, list):
+        return {code for entry in value for code in errors(entry)}
+    if not isinstance(value, dict):
+        return set()
+    return {
+        code
+        for name, entry in value.items()
+        for code in ({entry} - {0} if name.endswith("ErrorCode") else errors(entry))
+    }
+
+
+def has_repetition(value):
+    """Whether a list in a request names something twice."""
+    if isinstance(value, dict):
+        return any(map(has_repetition, value.values()))
+    if not isinstance(value, list):
+        return False
+    keys = [
+        entry.get("GroupId", entry.get("TransactionalId", key_of(entry, place))) if isinstance(entry, dict) else entry
+        for place, entry in enumerate(value)
+    ]
+    return len(set(keys)) < len(keys) or any(map(has_repetition, value))
+
+
+def only_reads(step):
+    return step.api.startswith(("Describe", "List", "Find")) or step.api in ("Metadata", "OffsetFetch")
+
+
+# The shape of responses
+
+
+@known()
+def repeated_entry(difference):
+    if not has_repetition(difference.step.fields) or difference.field == "Connection":
+        return False
+    kafka, apus = (set(map(repr, values)) for values in (difference.kafka, difference.apus))
+    return kafka == apus or apus < kafka and only_reads(difference.step)
+
+
+@known(ends_run=True)
+def repeated_transaction(difference):
+    lists = [[one["TransactionalId"] for one in step.fields.get("Transactions", [])] for step in difference.run.steps]
+    return any(len(set(names)) < len(names) for names in lists)
+
+
+@known()
+def topic_without_partitions(difference):
+    if (difference.kafka, set(map(str, difference.apus))) != ([], {"entry"}):
+        return False
+
+    if difference.field == "Markers":
+        return not any(topic["PartitionIndexes"] for topic in difference.step.fields["Markers"][0]["Topics"])
+
+    def is_empty(value):
+        if isinstance(value, dict):
+            is_named = key_of(value, None) == difference.keys[-1]
+            return is_named and [] in value.values() or any(map(is_empty, value.values()))
+        return isinstance(value, list) and any(map(is_empty, value))
+
+    return difference.field.endswith(("Topics", "TopicResults", "V3AndBelow")) and is_empty(difference.responses[1])
+
+
+@known()
+def log_start_of_failed_produce(difference):
+    return difference.field.endswith("LogStartOffset") and difference.apus == [-1] and errors(difference.responses[1])
+
+
+@known()
+def time_of_retried_produce(difference):
+    return difference.field.endswith("LogAppendTimeMs") and difference.apus == [-1]
+
+
+@known(ends_run=True)
+def sequence_after_refusal(difference):
+    if difference.step.api != "Produce" or difference.kafka + difference.apus not in (
+        [0, OUT_OF_ORDER],
+        [OUT_OF_ORDER, 0],
+    ):
+        return False
+
+    def target(step):
+        [partition] = step.fields["TopicData"][0]["PartitionData"]
+        return partition["Index"], partition["Records"][0]
+
+    return any(
+        step.api == "Produce"
+        and step != difference.step
+        and target(step) == target(difference.step)
+        and errors(kafka) - {OUT_OF_ORDER}
+        for step, kafka, _ in difference.run.ended
+    )
+
+
+@known()
+def abortable_in_version_4(difference):
+    is_verification = (difference.step.api, difference.step.version) == ("AddPartitionsToTxn", 4)
+    if not is_verification or not difference.field.endswith("ErrorCode"):
+        return False
+    return (set(difference.kafka), set(difference.apus)) == ({TRANSACTION_ABORTABLE}, {INVALID_TXN_STATE})
+
+
+@known()
+def one_invalid_entry(difference):
+    kafka, apus = difference.responses
+    entries = {"DescribeConfigs": "Results", "Metadata": "Topics"}.get(difference.step.api)
+    return entries and {entry["ErrorCode"] for entry in kafka.get(entries, [])} == {INVALID_REQUEST} <= errors(apus)
+
+
+@known()
+def topic_names_and_ids(difference):
+    topics = difference.step.fields.get("Topics") or []
+    has_ids = difference.step.api == "Metadata" and any(topic.get("TopicId", "none") != "none" for topic in topics)
+    return has_ids and difference.field == "Topics" and not difference.kafka
+
+
+# Requests that Kafka cannot handle
+
+
+@known()
+def replaced_request(difference):
+    return difference.kafka == ["silent"] and difference.responses[1].get("ErrorCode") == REBALANCE_IN_PROGRESS
+
+
+def kafka_has_failed(difference):
+    kafka, apus = difference.responses
+    if "Connection" in kafka and difference.step.api in ("JoinGroup", "SyncGroup"):
+        return False
+    return ("Connection" in kafka or UNKNOWN_SERVER_ERROR in errors(kafka)) and errors(apus) - {UNKNOWN_SERVER_ERROR}
+
+
+@known()
+def internal_error_of_query(difference):
+    return only_reads(difference.step) and kafka_has_failed(difference)
+
+
+@known(ends_run=True)
+def internal_error_of_change(difference):
+    step = difference.step
+    if step.api == "WriteTxnMarkers" and difference.kafka == ["silent"]:
+        return has_repetition(step.fields)
+    if step.api == "IncrementalAlterConfigs" and difference.apus == [INVALID_REQUEST] and 0 not in difference.kafka:
+        # Kafka may find another fault before it fails on the unknown operation.
+        operations = {config["ConfigOperation"] for one in step.fields["Resources"] for config in one["Configs"]}
+        if not operations <= {0, 1, 2, 3}:
+            return True
+    return kafka_has_failed(difference)
+
+
+# Groups
+
+
+@known(ends_run=True)
+def next_leader(difference):
+    has_left = any(step.api in ("LeaveGroup", "ConsumerGroupHeartbeat") for step in difference.run.steps)
+    return difference.field == "Leader" and has_left and "" not in difference.kafka + difference.apus
+
+
+@known(ends_run=True)
+def other_assignment(difference):
+    if ".TargetAssignment" not in difference.field:
+        return False
+    groups = [response["Groups"][0] for response in difference.responses]
+    partitions = [
+        sorted(
+            (topic["TopicId"], partition)
+            for member in group["Members"]
+            for topic in member["TargetAssignment"]["TopicPartitions"]
+            for partition in topic["Partitions"]
+        )
+        for group in groups
+    ]
+    has_random_id = any("@" in member["MemberId"] and not member["InstanceId"] for member in groups[0]["Members"])
+    return partitions[0] == partitions[1] and (has_random_id or groups[0]["AssignorName"] == "uniform")
+
+
+@known(ends_run=True)
+def changed_identity(difference):
+    identities = {}
+    for step in difference.run.steps:
+        if (step.api == "JoinGroup" or step.fields.get("MemberEpoch") == 0) and step.fields["MemberId"]:
+            instance = step.fields.get("InstanceId", step.fields.get("GroupInstanceId"))
+            kinds = identities.setdefault(step.fields["MemberId"], set())
+            kinds.add((step.api, instance if step.api != "JoinGroup" else None))
+    return difference.step.api in GROUP_APIS and any(len(kinds) > 1 for kinds in identities.values())
+
+
+@known(ends_run=True)
+def failed_conversion(difference):
+    ended = difference.run.ended
+    # What the probes after each step have found in Apus.
+    states = {
+        (step.number, step.api): apus["Groups"][0]["GroupState"]
+        for step, _, apus in ended
+        if step.api in ("DescribeGroups", "ConsumerGroupDescribe") and apus.get("Groups")
+    }
+
+    def would_convert(step):
+        if step.api == "JoinGroup":
+            return states.get((step.number, "ConsumerGroupDescribe")) == "Empty"
+        is_join = step.api == "ConsumerGroupHeartbeat" and step.fields["MemberEpoch"] == 0
+        return is_join and states.get((step.number, "DescribeGroups"), "Dead") != "Dead"
+
+    # Kafka rejects other invalid heartbeats before it looks at the group.
+    late = [step for step, kafka, _ in ended if kafka.get("ErrorCode") not in (None, 0, INVALID_REQUEST)]
+    return any(map(would_convert, late))
+
+
+@known(ends_run=True)
+def failed_commit_of_new_group(difference):
+    has_failed = any(OFFSET_METADATA_TOO_LARGE in errors(kafka) for _, kafka, _ in difference.run.ended)
+    is_missing = difference.apus in ([GROUP_ID_NOT_FOUND], [ILLEGAL_GENERATION], ["Dead"])
+    return has_failed and (is_missing or difference.step.api == "ListGroups" and not difference.apus)
+
+
+@known(ends_run=True)
+def repeated_protocol(difference):
+    joins = [step for step in difference.run.steps if step.api == "JoinGroup"]
+    return difference.step.api in GROUP_APIS and any(has_repetition(step.fields) for step in joins)
+
+
+@known()
+def invalid_expression_first(difference):
+    kafka, apus = difference.responses
+    return (
+        difference.step.api == "ConsumerGroupHeartbeat"
+        and errors(kafka)
+        and errors(apus) == {INVALID_REGULAR_EXPRESSION}
+    )
+
+
+# Topics and configs
+
+
+@known(ends_run=True)
+def colliding_topics(difference):
+    names = (
+        {topic["Name"] for topic in difference.step.fields["Topics"]} if difference.step.api == "CreateTopics" else ()
+    )
+    return difference.apus == [INVALID_TOPIC] and len({name.replace(".", "_") for name in names}) < len(names)
+
+
+@known()
+def negative_leader_epoch(difference):
+    if difference.step.api != "OffsetForLeaderEpoch" or not difference.field.endswith(("LeaderEpoch", "EndOffset")):
+        return False
+    return any(
+        partition["LeaderEpoch"] < -1 and (topic["Topic"], str(partition["Partition"])) == difference.keys
+        for topic in difference.step.fields["Topics"]
+        for partition in topic["Partitions"]
+    )
+
+
+@known()
+def overflowing_cursor(difference):
+    cursor = difference.responses[0].get("NextCursor")
+    return difference.field.startswith("NextCursor") and cursor and cursor["PartitionIndex"] < 0
+
+
+@known()
+def own_configs(difference):
+    return difference.field.endswith("Configs") and difference.keys[-1].startswith("apus.") and not difference.kafka
+
+
+@known()
+def share_and_streams_configs(difference):
+    return difference.field == "Results.Configs" and difference.keys[-1].startswith(("share.", "streams."))
+
+
+@known(ends_run=True)
+def padded_broker_id(difference):
+    return difference.keys[:1] == ("4 00",) and difference.apus == [INVALID_REQUEST]
+
+
+@known()
+def unknown_broker(difference):
+    return (difference.kafka, difference.apus) == ([INVALID_REQUEST], [BROKER_ID_NOT_REGISTERED])

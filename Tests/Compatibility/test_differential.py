@@ -1,0 +1,113 @@
+"""Random sequences of requests get the same responses from Kafka and Apus, except as docs/protocol.md lists.
+
+Skipped where Kafka is absent. DIFFERENTIAL_SEEDS=1..100 runs other seeds. A failure prints the fewest steps that it
+found to cause the difference, and the commands that run the seed and these steps again.
+"""
+
+import ast
+import os
+import pathlib
+import re
+
+import pytest
+
+from cluster import KAFKA, ROOT
+from differential.comparison import differences, new_run
+from differential.known import KNOWN, judge
+from differential.sequences import THEMES, Sequence
+from differential.side import Step, running
+
+needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+
+STEP_COUNT = 80
+# How long a JoinGroup or SyncGroup takes at most if it does not wait for other members, on a busy machine.
+PATIENT_QUIET = 0.5
+
+
+@pytest.fixture(scope="module")
+def sides(apus, tmp_path_factory):
+    with (
+        running(KAFKA, tmp_path_factory.mktemp("kafka")) as kafka,
+        running(apus, tmp_path_factory.mktemp("apus")) as own,
+    ):
+        yield kafka, own
+
+
+def seeds():
+    first, _, last = os.environ.get("DIFFERENTIAL_SEEDS", "1..12").partition("..")
+    return range(int(first), int(last or first) + 1)
+
+
+def play(sides, steps, learn=lambda *_: None, **options):
+    """Takes steps until the first difference that is not listed. Returns the steps taken and the differences."""
+    with new_run(sides, **options) as run:
+        for step in steps:
+            ended = run.take(step)
+            for request, response, _ in ended:
+                learn(request, response)
+            unlisted, listed = judge([found for entry in ended for found in differences(*entry, run)])
+            if unlisted or any(row.ends_run for row in listed):
+                return run.steps, unlisted
+        return run.steps, []
+
+
+def shortened(sides, steps, found):
+    """Leaves out steps as long as the same field differs."""
+    wanted = found[0].step.api, found[0].field
+    size = len(steps) // 2
+    while size:
+        for end in range(len(steps) - 1, 0, -size):
+            taken, again = play(sides, steps[: max(0, end - size)] + steps[end:])
+            if wanted in {(difference.step.api, difference.field) for difference in again}:
+                steps, found = taken, again
+        size //= 2
+    return steps, found
+
+
+@pytest.mark.long
+@needs_kafka
+@pytest.mark.parametrize("theme", THEMES)
+def test_random_requests(sides, theme, tmp_path):
+    kafka, apus = sides
+    versions = {
+        key: [one for one in served if one in apus.versions.get(key, ())] for key, served in kafka.versions.items()
+    }
+    for seed in seeds():
+        sequence = Sequence(theme, seed, versions)
+        steps, found = play(sides, (sequence.next() for _ in range(STEP_COUNT)), sequence.learn)
+        # Kafka does some work after it responds. A difference that comes from timing does not occur twice more.
+        for _ in range(2):
+            if found:
+                steps, found = play(sides, steps, quiet=PATIENT_QUIET)
+        if not found:
+            continue
+        steps, found = shortened(sides, steps, found)
+        listing = "".join(f"{tuple(step)}\n" for step in steps)
+        (tmp_path / "steps").write_text(listing)
+        pytest.fail(
+            "\n".join(
+                [
+                    f"seed {seed} of {theme}:",
+                    *map(str, found[:20]),
+                    "",
+                    listing,
+                    f"these steps: DIFFERENTIAL_STEPS={tmp_path / 'steps'} scripts/compatibility.sh -k test_saved_steps",
+                    f"the seed:    DIFFERENTIAL_SEEDS={seed} scripts/compatibility.sh -k 'test_random_requests and {theme}'",
+                ]
+            ),
+            pytrace=False,
+        )
+
+
+@pytest.mark.long
+@needs_kafka
+@pytest.mark.skipif("DIFFERENTIAL_STEPS" not in os.environ, reason="DIFFERENTIAL_STEPS names no file with steps")
+def test_saved_steps(sides):
+    lines = pathlib.Path(os.environ["DIFFERENTIAL_STEPS"]).read_text().splitlines()
+    _, found = play(sides, [Step(*ast.literal_eval(line)) for line in lines], quiet=PATIENT_QUIET)
+    assert not found, "\n".join(map(str, found))
+
+
+def test_the_page_lists_exactly_the_accepted_differences():
+    listed = re.findall(r"^\| `([a-z-]+)` \|", (ROOT / "docs" / "protocol.md").read_text(), re.MULTILINE)
+    assert sorted(listed) == sorted(row.name for row in KNOWN)
