@@ -10,7 +10,6 @@ import pathlib
 import re
 
 import pytest
-
 from cluster import KAFKA, ROOT
 from differential.comparison import differences, new_run
 from differential.known import KNOWN, judge
@@ -19,6 +18,7 @@ from differential.side import Step, running
 
 needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
 
+RUNNER = "scripts/compatibility.sh"
 STEP_COUNT = 80
 # How long a JoinGroup or SyncGroup takes at most if it does not wait for other members, on a busy machine.
 PATIENT_QUIET = 0.5
@@ -91,8 +91,8 @@ def test_random_requests(sides, theme, tmp_path):
                     *map(str, found[:20]),
                     "",
                     listing,
-                    f"these steps: DIFFERENTIAL_STEPS={tmp_path / 'steps'} scripts/compatibility.sh -k test_saved_steps",
-                    f"the seed:    DIFFERENTIAL_SEEDS={seed} scripts/compatibility.sh -k 'test_random_requests and {theme}'",
+                    f"these steps: DIFFERENTIAL_STEPS={tmp_path / 'steps'} {RUNNER} -k test_saved_steps",
+                    f"the seed:    DIFFERENTIAL_SEEDS={seed} {RUNNER} -k 'test_random_requests and {theme}'",
                 ]
             ),
             pytrace=False,
@@ -109,5 +109,5 @@ def test_saved_steps(sides):
 
 
 def test_the_page_lists_exactly_the_accepted_differences():
-    listed = re.findall(r"^\| `([a-z-]+)` \|", (ROOT / "docs" / "protocol.md").read_text(), re.MULTILINE)
+    listed = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs" / "protocol.md").read_text(), re.MULTILINE)
     assert sorted(listed) == sorted(row.name for row in KNOWN)

@@ -3,7 +3,6 @@
 import secrets
 
 import pytest
-
 from cluster import KAFKA, wait_until
 from differential.sequences import MINUTES_10, assignment, subscription
 from differential.side import ANY_ACL, Step, running

@@ -152,7 +152,7 @@ class Run:
                 side.await_metadata()
             if step.api in END_TRANSACTIONS:
                 side.await_markers()
-            if self.waiting:
+            if self.waiting or step.api in MAY_WAIT:
                 side.await_groups()
         for entry in [entry for entry in self.waiting if self._is_answered(entry[1], 0)]:
             self.waiting.remove(entry)

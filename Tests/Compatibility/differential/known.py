@@ -1,8 +1,9 @@
 """The differences that docs/protocol.md lists. Each function recognises one, and has the name of its row."""
 
+import collections
 import typing
 
-from differential.comparison import key_of
+from differential.comparison import flatten, key_of
 
 UNKNOWN_SERVER_ERROR, INVALID_TOPIC, REBALANCE_IN_PROGRESS, INVALID_REQUEST = -1, 17, 27, 42
 INVALID_TXN_STATE, BROKER_ID_NOT_REGISTERED, TRANSACTION_ABORTABLE, INVALID_REGULAR_EXPRESSION = 48, 102, 120, 128
@@ -159,7 +160,8 @@ def one_invalid_entry(difference):
 def topic_names_and_ids(difference):
     topics = difference.step.fields.get("Topics") or []
     has_ids = difference.step.api == "Metadata" and any(topic.get("TopicId", "none") != "none" for topic in topics)
-    return has_ids and difference.field == "Topics" and not difference.kafka
+    has_more = set(map(repr, difference.kafka)) <= set(map(repr, difference.apus))
+    return has_ids and difference.field.startswith("Topics") and has_more
 
 
 # Requests that Kafka cannot handle
@@ -222,6 +224,14 @@ def other_assignment(difference):
     return partitions[0] == partitions[1] and (has_random_id or groups[0]["AssignorName"] == "uniform")
 
 
+@known()
+def assigned_topic_without_partitions(difference):
+    if not difference.field.endswith("Assignment.TopicPartitions") or difference.apus:
+        return False
+    values = flatten(difference.responses[0], (), (), collections.defaultdict(list))
+    return not values[(*difference.field.split("."), "Partitions"), difference.keys]
+
+
 @known(ends_run=True)
 def changed_identity(difference):
     identities = {}
@@ -231,6 +241,15 @@ def changed_identity(difference):
             kinds = identities.setdefault(step.fields["MemberId"], set())
             kinds.add((step.api, instance if step.api != "JoinGroup" else None))
     return difference.step.api in GROUP_APIS and any(len(kinds) > 1 for kinds in identities.values())
+
+
+@known(ends_run=True)
+def generation_of_conversion(difference):
+    step = difference.step
+    if step.api != "JoinGroup" or difference.field != "GenerationId" or difference.kafka != [0]:
+        return False
+    instance = step.fields.get("GroupInstanceId")
+    return instance and any(earlier.fields.get("InstanceId") == instance for earlier in difference.run.steps)
 
 
 @known(ends_run=True)

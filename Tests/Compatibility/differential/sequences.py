@@ -3,8 +3,9 @@
 import random
 import struct
 
-from differential.side import Step
 from messages import api
+
+from differential.side import Step
 
 MINUTES_10 = 600_000
 TOPICS = ["~a", "~b"]

@@ -30,6 +30,8 @@ extension AccessCase {
         AccessCase("SyncGroup", [Self.group(.read)], denial: .groupAuthorizationFailed) {
             var request = SyncGroupRequest()
             request.groupId = "reports"
+            request.protocolType = "consumer"
+            request.protocolName = "range"
             return try $0.ask(request, through: $1).errorCode
         },
         AccessCase("Heartbeat", [Self.group(.read)], denial: .groupAuthorizationFailed) {
