@@ -77,6 +77,7 @@ let targets: [Target] =
             library("CEvent", pkgConfig: "libevent", package: "libevent-dev"),
             library("CISAL", pkgConfig: "libisal", package: "libisal-dev"),
             library("CLZ4", pkgConfig: "liblz4", package: "liblz4-dev"),
+            library("CPCRE2", pkgConfig: "libpcre2-8", package: "libpcre2-dev"),
             library("CRE2", pkgConfig: "re2", package: "libre2-dev"),
             library("CSnappy", pkgConfig: "snappy", package: "libsnappy-dev"),
             library("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
@@ -92,6 +93,7 @@ let targets: [Target] =
             target("Telemetry", ["ApusCore"]),
             target("CommandLineArguments", ["ApusCore"]),
             target("RegularExpressions", ["CRegularExpression"]),
+            target("JavaPatterns", ["CPCRE2"]),
         ])
     + room(
         "Formats",
@@ -102,7 +104,7 @@ let targets: [Target] =
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
-            target("Configuration", ["ApusCore"]),
+            target("Configuration", ["ApusCore", "JavaPatterns"]),
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
         ])
     + room(

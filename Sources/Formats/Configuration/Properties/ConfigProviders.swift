@@ -1,4 +1,5 @@
 import ApusCore
+import JavaPatterns
 
 /// Replaces variables in values, so that secrets need not be in the configuration (KIP-297, KIP-421).
 ///
@@ -98,7 +99,7 @@ package struct ConfigProviders {
             return try self.file("\(path)/\(key)")
         case .environment:
             do {
-                let isAllowed = try provider.restriction.map { try JavaExpression($0).matches(key) } ?? true
+                let isAllowed = try provider.restriction.map { try JavaPattern($0).matches(key) } ?? true
                 return path.isEmpty && isAllowed ? self.environment(key) : nil
             } catch {
                 throw ConfigurationError(.invalidValue, "allowlist.pattern is invalid: \(error)")

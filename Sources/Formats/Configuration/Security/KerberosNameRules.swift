@@ -1,3 +1,5 @@
+import JavaPatterns
+
 /// Maps Kerberos principals to user names: `sasl.kerberos.principal.to.local.rules`.
 ///
 /// Rules are separated by commas, and the first one that applies determines the name. `DEFAULT` applies to principals of
@@ -11,15 +13,11 @@ package struct KerberosNameRules: Equatable, Sendable {
     fileprivate struct Mapping: Equatable {
         var componentCount = 0
         var format = ""
-        var pattern: JavaExpression?
-        var replacement: JavaExpression?
+        var pattern: JavaPattern?
+        var replaced: JavaPattern?
+        var replacement = ""
         var replacesAll = false
         var letters: LetterCase?
-    }
-
-    fileprivate enum LetterCase: Character {
-        case lower = "L"
-        case upper = "U"
     }
 
     private enum Rule: Equatable {
@@ -41,7 +39,7 @@ package struct KerberosNameRules: Equatable, Sendable {
         self.rules = rules
     }
 
-    /// The user name, or nil if no rule applies, or if the name still contains `/` or `@`.
+    /// The user name, or nil if no rule applies, if a rule fails, or if the name still contains `/` or `@`.
     package func name(of principal: String) -> String? {
         guard let parts = Self.parts(of: principal) else { return nil }
         for rule in self.rules {
@@ -49,23 +47,28 @@ package struct KerberosNameRules: Equatable, Sendable {
             case .firstOfDefaultRealm where parts[0] == self.defaultRealm: return Self.simple(parts[1])
             case .firstOfDefaultRealm: continue
             case .mapping(let mapping):
-                if let name = mapping.name(of: parts) { return Self.simple(name) }
+                do {
+                    if let name = try mapping.name(of: parts) { return Self.simple(name) }
+                } catch {
+                    // A later rule could give the client the name of another user.
+                    return nil
+                }
             }
         }
         return nil
     }
 
     private static func simple(_ name: String) -> String? {
-        name.isEmpty || name.contains(where: { "/@".contains($0) }) ? nil : name
+        name.isEmpty || name.utf8.contains(where: "/@".utf8.contains) ? nil : name
     }
 
     /// The realm and one or two components; nil for other principals.
     private static func parts(of principal: String) -> [String]? {
-        let sides = principal.split(separator: "@", omittingEmptySubsequences: false)
+        let sides = principal.unicodeScalars.split(separator: "@", omittingEmptySubsequences: false)
         guard sides.count == 2, !sides[1].contains("/") else { return nil }
         let components = sides[0].split(separator: "/", omittingEmptySubsequences: false)
         guard components.count <= 2 else { return nil }
-        return ([sides[1]] + components).map(String.init)
+        return ([sides[1]] + components).map { String($0) }
     }
 }
 
@@ -84,13 +87,14 @@ extension KerberosNameRules {
         do {
             if rest.skip("(") {
                 guard let pattern = rest.text(upTo: ")") else { throw Self.invalid(text, "expected )") }
-                mapping.pattern = try JavaExpression(String(pattern))
+                mapping.pattern = try JavaPattern(String(pattern))
             }
             if rest.skip("s/") {
                 guard let from = rest.text(upTo: "/"), let to = rest.text(upTo: "/") else {
                     throw Self.invalid(text, "expected s/from/to/")
                 }
-                mapping.replacement = try JavaExpression(String(from), replacement: String(to))
+                mapping.replaced = try JavaPattern(String(from))
+                mapping.replacement = String(to)
                 mapping.replacesAll = rest.skip("g")
             }
         } catch let error as ConfigurationError {
@@ -122,7 +126,7 @@ extension KerberosNameRules {
 
 extension KerberosNameRules.Mapping {
     /// - Parameter parts: the realm and the components.
-    fileprivate func name(of parts: [String]) -> String? {
+    fileprivate func name(of parts: [String]) throws(PatternError) -> String? {
         guard parts.count - 1 == self.componentCount else { return nil }
         let sections = self.format.split(separator: "$", omittingEmptySubsequences: false)
         var text = String(sections[0])
@@ -133,16 +137,16 @@ extension KerberosNameRules.Mapping {
             }
             text += parts[number] + section.dropFirst(digits.count)
         }
-        if let pattern = self.pattern, !pattern.matches(text) { return nil }
-        if let replacement = self.replacement {
-            text = replacement.replacing(text, countMax: self.replacesAll ? .max : 1)
+        if let pattern = self.pattern, try !pattern.matches(text) { return nil }
+        if let replaced = self.replaced {
+            text = try replaced.replacing(in: text, with: self.replacement, all: self.replacesAll)
         }
-        switch self.letters {
-        case nil: return text
-        case .lower: return text.lowercased()
-        case .upper: return text.uppercased()
-        }
+        return self.letters?.applied(to: text) ?? text
     }
+}
+
+extension Character {
+    fileprivate var decimalDigit: Int? { ("0"..."9").contains(self) ? self.wholeNumberValue : nil }
 }
 
 extension Substring {

@@ -105,13 +105,3 @@ package struct LoginFile: Hashable, Sendable {
         }
     }
 }
-
-/// Options of the form `-Dproperty=value` in `KAFKA_OPTS`.
-package enum JavaOption {
-    /// The value of the last option for this property; nil if there is none.
-    package static func value(of property: String, in options: String) -> String? {
-        let prefix = "-D\(property)="
-        return options.split(whereSeparator: \.isWhitespace).last { $0.hasPrefix(prefix) }
-            .map { String($0.dropFirst(prefix.count)) }
-    }
-}

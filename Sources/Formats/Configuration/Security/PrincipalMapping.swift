@@ -1,18 +1,17 @@
+import JavaPatterns
+
 /// Maps the distinguished name of a certificate to a principal name: `ssl.principal.mapping.rules`.
 ///
 /// Rules are separated by commas or newlines. The first rule that matches the whole name applies. `DEFAULT` uses the
 /// name unchanged. `RULE:pattern/replacement/` replaces the match of the regular expression, with `$1` for the first
-/// group. `L` or `U` at the end converts the result to lower or upper case. A backslash escapes the next character.
+/// group and `${name}` for a named one. `L` or `U` at the end converts the result to lower or upper case. A backslash
+/// escapes the next character.
 ///
 /// Source: Kafka 4.3's `ssl.principal.mapping.rules`; KIP-371.
 package struct PrincipalMapping: Equatable, Sendable {
-    private enum LetterCase {
-        case unchanged, lower, upper
-    }
-
     private enum Rule: Equatable {
         case whole
-        case replacing(JavaExpression, letters: LetterCase)
+        case replacing(JavaPattern, replacement: String, letters: LetterCase?)
     }
 
     private let rules: [Rule]
@@ -36,35 +35,51 @@ package struct PrincipalMapping: Equatable, Sendable {
             switch rule {
             case .whole: rules.append(.whole)
             case .replacing(let source, let pattern, let replacement, let flag):
-                let expression: JavaExpression
+                let expression: JavaPattern
                 do {
-                    expression = try JavaExpression(pattern, replacement: replacement)
+                    expression = try JavaPattern(pattern)
                 } catch {
                     throw RuleError(
                         message: "Invalid rule: `\(source)`, invalid regular expression: \(error)")
                 }
-                let letters: LetterCase = flag == "L" ? .lower : flag == "U" ? .upper : .unchanged
-                rules.append(.replacing(expression, letters: letters))
+                rules.append(
+                    .replacing(
+                        expression, replacement: Self.escapingMissingGroups(replacement, of: expression),
+                        letters: flag.flatMap(LetterCase.init)))
             }
         }
         self.rules = rules
     }
 
-    /// The principal name, or nil if no rule matches; the peer is rejected then.
+    /// The principal name, or nil if no rule matches; the peer is rejected then. So is a peer whose rule fails, because
+    /// a later rule could give it the name of another user.
     package func name(of distinguishedName: String) -> String? {
         for rule in self.rules {
-            switch rule {
-            case .whole: return distinguishedName
-            case .replacing(let expression, let letters):
-                guard expression.matches(distinguishedName) else { continue }
-                let name = expression.replacing(distinguishedName)
-                switch letters {
-                case .unchanged: return name
-                case .lower: return name.lowercased()
-                case .upper: return name.uppercased()
-                }
+            guard case .replacing(let pattern, let replacement, let letters) = rule else { return distinguishedName }
+            do {
+                guard try pattern.matches(distinguishedName) else { continue }
+                let name = try pattern.replacing(in: distinguishedName, with: replacement, all: true)
+                return letters?.applied(to: name) ?? name
+            } catch {
+                return nil
             }
         }
         return nil
+    }
+
+    /// Makes `$3` plain text if the pattern has groups, but fewer than three.
+    ///
+    /// Kafka takes the position of each backslash from the original text, so that all but the first are misplaced and
+    /// the rule usually fails. Doing the same keeps a peer that Kafka rejects from getting a name.
+    private static func escapingMissingGroups(_ replacement: String, of pattern: JavaPattern) -> String {
+        guard pattern.groupCount > 0 else { return replacement }
+        let original = Array(replacement.unicodeScalars)
+        var result = original
+        for index in original.indices.dropLast() where original[index] == "$" {
+            if let digit = Int(String(original[index + 1])), digit > pattern.groupCount {
+                result.insert("\\", at: index)
+            }
+        }
+        return String(String.UnicodeScalarView(result))
     }
 }
