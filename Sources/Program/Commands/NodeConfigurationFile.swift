@@ -15,7 +15,7 @@ package enum NodeConfigurationFile {
             for warning in configuration.warnings { terminal.complain("warning: \(warning)") }
             return configuration
         } catch {
-            throw CommandFailure("\(error)")
+            throw CommandFailure(lines: "\(error)")
         }
     }
 }

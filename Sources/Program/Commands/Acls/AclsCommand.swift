@@ -78,7 +78,7 @@ enum AclsCommand {
         if parsed.has("--json") {
             terminal.line(JSONValue.array(entries.map(self.json)).text)
         } else {
-            terminal.line(self.table(entries))
+            terminal.write(self.table(entries) + "\n")
         }
         return 0
     }

@@ -80,7 +80,7 @@ final class SecureCluster {
         var status: Int32 = 0
         while waitpid(process.pid, &status, 0) < 0, errno == EINTR {}
         guard status == 0 else {
-            throw CommandFailure("cannot create certificates and users:\n\(self.lastLines(of: "prepare"))")
+            throw CommandFailure(lines: "cannot create certificates and users:\n\(self.lastLines(of: "prepare"))")
         }
     }
 
@@ -115,7 +115,7 @@ final class SecureCluster {
     /// - Throws: `CommandFailure` with the last log lines if a node has exited.
     func checkRunning() throws {
         for (node, process) in zip(self.nodes, self.processes) where !process.isRunning {
-            throw CommandFailure("\(node.name) has exited:\n\(self.lastLines(of: node.name))")
+            throw CommandFailure(lines: "\(node.name) has exited:\n\(self.lastLines(of: node.name))")
         }
     }
 

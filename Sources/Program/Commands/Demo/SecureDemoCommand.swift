@@ -129,15 +129,16 @@ struct SecureDemoCommand {
             ("admin can do everything:", ["\(apus) acls list \(access("admin"))"]),
         ]
         for (title, commands) in sections {
-            self.terminal.line("\n\(title)")
+            self.terminal.write("\n\(title)\n")
             for command in commands { self.terminal.line("  \(command)") }
         }
-        self.terminal.line(
+        self.terminal.write(
             """
 
             \(cluster.folder) has a configuration for each user: NAME.properties for Java clients and Kafka's tools, \
             NAME.conf for librdkafka and kcat.
             Press Ctrl-C to stop the nodes and delete the directory.
+
             """)
     }
 

@@ -7,7 +7,8 @@ extension GroupReport {
     package var text: String {
         var text = "Group \(self.group.id)  state \(self.group.state)  members \(self.group.members.count)"
         text += "  coordinator \(self.group.coordinator)"
-        text += self.group.protocolName.isEmpty ? "\n" : "  assignment \(self.group.protocolName)\n"
+        if !self.group.protocolName.isEmpty { text += "  assignment \(self.group.protocolName)" }
+        text = text.printable + "\n"
         var table = TextTable([
             .init("Topic"), .init("Partition", .right), .init("Committed", .right), .init("End", .right),
             .init("Lag", .right), .init("Bytes", .right), .init("Waiting", .right), .init("Client"), .init("Host"),

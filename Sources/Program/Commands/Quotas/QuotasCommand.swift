@@ -70,7 +70,7 @@ enum QuotasCommand {
                 ])
             }
         }
-        terminal.line(table.text)
+        terminal.write(table.text + "\n")
         return 0
     }
 

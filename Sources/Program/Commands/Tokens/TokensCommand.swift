@@ -94,7 +94,7 @@ enum TokensCommand {
         table.add(["Owner", token.owner])
         table.add(["Expires", self.text(token.expires)])
         table.add(["Renewable until", self.text(token.expiresAtMost)])
-        terminal.line(table.text)
+        terminal.write(table.text + "\n")
         return 0
     }
 
@@ -116,7 +116,7 @@ enum TokensCommand {
                 self.text(token.expiresAtMost),
             ])
         }
-        terminal.line(table.text)
+        terminal.write(table.text + "\n")
         return 0
     }
 

@@ -52,7 +52,7 @@ struct TopicDescription: Sendable {
             return found
         }
         if parsed.has("--json") {
-            terminal.line(JSONValue.array(found.map(\.json)).indentedText)
+            terminal.write(JSONValue.array(found.map(\.json)).indentedText + "\n")
         } else {
             terminal.write(found.map(\.text).joined(separator: "\n"))
         }
@@ -93,7 +93,7 @@ struct TopicDescription: Sendable {
         let replicas = self.topic.partitions.map(\.replicas.count).max() ?? 0
         var text = "Topic \(self.topic.name)  id \(self.topic.id)  partitions \(self.topic.partitions.count)"
         text += "  replicas \(replicas)"
-        text += own.isEmpty ? "\n" : "  \(own.joined(separator: " "))\n"
+        if !own.isEmpty { text += "  \(own.joined(separator: " "))" }
         var columns = [
             TextTable.Column("Partition", .right), TextTable.Column("Leader", .right),
             TextTable.Column("Epoch", .right),
@@ -116,7 +116,7 @@ struct TopicDescription: Sendable {
             }
             table.add(cells)
         }
-        return text + table.text
+        return text.printable + "\n" + table.text
     }
 
     var json: JSONValue {

@@ -56,7 +56,7 @@ enum ZonesCommand {
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let survey = try ClientSession.administer(parsed) { try await ZoneSurvey.take($0) }
         if parsed.has("--json") {
-            terminal.line(JSONValue.array(survey.zones.map(\.json)).indentedText)
+            terminal.write(JSONValue.array(survey.zones.map(\.json)).indentedText + "\n")
         } else {
             terminal.write(survey.text)
         }

@@ -1,4 +1,4 @@
-/// The output of a command.
+/// The output of a command. All text is made `printable`, because it may contain names that other users chose.
 package struct Terminal: Sendable {
     private let output: @Sendable ([UInt8]) -> Void
     private let errors: @Sendable (String) -> Void
@@ -16,17 +16,18 @@ package struct Terminal: Sendable {
         self.errors = errors
     }
 
-    /// Writes a line of results.
+    /// Writes a line of results. A line break in `text` is escaped.
     package func line(_ text: String) {
-        self.write(text + "\n")
+        self.write(Array("\(text.printable)\n".utf8))
     }
 
-    /// Writes results without adding a newline.
+    /// Writes lines of results without adding a newline. Line feeds remain, so names in `text` must be `printable`
+    /// already, as those in a `TextTable` and in JSON are.
     package func write(_ text: String) {
-        self.output(Array(text.utf8))
+        self.output(Array(text.printableLines.utf8))
     }
 
-    /// Writes results that may not be text.
+    /// Writes bytes unchanged, such as the values of records.
     package func write(_ bytes: [UInt8]) {
         self.output(bytes)
     }
@@ -34,11 +35,11 @@ package struct Terminal: Sendable {
     /// Shows the progress, replacing the previous progress. Does nothing if the output is a file or pipe.
     package func progress(_ text: String) {
         guard self.isWatched else { return }
-        self.errors("\r\u{1b}[K" + text)
+        self.errors("\r\u{1b}[K" + text.printable)
     }
 
-    /// Writes an error or warning.
+    /// Writes a line with an error or a warning.
     package func complain(_ text: String) {
-        self.errors(text + "\n")
+        self.errors(text.printable + "\n")
     }
 }

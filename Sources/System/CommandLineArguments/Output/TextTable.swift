@@ -23,10 +23,10 @@ package struct TextTable: Hashable, Sendable {
         self.columns = columns
     }
 
-    /// Adds a row with one cell per column.
+    /// Adds a row with one cell per column. The cells are made `printable`.
     package mutating func add(_ cells: [String]) {
         precondition(cells.count == self.columns.count, "the number of cells differs from the number of columns")
-        self.rows.append(cells)
+        self.rows.append(cells.map(\.printable))
     }
 
     /// The titles and rows, without trailing spaces.

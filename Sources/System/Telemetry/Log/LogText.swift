@@ -30,16 +30,19 @@ struct LogText {
     /// Appends `text` with quotes, backslashes and control characters escaped as in JSON.
     mutating func appendEscaped(_ text: String, quote: Bool) {
         if quote { self.append(UInt8(ascii: "\"")) }
-        for byte in Self.shortened(text) {
-            switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"):
+        for scalar in Self.shortened(text).unicodeScalars {
+            switch scalar {
+            case "\"", "\\":
                 if quote { self.append(UInt8(ascii: "\\")) }
-                self.append(byte)
-            case UInt8(ascii: "\n"): self.append("\\n")
-            case UInt8(ascii: "\r"): self.append("\\r")
-            case UInt8(ascii: "\t"): self.append("\\t")
-            case 0..<0x20, 0x7f: self.append("\\u00" + (byte < 16 ? "0" : "") + String(byte, radix: 16))
-            default: self.append(byte)
+                self.append(UInt8(ascii: scalar))
+            case "\n": self.append("\\n")
+            case "\r": self.append("\\r")
+            case "\t": self.append("\\t")
+            case " "..."~": self.append(UInt8(ascii: scalar))
+            case _ where Self.isControl(scalar):
+                let digits = String(scalar.value, radix: 16)
+                self.append("\\u" + String(repeating: "0", count: 4 - digits.count) + digits)
+            default: self.append(String(scalar))
             }
         }
         if quote { self.append(UInt8(ascii: "\"")) }
@@ -51,19 +54,24 @@ struct LogText {
     }
 
     static func needsQuotes(_ text: String) -> Bool {
-        text.isEmpty
-            || text.utf8.contains { byte in
-                byte <= 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "=") || byte == 0x7f
-            }
+        text.isEmpty || text.unicodeScalars.contains { $0 == " " || $0 == "\"" || $0 == "=" || Self.isControl($0) }
     }
 
-    private static func shortened(_ text: String) -> [UInt8] {
-        guard text.utf8.count > Self.valueBytesMax else { return Array(text.utf8) }
+    /// Whether a terminal would take the character as a command, a line break, or a change of direction.
+    private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
+        switch scalar.value {
+        case 0..<0x20, 0x7f...0x9f, 0x61c, 0x200e, 0x200f, 0x2028...0x202e, 0x2066...0x2069: true
+        default: false
+        }
+    }
+
+    private static func shortened(_ text: String) -> String {
+        guard text.utf8.count > Self.valueBytesMax else { return text }
         var bytes = Array(text.utf8.prefix(Self.valueBytesMax))
         // Do not split a UTF-8 character.
         while let last = bytes.last, last & 0xc0 == 0x80 { bytes.removeLast() }
         if let last = bytes.last, last >= 0xc0 { bytes.removeLast() }
-        return bytes + Array("...".utf8)
+        return String(decoding: bytes, as: UTF8.self) + "..."
     }
 
     private mutating func append(_ byte: UInt8) {

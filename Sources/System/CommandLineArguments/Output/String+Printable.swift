@@ -1,0 +1,37 @@
+extension String {
+    /// The text for one line of a terminal. Control characters, line breaks and changes of the direction of writing are
+    /// escaped as in JSON, so that names cannot move the cursor or forge lines, and JSON keeps its meaning.
+    package var printable: String { self.escaping { _ in true } }
+
+    /// The same, but line feeds remain.
+    var printableLines: String { self.escaping { $0 != "\n" } }
+
+    private func escaping(where isWanted: (Unicode.Scalar) -> Bool) -> String {
+        guard self.utf8.contains(where: { $0 < 0x20 || $0 >= 0x7f }) else { return self }
+        var result = ""
+        for scalar in self.unicodeScalars {
+            guard scalar.isControl, isWanted(scalar) else {
+                result.unicodeScalars.append(scalar)
+                continue
+            }
+            switch scalar {
+            case "\n": result += "\\n"
+            case "\r": result += "\\r"
+            case "\t": result += "\\t"
+            default:
+                let digits = String(scalar.value, radix: 16)
+                result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+            }
+        }
+        return result
+    }
+}
+
+extension Unicode.Scalar {
+    fileprivate var isControl: Bool {
+        switch self.value {
+        case 0..<0x20, 0x7f...0x9f, 0x61c, 0x200e, 0x200f, 0x2028...0x202e, 0x2066...0x2069: true
+        default: false
+        }
+    }
+}
