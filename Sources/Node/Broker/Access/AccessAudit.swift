@@ -29,6 +29,14 @@ final class AccessAudit: Sendable {
         }
     }
 
+    private static func principal(of caller: CallerIdentity) -> LogValue {
+        LogValue(AuditText.shortened("\(caller.subject.principal)", to: AuditText.principalBytesMax))
+    }
+
+    private static func value(rules: String) -> LogValue {
+        LogValue(AuditText.shortened(rules, to: AuditText.rulesBytesMax))
+    }
+
     /// Logs a decision if its level is enabled and the limit is not exceeded.
     ///
     /// - Parameter reason: returns the ACL that determined the decision. It is called only if a line is logged.
@@ -44,10 +52,11 @@ final class AccessAudit: Sendable {
             suppressed = count
         }
         var fields: LogFields = [
-            "principal": LogValue(caller.subject.principal), "address": LogValue(caller.subject.host),
+            "principal": Self.principal(of: caller), "address": LogValue(caller.subject.host),
             "api": LogValue(question.api), "operation": LogValue(question.operation),
-            "resource": LogValue("\(question.type):\(question.name)"),
-            "outcome": isAllowed ? "allowed" : "denied", "rule": LogValue(reason()),
+            "resource": LogValue(
+                AuditText.shortened("\(question.type):\(question.name)", to: AuditText.resourcesBytesMax)),
+            "outcome": isAllowed ? "allowed" : "denied", "rule": Self.value(rules: "\(reason())"),
         ]
         fields.add(omitted: suppressed, as: "denials_left_out")
         self.log.log(level, "access", fields)
@@ -61,9 +70,9 @@ final class AccessAudit: Sendable {
         let lines = ClusterChangeSummary.lines(of: outcome.subjects, isComplete: outcome.hasSuccess)
         for (index, subjects) in lines.enumerated() {
             var fields: LogFields = [
-                "principal": LogValue(caller.subject.principal), "address": LogValue(caller.subject.host),
+                "principal": Self.principal(of: caller), "address": LogValue(caller.subject.host),
                 "api": LogValue(api), "resources": LogValue(subjects),
-                "outcome": LogValue(outcome.text), "rule": LogValue(rules),
+                "outcome": LogValue(outcome.text), "rule": Self.value(rules: rules),
             ]
             if index == 0 { fields.add(omitted: suppressed, as: "changes_left_out") }
             self.log.log(.info, "change", fields)

@@ -14,10 +14,6 @@ protocol ClusterChange {
 struct ClusterChangeSummary: Sendable {
     /// The maximum number of resources whose rules are logged.
     static let subjectsMax = 10
-    /// The size of the resources in a line, well below that at which the log cuts a value.
-    private static let lineBytesMax = 1500
-    /// The maximum length of a resource in bytes: enough for a topic with a principal.
-    private static let subjectBytesMax = 512
 
     /// The changed resources; empty if the request changes nothing.
     let subjects: [String]
@@ -34,23 +30,19 @@ struct ClusterChangeSummary: Sendable {
         var lines: [String] = []
         var room = 0
         for (index, subject) in subjects.enumerated() {
-            let text = String(decoding: subject.utf8.prefix(Self.subjectBytesMax), as: UTF8.self)
-            let size = text.utf8.reduce(1) { $0 + Self.escapedSizeMax(of: $1) }
+            let text = AuditText.shortened(subject, to: AuditText.resourcesBytesMax)
+            let size = AuditText.size(of: text) + 1
             if size <= room {
                 lines[lines.count - 1] += ",\(text)"
             } else if isComplete || lines.isEmpty {
                 lines.append(text)
-                room = Self.lineBytesMax
+                room = AuditText.resourcesBytesMax
             } else {
                 return ["\(lines[0]),and \(subjects.count - index) more"]
             }
             room -= size
         }
         return lines
-    }
-
-    private static func escapedSizeMax(of byte: UInt8) -> Int {
-        (UInt8(ascii: "#")...UInt8(ascii: "~")).contains(byte) && byte != UInt8(ascii: "\\") ? 1 : 6
     }
 }
 
@@ -146,14 +138,31 @@ extension UnregisterBrokerRequest: ClusterChange {
 
 extension CreateAclsRequest: ClusterChange {
     var subjects: [String] {
-        self.creations.map { "acl:\(AccessControlEntry($0))" }
+        self.creations.map { creation in
+            var entry = AccessControlEntry(creation)
+            (entry.principal, entry.resourceName) = (entry.principal.auditedName, entry.resourceName.auditedName)
+            entry.host = entry.host.auditedHost
+            return "acl:\(entry)"
+        }
     }
 }
 
 extension DeleteAclsRequest: ClusterChange {
     var subjects: [String] {
-        self.filters.map { "acl:\(AccessControlFilter($0))" }
+        self.filters.map { requested in
+            var filter = AccessControlFilter(requested)
+            (filter.principal, filter.resourceName) = (filter.principal?.auditedName, filter.resourceName?.auditedName)
+            filter.host = filter.host?.auditedHost
+            return "acl:\(filter)"
+        }
     }
+}
+
+extension String {
+    fileprivate var auditedName: String { AuditText.shortened(self, to: AuditText.nameBytesMax) }
+
+    /// No valid host is longer.
+    fileprivate var auditedHost: String { AuditText.shortened(self, to: 64) }
 }
 
 extension AlterUserScramCredentialsRequest: ClusterChange {
@@ -164,7 +173,7 @@ extension AlterClientQuotasRequest: ClusterChange {
     var subjects: [String] {
         guard !self.validateOnly else { return [] }
         return self.entries.map { entry in
-            "quota:\(ClientQuotaEntity(entry.entity.map { .init(type: $0.entityType, name: $0.entityName) }))"
+            "quota:\(ClientQuotaEntity(entry.entity.map { .init(type: $0.entityType, name: $0.entityName?.auditedName) }))"
         }
     }
 }
