@@ -31,13 +31,12 @@ struct KerberosClient: Sendable {
     }
 
     private let login: KerberosLogin
-    /// `service@host`
-    private let service: String
+    private let host: String
     private var state = State.beginning
 
     init(_ login: KerberosLogin, host: String) {
         self.login = login
-        self.service = "\(login.serviceName)@\(host)"
+        self.host = host
     }
 
     /// May block on the KDC.
@@ -62,7 +61,7 @@ struct KerberosClient: Sendable {
     private mutating func authenticate(
         _ context: KerberosContext, _ credential: KerberosCredential, _ challenge: [UInt8]
     ) throws(LoginFailure) -> [UInt8] {
-        let (token, isComplete) = try context.initiate(challenge, to: self.service, credential)
+        let (token, isComplete) = try context.initiate(challenge, to: self.login.serviceName, on: self.host, credential)
         self.state = isComplete ? .waitingForLayers(context) : .authenticating(context, credential)
         return token
     }

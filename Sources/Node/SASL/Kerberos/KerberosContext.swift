@@ -4,10 +4,13 @@ import CGSSAPI
 final class KerberosContext: @unchecked Sendable {
     // Unchecked: it belongs to one exchange, which processes one token after the other.
     private var raw: gss_ctx_id_t?
+    /// The principal to which a client authenticates.
+    private var service: gss_name_t?
 
     deinit {
         var minor: OM_uint32 = 0
         gss_delete_sec_context(&minor, &self.raw, nil)
+        gss_release_name(&minor, &self.service)
     }
 
     /// Verifies the ticket of a client.
@@ -38,17 +41,16 @@ final class KerberosContext: @unchecked Sendable {
     /// - Parameter token: the last token of the service; empty at the beginning.
     /// - Returns: the token for the service, and whether both sides are authenticated.
     func initiate(
-        _ token: [UInt8], to service: String, _ credential: KerberosCredential
+        _ token: [UInt8], to service: String, on host: String, _ credential: KerberosCredential
     ) throws(LoginFailure) -> ([UInt8], isComplete: Bool) {
-        var name: gss_name_t?
-        defer {
-            var minor: OM_uint32 = 0
-            gss_release_name(&minor, &name)
+        if self.service == nil {
+            _ = try Self.call("invalid service name \(service)@\(host)", []) { minor, _, _ in
+                apus_gss_service(service, host, &self.service, minor)
+            }
         }
-        _ = try Self.call("invalid service name \(service)", []) { minor, _, _ in
-            apus_gss_service(service, &name, minor)
-        }
-        let (major, answer) = try Self.call("no Kerberos ticket for \(service)", token) { minor, input, output in
+        let name = self.service
+        let (major, answer) = try Self.call("no Kerberos ticket for \(service)@\(host)", token) {
+            minor, input, output in
             apus_gss_initiate(credential.raw, &self.raw, name, input, output, minor)
         }
         return (answer, major == KerberosStatus.complete)

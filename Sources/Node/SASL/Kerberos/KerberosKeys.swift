@@ -33,7 +33,8 @@ final class KerberosCredential: @unchecked Sendable {
 
     /// Blocks on the disk and, for a client whose tickets are missing or old, on the KDC.
     ///
-    /// - Parameter cache: the ticket cache, which the library creates if it does not exist.
+    /// - Parameter cache: the ticket cache of a client or the replay cache of a service, which the library creates if
+    ///   it does not exist.
     init(_ keys: KerberosKeys, isService: Bool, cache: String?) throws(LoginFailure) {
         var raw: gss_cred_id_t?
         var minor: OM_uint32 = 0

@@ -1,7 +1,21 @@
+import CGSSAPI
+
 /// The keys with which a listener accepts Kerberos clients, and the names of these clients.
 package final class KerberosService: Sendable {
     let credential: KerberosCredential
     let localName: @Sendable (_ principal: String) -> String?
+
+    /// Remembers the tickets that were used, for all listeners. Nil for the library's file in /var/tmp, which outlasts a
+    /// restart. If that cannot be written, the cache is in memory, as in Java.
+    private static let replayCache: Result<String?, LoginFailure> = {
+        guard apus_krb5_has_replay_cache() == 0 else { return .success(nil) }
+        let descriptor = apus_krb5_memory_file()
+        let path = "/proc/self/fd/\(descriptor)"
+        guard descriptor >= 0, access(path, W_OK) == 0 else {
+            return .failure(LoginFailure("cannot create a replay cache; set KRB5RCACHEDIR to a writable directory"))
+        }
+        return .success("file2:\(path)")
+    }()
 
     /// Blocks on the disk.
     ///
@@ -10,7 +24,7 @@ package final class KerberosService: Sendable {
         _ keys: KerberosKeys, localName: @escaping @Sendable (_ principal: String) -> String?
     ) throws(LoginFailure) {
         guard keys.usesKeytab else { throw LoginFailure("a Kerberos service needs useKeyTab=true") }
-        self.credential = try KerberosCredential(keys, isService: true, cache: nil)
+        self.credential = try KerberosCredential(keys, isService: true, cache: try Self.replayCache.get())
         self.localName = localName
     }
 }
