@@ -437,60 +437,18 @@ static inline int apus_tls_trust_pem(SSL_CTX *context, const void *text, int cou
     return apus_tls_pem_ended();
 }
 
-static inline int apus_tls_parse_pkcs12(
-    const void *bytes, int count, const char *password, EVP_PKEY **key, X509 **certificate, STACK_OF(X509) **others) {
-    ERR_clear_error();
-    const unsigned char *cursor = (const unsigned char *)bytes;
-    PKCS12 *store = d2i_PKCS12(NULL, &cursor, count);
-    if (store == NULL) return 0;
-    if (password == NULL) password = "";
-    int result = PKCS12_parse(store, password, key, certificate, others);
-    // Java before 11.0.12 and OpenSSL before 3 encrypt with RC2. Its provider adds no cipher suites to TLS.
-    if (!result && ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED
-        && OSSL_PROVIDER_try_load(NULL, "legacy", 1) != NULL) {
-        ERR_clear_error();
-        result = PKCS12_parse(store, password, key, certificate, others);
+/// When the first of the certificates of a context expires, in seconds since 1970. Call it before the context is shared.
+static inline long long apus_tls_first_expiry(SSL_CTX *context) {
+    X509 *current = SSL_CTX_get0_certificate(context);
+    if (current == NULL) return 0;
+    long long first = apus_tls_expiry(current);
+    for (long more = SSL_CTX_set_current_cert(context, SSL_CERT_SET_FIRST); more == 1;
+         more = SSL_CTX_set_current_cert(context, SSL_CERT_SET_NEXT)) {
+        long long expiry = apus_tls_expiry(SSL_CTX_get0_certificate(context));
+        if (expiry < first) first = expiry;
     }
-    PKCS12_free(store);
-    return result;
-}
-
-/// Loads the key, its certificate and the chain from a PKCS12 store.
-static inline int apus_tls_use_pkcs12(SSL_CTX *context, const void *bytes, int count, const char *password) {
-    EVP_PKEY *key = NULL;
-    X509 *certificate = NULL;
-    STACK_OF(X509) *others = NULL;
-    if (!apus_tls_parse_pkcs12(bytes, count, password, &key, &certificate, &others)) return 0;
-    int result = key != NULL && certificate != NULL && SSL_CTX_use_certificate(context, certificate) == 1
-        && SSL_CTX_use_PrivateKey(context, key) == 1;
-    if (result) {
-        SSL_CTX_clear_chain_certs(context);
-        for (int index = 0; result && index < sk_X509_num(others); index++) {
-            result = (int)SSL_CTX_add1_chain_cert(context, sk_X509_value(others, index));
-        }
-    }
-    EVP_PKEY_free(key);
-    X509_free(certificate);
-    sk_X509_pop_free(others, X509_free);
-    return result;
-}
-
-/// Trusts all certificates of a PKCS12 store, which must contain at least one.
-static inline int apus_tls_trust_pkcs12(
-    SSL_CTX *context, const void *bytes, int count, const char *password, int is_server) {
-    EVP_PKEY *key = NULL;
-    X509 *certificate = NULL;
-    STACK_OF(X509) *others = NULL;
-    if (!apus_tls_parse_pkcs12(bytes, count, password, &key, &certificate, &others)) return 0;
-    int found = certificate != NULL ? 1 : 0;
-    int result = certificate == NULL || apus_tls_trust(context, certificate, is_server);
-    for (int index = 0; result && index < sk_X509_num(others); index++, found++) {
-        result = apus_tls_trust(context, sk_X509_value(others, index), is_server);
-    }
-    EVP_PKEY_free(key);
-    X509_free(certificate);
-    sk_X509_pop_free(others, X509_free);
-    return result && found > 0;
+    SSL_CTX_select_current_cert(context, current);
+    return first;
 }
 
 static inline const char *apus_tls_cipher_name(const char *standard_name) { return OPENSSL_cipher_name(standard_name); }

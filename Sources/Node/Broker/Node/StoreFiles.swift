@@ -34,7 +34,7 @@ struct StoreFiles: Sendable {
     init(_ tls: TLSConfiguration) {
         var paths: [String] = []
         switch tls.identity {
-        case .pemFile(let path, _)?, .pkcs12File(let path, _)?: paths.append(path)
+        case .pemFile(let path, _)?, .pkcs12File(let path, _, _)?: paths.append(path)
         case .pem?, nil: break
         }
         switch tls.trust {

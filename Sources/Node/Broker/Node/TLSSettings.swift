@@ -103,7 +103,9 @@ struct TLSSettings {
             }
             return nil
         }
-        guard type == .pem else { return .pkcs12File(path: location, password: storePassword ?? "") }
+        guard type == .pem else {
+            return .pkcs12File(path: location, password: storePassword ?? "", keyPassword: keyPassword)
+        }
         try self.checkNoPassword(storePassword, of: "key")
         return .pemFile(path: location, password: keyPassword)
     }

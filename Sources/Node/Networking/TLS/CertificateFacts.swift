@@ -7,7 +7,7 @@ package struct CertificateFacts: Hashable, Sendable {
     package var subject: String
     /// The subject alternative names, such as `DNS:localhost`.
     package var alternativeNames: Set<String>
-    /// When the certificate expires.
+    /// When the certificate expires, or another one of its key store if that is earlier.
     package var expiry: Timestamp
 
     /// The properties of the certificate that a context uses; nil if it has none.
@@ -16,6 +16,7 @@ package struct CertificateFacts: Hashable, Sendable {
         let facts = withExtendedLifetime(context) { SSL_CTX_get0_certificate(context.raw).map(Self.init(certificate:)) }
         guard let facts else { return nil }
         self = facts
+        self.expiry = min(facts.expiry, Timestamp(context.firstExpirySeconds * 1000))
     }
 
     private init(certificate: OpaquePointer) {

@@ -9,6 +9,8 @@ final class TLSContext: @unchecked Sendable {
     let raw: OpaquePointer
     let checksHost: Bool
     let isServer: Bool
+    /// When the first of its own certificates expires, in seconds since 1970.
+    private(set) var firstExpirySeconds: Int64 = 0
 
     /// X25519 first, because its handshake needs a quarter less time than with P-256.
     private static let groups = "X25519:P-256:P-384:P-521"
@@ -79,12 +81,26 @@ extension TLSContext {
         case .pemFile(let path, let password):
             let text = try Self.readFile(path)
             try self.usePEM(chain: text, key: text, password: password, what: path)
-        case .pkcs12File(let path, let password):
+        case .pkcs12File(let path, let password, let keyPassword):
             let bytes = try Self.readStore(path)
-            guard apus_tls_use_pkcs12(self.raw, bytes, Int32(bytes.count), password) == 1 else {
-                throw Self.failure("loading the key and certificate of \(path)")
-            }
+            try Self.checkStore(
+                apus_tls_use_pkcs12(self.raw, bytes, Int32(bytes.count), password, keyPassword),
+                "loading the key and certificate of \(path)", kind: "keystore")
         }
+        self.firstExpirySeconds = apus_tls_first_expiry(self.raw)
+    }
+
+    /// - Parameter kind: `keystore` or `truststore`, as in the names of the configs.
+    private static func checkStore(_ result: Int32, _ what: String, kind: String) throws(TLSError) {
+        let reason: String
+        switch Int(result) {
+        case APUS_PKCS12_LOADED: return
+        case APUS_PKCS12_WRONG_PASSWORD: reason = "ssl.\(kind).password is missing or wrong"
+        case APUS_PKCS12_WRONG_KEY_PASSWORD: reason = "ssl.key.password is missing or wrong"
+        case APUS_PKCS12_EMPTY: reason = "the store has none"
+        default: throw Self.failure(what)
+        }
+        throw TLSError(reason: "\(what) failed: \(reason)")
     }
 
     private func usePEM(chain: [UInt8], key: [UInt8], password: String?, what: String) throws(TLSError) {
@@ -116,9 +132,9 @@ extension TLSContext {
             }
         case .pkcs12File(let path, let password):
             let bytes = try Self.readStore(path)
-            guard apus_tls_trust_pkcs12(self.raw, bytes, Int32(bytes.count), password, server) == 1 else {
-                throw Self.failure("loading the trusted certificates of \(path)")
-            }
+            try Self.checkStore(
+                apus_tls_trust_pkcs12(self.raw, bytes, Int32(bytes.count), password, server),
+                "loading the trusted certificates of \(path)", kind: "truststore")
         }
     }
 

@@ -83,7 +83,8 @@ struct ClientProperties {
         guard let path = self["ssl.keystore.location"] else { return nil }
         switch try self.type("ssl.keystore.type") {
         case .pem: return .pemFile(path: path, password: password)
-        case .pkcs12: return .pkcs12File(path: path, password: self["ssl.keystore.password"] ?? "")
+        case .pkcs12:
+            return .pkcs12File(path: path, password: self["ssl.keystore.password"] ?? "", keyPassword: password)
         }
     }
 
