@@ -1,6 +1,7 @@
 import ApusCore
 import Configuration
 import EventLoop
+import Glibc
 import Networking
 import SASL
 import Telemetry
@@ -13,7 +14,8 @@ struct BearerConfiguration {
     let javaOptions: String
     /// Reads key sets.
     let threads: RemoteCallThreads
-    let clock: NodeClock
+    /// Runs the timer that refreshes them.
+    let loop: EventLoop
     let log: Logger
 
     private static let package = "org.apache.kafka.common.security.oauthbearer."
@@ -21,6 +23,8 @@ struct BearerConfiguration {
     private static let unsigned = "\(package)internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
     private static let handlerKey = "sasl.server.callback.handler.class"
 
+    /// Blocks until the issuer's keys are read.
+    ///
     /// - Parameter module: the listener's JAAS entry, which contains the trust store for the issuer, or the options
     ///   for unsecured tokens.
     func rules(_ module: LoginModule?) throws(StartError) -> BearerRules {
@@ -87,38 +91,78 @@ struct BearerConfiguration {
 
     private static let urlKey = "sasl.oauthbearer.jwks.endpoint.url"
 
+    /// Tokens with unknown keys cause a refresh, and clients can send them at any rate.
+    private static let refreshIntervalMin = Interval.seconds(1)
+    private static let ageCheckInterval = Interval.milliseconds(500)
+
     private func keySource(_ options: [String: String]) throws(StartError) -> KeySource {
         guard let url = self[Self.urlKey] else {
             throw self.error("\(Self.urlKey) is missing: it is the URL of the issuer's key set")
         }
         let endpoint = try IssuerEndpoint(
-            url, key: Self.urlKey, of: self.listener, options: options, javaOptions: self.javaOptions)
-        // A missing file at startup is a configuration error, but an issuer may be temporarily unavailable.
-        if endpoint.isFile, VerificationKeySet(try endpoint.read()) == nil {
-            throw self.error("\(url) is not a JWK set")
-        }
-        let (threads, clock, log, name) = (self.threads, self.clock, self.log, self.listener.name)
+            url, key: Self.urlKey, of: self.listener, options: options, javaOptions: self.javaOptions, log: self.log)
+        let refresh = Interval.milliseconds(try self.integer("sasl.oauthbearer.jwks.endpoint.refresh.ms"))
+        let backoff = Interval.milliseconds(try self.integer("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"))
+        let backoffMax = Interval.milliseconds(try self.integer("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"))
+        // A missing file is a configuration error, but an issuer may be temporarily unavailable.
+        let keys = try self.firstKeys(endpoint, backoff: backoff, patience: endpoint.isFile ? .zero : backoffMax)
+        let (threads, clock, log, name) = (self.threads, self.loop.clock, self.log, self.listener.name)
+        // As in Kafka, a changed file takes effect without waiting for the refresh.
         let source = KeySource(
-            refreshInterval: .milliseconds(try self.integer("sasl.oauthbearer.jwks.endpoint.refresh.ms")),
-            retryInterval: .milliseconds(
-                max(1000, try self.integer("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"))),
-            clock: { clock.monotonic }
+            keys: keys, refreshInterval: endpoint.isFile ? Self.refreshIntervalMin : refresh,
+            retryInterval: endpoint.isFile ? Self.refreshIntervalMin : max(Self.refreshIntervalMin, backoff),
+            retryIntervalMax: backoffMax, clock: { clock.monotonic }
         ) { done in
             let isAccepted = threads.submit {
                 do throws(StartError) {
-                    let keys = VerificationKeySet(try endpoint.read())
-                    if keys == nil { throw StartError(.listener, "\(url) is not a JWK set") }
-                    done(keys)
+                    done(try Self.keys(of: endpoint))
                 } catch {
-                    log.warn(
-                        "cannot read the issuer's key set",
-                        ["listener": LogValue(name), "error": LogValue(error.message)])
+                    Self.report(error, listener: name, to: log)
                     done(nil)
                 }
             }
             if !isAccepted { done(nil) }
         }
-        source.refresh()
+        self.loop.execute { [loop] in Self.keepFresh(source, on: loop) }
         return source
+    }
+
+    /// Without keys, the listener would reject valid tokens, and Java clients do not try again after that.
+    private func firstKeys(
+        _ endpoint: IssuerEndpoint, backoff: Interval, patience: Interval
+    ) throws(StartError) -> VerificationKeySet {
+        let deadline = self.loop.clock.monotonic + patience
+        var wait = max(backoff, .milliseconds(10))
+        while true {
+            do throws(StartError) {
+                return try Self.keys(of: endpoint)
+            } catch {
+                let left = deadline - self.loop.clock.monotonic
+                guard left > .zero else { throw self.error("\(Self.urlKey): \(error.message)") }
+                Self.report(error, listener: self.listener.name, to: self.log)
+                usleep(UInt32(clamping: min(wait, left).nanoseconds / 1000))
+                wait = wait + wait
+            }
+        }
+    }
+
+    private static func keys(of endpoint: IssuerEndpoint) throws(StartError) -> VerificationKeySet {
+        guard let keys = VerificationKeySet(try endpoint.read()) else {
+            throw StartError(.listener, "\(endpoint.url) is not a JWK set")
+        }
+        return keys
+    }
+
+    private static func report(_ error: StartError, listener: String, to log: Logger) {
+        log.warn(
+            "cannot read the issuer's key set", ["listener": LogValue(listener), "error": LogValue(error.message)])
+    }
+
+    private static func keepFresh(_ source: KeySource, on loop: EventLoop) {
+        _ = loop.schedule(after: Self.ageCheckInterval) { [weak source] in
+            guard let source else { return }
+            source.refreshIfOld()
+            Self.keepFresh(source, on: loop)
+        }
     }
 }

@@ -50,7 +50,8 @@ struct BearerLoginConfiguration {
             throw self.error("\(Self.urlKey) is missing: it is the URL from which this node gets its token")
         }
         let endpoint = try IssuerEndpoint(
-            url, key: Self.urlKey, of: self.listener, options: self.options, javaOptions: self.javaOptions)
+            url, key: Self.urlKey, of: self.listener, options: self.options, javaOptions: self.javaOptions,
+            log: self.log)
         if endpoint.isFile {
             // A missing file at startup is a configuration error.
             _ = try endpoint.read()

@@ -35,7 +35,7 @@ extension ListenerSecurity {
         if listener.securityProtocol.usesSASL {
             let tokens = BearerConfiguration(
                 configuration: self.configuration, listener: listener, javaOptions: Self.javaOptions,
-                threads: network.lookups, clock: network.loops.loops[0].clock, log: self.log)
+                threads: network.downloads, loop: network.loops.loops[0], log: self.log)
             let policy = try LoginPolicy(
                 listener, self.configuration, file: try Self.loginFile(), credentials: credentials
             ) { module throws(StartError) in try tokens.rules(module) }
@@ -94,8 +94,8 @@ extension ListenerSecurity {
         return ClientLogin(mechanism, user: user, password: password)
     }
 
-    /// Kafka's scripts pass these options to Java.
-    private static var javaOptions: String { getenv("KAFKA_OPTS").map { String(cString: $0) } ?? "" }
+    /// The options that Java would get in the environment of this process.
+    static var javaOptions: String { JavaOption.options { getenv($0).map { String(cString: $0) } } }
 
     private static let loginFileBytesMax = 1 << 20
 

@@ -208,6 +208,10 @@ extension ListenerConfiguration {
     init(_ listener: ListenerEndpoint, _ security: ListenerSecurity) throws(StartError) {
         let configuration = security.configuration
         self.init(name: listener.name, host: listener.host, port: listener.port)
+        // A listener for IPv4 and one for IPv6 may share a port (KIP-797).
+        let sharesPort = configuration.listeners.listeners.count { $0.port == listener.port && $0.port != 0 } > 1
+        let prefersIPv4 = JavaOption.value(of: "java.net.preferIPv4Stack", in: ListenerSecurity.javaOptions) == "true"
+        self.isDualStack = !sharesPort && !prefersIPv4
         self.security = listener.securityProtocol
         self.tls = try security.server(listener)
         let principalName = try security.principalName(listener)

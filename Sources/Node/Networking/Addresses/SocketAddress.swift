@@ -39,7 +39,9 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         return withUnsafePointer(to: &raw) { body(UnsafeRawPointer($0), length, family) }
     }
 
+    var isIPv6: Bool { self.host.utf8.contains(UInt8(ascii: ":")) }
+
     package var description: String {
-        self.host.utf8.contains(UInt8(ascii: ":")) ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
+        self.isIPv6 ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
     }
 }

@@ -154,13 +154,15 @@ package final class Listener: Sendable {
         _ configuration: ListenerConfiguration, shown: String
     ) throws(ListenError) -> [SocketAddress] {
         let port = configuration.port
-        guard !configuration.host.isEmpty else {
+        guard !configuration.host.isEmpty, configuration.host != "0.0.0.0" else {
             // An IPv6 socket also accepts IPv4. If IPv6 is not available, an IPv4 socket is used.
-            return [SocketAddress(host: "::", port: port), SocketAddress(host: "0.0.0.0", port: port)].compactMap(
-                \.self)
+            let hosts = configuration.isDualStack ? ["::", "0.0.0.0"] : ["0.0.0.0"]
+            return hosts.compactMap { SocketAddress(host: $0, port: port) }
         }
         do {
-            return try AddressResolver.resolve(host: configuration.host, port: port)
+            // Java binds and connects to the IPv4 addresses of a name first.
+            let addresses = try AddressResolver.resolve(host: configuration.host, port: port)
+            return addresses.filter { !$0.isIPv6 } + addresses.filter(\.isIPv6)
         } catch {
             throw ListenError(address: shown, reason: error.reason)
         }
@@ -173,7 +175,7 @@ package final class Listener: Sendable {
         let descriptor = try SystemError.check(apus_socket_stream(family), "socket")
         do throws(SystemError) {
             _ = try SystemError.check(apus_reuse_address(descriptor), "setsockopt")
-            if configuration.host.isEmpty, family == AF_INET6 {
+            if configuration.isDualStack, family == AF_INET6 {
                 _ = try SystemError.check(apus_ipv6_only(descriptor, 0), "setsockopt")
             }
             // Must be set before listening, because it determines the window scale of accepted connections.

@@ -4,8 +4,10 @@ package import ApusCore
 package struct ListenerConfiguration: Sendable {
     /// The listener name, such as `PLAINTEXT` or `CONTROLLER`.
     package var name: String
-    /// A host name or numeric address; empty for all interfaces.
+    /// A host name or numeric address; empty or `0.0.0.0` for all interfaces.
     package var host: String
+    /// Whether a listener on all interfaces accepts both IPv4 and IPv6, as in Java.
+    package var isDualStack = true
     /// With 0, the system selects a free port, which `Listener.address` returns.
     package var port: UInt16
     package var security = SecurityProtocol.plaintext

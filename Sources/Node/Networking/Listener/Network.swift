@@ -9,11 +9,14 @@ package final class Network: Sendable {
     package let serverLogins = RemoteCallThreads(name: "kerberos-server")
     /// Kerberos and OAUTHBEARER logins of this process to other nodes.
     let clientLogins = RemoteCallThreads(name: "login-client")
-    /// Lookups of host names, and downloads.
+    /// Downloads of the keys of identity providers.
+    package let downloads = RemoteCallThreads(name: "download")
+    /// Lookups of host names.
     package let lookups: RemoteCallThreads
     /// The simulated network; nil in a real process.
     let virtual: (any VirtualNetwork)?
     let accepted: AcceptedConnections
+    let silentAddresses = SilentAddresses()
     private let lanes: [Lane]
     private let connectionCount = Atomic<UInt64>(0)
 

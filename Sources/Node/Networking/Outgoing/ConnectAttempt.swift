@@ -3,57 +3,100 @@ import CSystem
 import EventLoop
 import Glibc
 
-/// Connects to the first reachable address of a list. Only on the loop. `completion` is called once, but not within
+/// Connects to the first address of a list that responds. Only on the loop. `completion` is called once, but not within
 /// `begin` or after `cancel`.
-final class ConnectAttempt: ConnectingAttempt, ReadinessHandler, @unchecked Sendable {
+///
+/// If an address is silent, the next one is tried beside it (RFC 8305), so a slow address is not given up.
+final class ConnectAttempt: ConnectingAttempt, @unchecked Sendable {
     // Unchecked: accessed on the loop only.
+
+    /// A socket that is connecting.
+    private final class Candidate: ReadinessHandler {
+        let descriptor: Int32
+        let peer: SocketAddress
+        var registration: Registration?
+        /// Nil after the candidate was removed.
+        var attempt: ConnectAttempt?
+
+        init(descriptor: Int32, peer: SocketAddress, attempt: ConnectAttempt) {
+            self.descriptor = descriptor
+            self.peer = peer
+            self.attempt = attempt
+        }
+
+        func descriptorReady(_ readiness: Readiness) { self.attempt?.ended(self) }
+    }
+
     private let loop: EventLoop
     private var addresses: ArraySlice<SocketAddress>
+    private let silent: SilentAddresses
+    private let hasChoice: Bool
+    private let headStart: Interval
     private let prepare: (Int32) -> Void
     private var completion: ((Result<Connected, CloseReason>) -> Void)?
-    private var current: (descriptor: Int32, registration: Registration, peer: SocketAddress)?
+    /// In the order of their start.
+    private var candidates: [Candidate] = []
+    private var next: TimerID?
     private var lastFailure = CloseReason.connectTimeout
 
-    /// - Parameter prepare: sets the options of each socket.
+    /// How long an address is tried alone; the recommendation of RFC 8305.
+    private static let headStartMax = Interval.milliseconds(250)
+
+    /// - Parameters:
+    ///   - timeout: the time after which the caller cancels the attempt. All addresses are tried within it.
+    ///   - prepare: sets the options of each socket.
     init(
-        loop: EventLoop, addresses: [SocketAddress], prepare: @escaping (Int32) -> Void,
-        completion: @escaping (Result<Connected, CloseReason>) -> Void
+        loop: EventLoop, addresses: [SocketAddress], silent: SilentAddresses, timeout: Interval,
+        prepare: @escaping (Int32) -> Void, completion: @escaping (Result<Connected, CloseReason>) -> Void
     ) {
         self.loop = loop
-        self.addresses = addresses[...]
+        self.addresses = silent.sorted(addresses)[...]
+        self.silent = silent
+        self.hasChoice = addresses.count > 1
+        self.headStart = min(Self.headStartMax, Interval(nanoseconds: timeout.nanoseconds / Int64(addresses.count + 1)))
         self.prepare = prepare
         self.completion = completion
     }
 
+    /// Starts to connect to the next address.
     func begin() {
+        self.cancelNext()
         while let address = self.addresses.popFirst() {
             do throws(SystemError) {
                 try self.connect(to: address)
-                return
             } catch {
                 self.lastFailure = Self.reason(error)
+                continue
             }
+            if !self.addresses.isEmpty {
+                self.next = self.loop.schedule(after: self.headStart) { [weak self] in
+                    self?.next = nil
+                    self?.begin()
+                }
+            }
+            return
         }
+        guard self.candidates.isEmpty else { return }
         let reason = self.lastFailure
         self.loop.execute { self.finish(.failure(reason)) }
     }
 
     func cancel() {
         self.completion = nil
-        self.dropCurrent()
+        self.dropAll(silentCount: self.candidates.count)
     }
 
-    func descriptorReady(_ readiness: Readiness) {
-        guard let current = self.current else { return }
-        let result = apus_socket_error(current.descriptor)
+    private func ended(_ candidate: Candidate) {
+        let result = apus_socket_error(candidate.descriptor)
+        let earlierCount = self.candidates.prefix { $0 !== candidate }.count
+        self.remove(candidate)
         guard result < 0 else {
-            self.loop.deregister(current.registration)
-            self.current = nil
-            self.finish(.success(Connected(wire: .descriptor(current.descriptor), peer: current.peer)))
+            self.dropAll(silentCount: earlierCount)
+            self.finish(.success(Connected(wire: .descriptor(candidate.descriptor), peer: candidate.peer)))
             return
         }
+        _ = apus_close(candidate.descriptor)
         self.lastFailure = Self.reason(SystemError(number: -result, operation: "connect"))
-        self.dropCurrent()
         self.begin()
     }
 
@@ -68,8 +111,9 @@ final class ConnectAttempt: ConnectingAttempt, ReadinessHandler, @unchecked Send
         do throws(SystemError) {
             if result < 0, result != -EINPROGRESS { throw SystemError(number: -result, operation: "connect") }
             // An already connected socket is also reported as writable.
-            let registration = try self.loop.register(descriptor, for: .writable, handler: self)
-            self.current = (descriptor, registration, address)
+            let candidate = Candidate(descriptor: descriptor, peer: address, attempt: self)
+            candidate.registration = try self.loop.register(descriptor, for: .writable, handler: candidate)
+            self.candidates.append(candidate)
         } catch {
             _ = apus_close(descriptor)
             throw error
@@ -85,11 +129,25 @@ final class ConnectAttempt: ConnectingAttempt, ReadinessHandler, @unchecked Send
         completion(result)
     }
 
-    private func dropCurrent() {
-        guard let current = self.current else { return }
-        self.current = nil
-        self.loop.deregister(current.registration)
-        _ = apus_close(current.descriptor)
+    private func remove(_ candidate: Candidate) {
+        self.candidates.removeAll { $0 === candidate }
+        if let registration = candidate.registration { self.loop.deregister(registration) }
+        candidate.attempt = nil
+    }
+
+    /// Closes all candidates, and remembers that the first ones were silent.
+    private func dropAll(silentCount: Int) {
+        self.cancelNext()
+        for (index, candidate) in self.candidates.enumerated() {
+            if self.hasChoice, index < silentCount { self.silent.insert(candidate.peer) }
+            self.remove(candidate)
+            _ = apus_close(candidate.descriptor)
+        }
+    }
+
+    private func cancelNext() {
+        if let next = self.next { self.loop.cancel(next) }
+        self.next = nil
     }
 
     private static func reason(_ error: SystemError) -> CloseReason {

@@ -23,6 +23,10 @@ package struct OutgoingConfiguration: Sendable {
     package var sendBufferBytes: Int32?
     /// `receive.buffer.bytes`; nil uses the system's automatic size.
     package var receiveBufferBytes: Int32?
+    /// Finds the addresses of a host name. It may block.
+    package var resolve: @Sendable (_ host: String, _ port: UInt16) -> Result<[SocketAddress], ResolutionError> = {
+        host, port in Result { () throws(ResolutionError) in try AddressResolver.resolve(host: host, port: port) }
+    }
 
     package init(host: String, port: UInt16) {
         self.host = host

@@ -21,6 +21,9 @@ package final class OutgoingConnection: @unchecked Sendable {
     package let configuration: OutgoingConfiguration
     package let loop: EventLoop
     private let lane: Lane
+    private let silent: SilentAddresses
+    /// Whether the host has other addresses, and this one has not sent a frame yet.
+    private var isOnTrial = false
     /// Nil after the node was abandoned.
     private var handler: (any OutgoingHandler)?
     private var state = State.resolving
@@ -30,7 +33,10 @@ package final class OutgoingConnection: @unchecked Sendable {
     /// The address of the peer. Only on the loop.
     package private(set) var peer: SocketAddress?
 
-    private init(configuration: OutgoingConfiguration, lane: Lane, handler: any OutgoingHandler) {
+    private init(
+        configuration: OutgoingConfiguration, lane: Lane, silent: SilentAddresses, handler: any OutgoingHandler
+    ) {
+        self.silent = silent
         self.configuration = configuration
         self.lane = lane
         self.loop = lane.loop
@@ -45,7 +51,8 @@ package final class OutgoingConnection: @unchecked Sendable {
         _ configuration: OutgoingConfiguration, network: Network, loop: EventLoop? = nil, handler: any OutgoingHandler
     ) -> OutgoingConnection {
         let lane = loop.map { network.lane(of: $0) } ?? network.nextLane()
-        let connection = OutgoingConnection(configuration: configuration, lane: lane, handler: handler)
+        let connection = OutgoingConnection(
+            configuration: configuration, lane: lane, silent: network.silentAddresses, handler: handler)
         lane.remember(connection)
         lane.loop.execute { connection.begin() }
         return connection
@@ -124,7 +131,7 @@ extension OutgoingConnection {
             return
         }
         let isAccepted = self.lane.lookups.submit {
-            let result = Result { () throws(ResolutionError) in try AddressResolver.resolve(host: host, port: port) }
+            let result = self.configuration.resolve(host, port)
             self.loop.execute { self.resolved(result) }
         }
         if !isAccepted { self.end(.unresolved(ResolutionError(host: host, reason: "too many pending lookups"))) }
@@ -140,7 +147,10 @@ extension OutgoingConnection {
     private func connect(to addresses: [SocketAddress]) {
         guard case .resolving = self.state else { return }
         let configuration = self.configuration
-        let attempt = ConnectAttempt(loop: self.loop, addresses: addresses) { descriptor in
+        self.isOnTrial = addresses.count > 1
+        let attempt = ConnectAttempt(
+            loop: self.loop, addresses: addresses, silent: self.silent, timeout: configuration.connectMax
+        ) { descriptor in
             // Errors are ignored, because the options are only optimizations.
             _ = apus_no_delay(descriptor)
             _ = apus_keep_alive(descriptor)
@@ -238,13 +248,20 @@ extension OutgoingConnection: FramedSocketOwner {
 
     func socketSecured() { self.opened() }
 
-    func socketReceived(_ frame: ByteSlice) { self.handler?.receive(frame, on: self) }
+    func socketReceived(_ frame: ByteSlice) {
+        if self.isOnTrial, let peer = self.peer {
+            self.isOnTrial = false
+            self.silent.remove(peer)
+        }
+        self.handler?.receive(frame, on: self)
+    }
 
     func socketSent(tag: UInt64) {}
 
     func socketAbandoned() { self.abandon() }
 
     func socketClosed(_ reason: CloseReason) {
+        if self.isOnTrial, let peer = self.peer { self.silent.insert(peer) }
         self.lane.forget(self)
         self.cancelTimeout()
         self.state = .closed
