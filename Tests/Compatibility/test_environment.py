@@ -8,11 +8,10 @@ import socket
 import ssl
 import subprocess
 
-import pytest
-from kafka.protocol.consumer import OffsetCommitRequest
-
 import kerberos
+import pytest
 from cluster import KAFKA, ROOT, free_port, wait_until
+from kafka.protocol.consumer import OffsetCommitRequest
 from test_logins import Raw
 from test_process_settings import secured_node, serving
 from test_processes import Node
@@ -24,7 +23,8 @@ AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.Standar
 
 
 def command(node, *words, host="127.0.0.1", offset=0):
-    return subprocess.run([node.program, *words, "-b", f"{host}:{node.port + offset}"], capture_output=True, timeout=60)
+    return subprocess.run([node.program, *words, "-b", f"{host}:{node.port + offset}"], capture_output=True, timeout=60,
+                          check=False)
 
 
 def output(node, *words):
@@ -115,9 +115,9 @@ def test_each_client_gets_the_key_that_it_supports_with_its_chain(apus, tmp_path
             context = ssl.create_default_context(cafile=stores / "root.crt")
             context.maximum_version = ssl.TLSVersion.TLSv1_2
             context.set_ciphers(ciphers)
-            with socket.create_connection(("127.0.0.1", node.port + 2)) as plain:
-                with context.wrap_socket(plain, server_hostname="127.0.0.1") as secured:
-                    assert secured.getpeercert()["subject"] == ((("commonName", name),),)
+            plain = socket.create_connection(("127.0.0.1", node.port + 2))
+            with context.wrap_socket(plain, server_hostname="127.0.0.1") as secured:
+                assert secured.getpeercert()["subject"] == ((("commonName", name),),)
 
 
 @pytest.mark.parametrize("name", ["separate", "old"])
@@ -133,7 +133,8 @@ def test_nodes_and_commands_read_a_key_password_and_a_trust_store_without_a_mac(
     ("separate", "ssl.key.password"), ("separate", "ssl.keystore.password"), ("old", "ssl.keystore.password")])
 def test_a_wrong_password_is_named(apus, tmp_path, stores, name, line):
     secured_node(apus, tmp_path, "SSL", store_settings(stores, name, f"{line}=other"))
-    out = subprocess.run([apus, "server", "--check", tmp_path / "server.properties"], capture_output=True, text=True)
+    out = subprocess.run([apus, "server", "--check", tmp_path / "server.properties"], capture_output=True, text=True,
+                         check=False)
     assert f"{line} is missing or wrong" in out.stdout
 
 
@@ -181,7 +182,8 @@ def test_a_ticket_is_accepted_once_without_a_directory_for_the_replay_cache(apus
 
 @needs_kerberos
 def test_the_ticket_is_for_the_host_name_and_not_for_the_name_of_its_address(apus, tmp_path, realm):
-    names = " ".join(re.findall(r"^127\.0\.0\.1\s+([^#\n]*)", pathlib.Path("/etc/hosts").read_text(), re.M)).split()
+    hosts = pathlib.Path("/etc/hosts").read_text()
+    names = " ".join(re.findall(r"^127\.0\.0\.1\s+([^#\n]*)", hosts, re.MULTILINE)).split()
     host = next((name for name in names if not names[0].startswith(name)), None)
     if not host:
         pytest.skip("/etc/hosts has only one name for 127.0.0.1")

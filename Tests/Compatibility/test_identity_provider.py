@@ -10,7 +10,6 @@ import subprocess
 import threading
 
 import pytest
-
 from cluster import free_port, is_listening, wait_until
 from secured import jaas
 from test_logins import Raw
@@ -113,7 +112,7 @@ def is_accepted(node, token):
 def refusal(node):
     """The output of a node that does not start."""
     out = subprocess.run([node.program, "server", node.folder / "server.properties"], capture_output=True, text=True,
-                         timeout=20)
+                         timeout=20, check=False)
     assert out.returncode == 1, out.stderr
     return out.stderr
 
