@@ -1,9 +1,6 @@
 """Partition directories of a topic that is deleted and created again with the same name are told apart by topic id."""
 
-import os
-import shutil
 import uuid
-from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -49,31 +46,3 @@ def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(ow
     create_topic(admin, NewTopic(name, 1, 3))
     produce(cluster.plain, name, [b"third"])
     assert consume(cluster.plain, name, 1) == [b"third"]
-
-
-def test_folders_that_nobody_knows_are_put_aside_and_removed_later(own_cluster):
-    cluster = own_cluster
-    admin, name = AdminClient({"bootstrap.servers": cluster.plain}), f"known-{uuid.uuid4().hex[:8]}"
-    create_topic(admin, NewTopic(name, 1, 3))
-    produce(cluster.plain, name, [b"kept"])
-    assert cluster.leave(2) == 0
-    data = cluster.folder / "2" / "data"
-    for stranger in ("foreign", "nameless"):
-        shutil.copytree(data / f"{name}-0", data / f"{stranger}-0")
-    (data / "foreign-0" / "partition.metadata").write_text("version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAZw\n")
-    os.remove(data / "nameless-0" / "partition.metadata")
-
-    def aside(stranger):
-        return list(data.glob(f"{stranger}-0.*-stray"))
-
-    # The folders may be removed before the node has finished starting.
-    with ThreadPoolExecutor() as pool:
-        started = pool.submit(cluster.start, 2)
-        for stranger in ("foreign", "nameless"):
-            [folder] = wait_until(lambda: aside(stranger), 20, f"{stranger} is put aside")
-            assert (folder / "00000000000000000000.log").stat().st_size > 0
-            assert not (data / f"{stranger}-0").exists()
-        started.result()
-    for stranger in ("foreign", "nameless"):
-        wait_until(lambda: not aside(stranger), 20, f"{stranger} is removed")
-    assert consume(cluster.plain, name, 1) == [b"kept"]

@@ -49,6 +49,9 @@ package enum ApusProgram {
         } catch let error as CommandLineError {
             terminal.complain(error.message)
             return 2
+        } catch let failure as CommandFailure {
+            for line in failure.lines { terminal.complain(line) }
+            return 1
         } catch {
             terminal.complain("\(error)")
             return 1
@@ -66,13 +69,12 @@ package enum ApusProgram {
 }
 
 extension ApusProgram {
-    /// Uses the Kerberos configuration that KAFKA_OPTS specifies for Java, unless KRB5_CONFIG specifies another one.
+    /// Uses the Kerberos configuration that the options for Java specify, unless KRB5_CONFIG specifies another one.
     ///
     /// Call it before other threads exist, because they may read the environment.
     package static func adoptJavaOptions() {
-        guard let options = getenv("KAFKA_OPTS"),
-            let file = JavaOption.value(of: "java.security.krb5.conf", in: String(cString: options))
-        else { return }
+        let options = JavaOption.options { getenv($0).map { String(cString: $0) } }
+        guard let file = JavaOption.value(of: "java.security.krb5.conf", in: options) else { return }
         setenv("KRB5_CONFIG", file, 0)
     }
 }

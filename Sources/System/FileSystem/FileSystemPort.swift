@@ -21,8 +21,11 @@ open class FileSystemPort: @unchecked Sendable {
     public struct Entry: Hashable, Sendable {
         public var name: String
         public var isDirectory: Bool
+        /// True only for a regular file. False for a link, and if the directory does not tell.
+        public var isPlainFile: Bool
 
-        public init(name: String, isDirectory: Bool) {
+        public init(name: String, isDirectory: Bool, isPlainFile: Bool? = nil) {
+            self.isPlainFile = isPlainFile ?? !isDirectory
             self.name = name
             self.isDirectory = isDirectory
         }
@@ -34,8 +37,11 @@ open class FileSystemPort: @unchecked Sendable {
         /// The modification time in milliseconds since 1970-01-01 UTC.
         public var modified: Int64
         public var isDirectory: Bool
+        /// False for a directory, a named pipe, a socket or a device.
+        public var isRegularFile: Bool
 
-        public init(size: Int64, modified: Int64, isDirectory: Bool) {
+        public init(size: Int64, modified: Int64, isDirectory: Bool, isRegularFile: Bool? = nil) {
+            self.isRegularFile = isRegularFile ?? !isDirectory
             self.size = size
             self.modified = modified
             self.isDirectory = isDirectory

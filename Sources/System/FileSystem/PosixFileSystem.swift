@@ -79,7 +79,8 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
                 var status = stat()
                 isDirectory = stat("\(path)/\(name)", &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
             }
-            entries.append(Entry(name: name, isDirectory: isDirectory))
+            let isPlainFile = entry.pointee.d_type == UInt8(DT_REG)
+            entries.append(Entry(name: name, isDirectory: isDirectory, isPlainFile: isPlainFile))
         }
         guard Glibc.errno == 0 else { throw FileSystemError(.list, errno: Glibc.errno, path: path) }
         return entries.sorted { $0.name < $1.name }
@@ -94,7 +95,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
         return Attributes(
             size: Int64(status.st_size),
             modified: Int64(status.st_mtim.tv_sec) * 1000 + Int64(status.st_mtim.tv_nsec) / 1_000_000,
-            isDirectory: status.st_mode & S_IFMT == S_IFDIR)
+            isDirectory: status.st_mode & S_IFMT == S_IFDIR, isRegularFile: status.st_mode & S_IFMT == S_IFREG)
     }
 
     /// Whether the error means that a path leads nowhere.

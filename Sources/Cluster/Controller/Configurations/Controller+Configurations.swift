@@ -255,12 +255,11 @@ extension Controller {
     private static func appendClearedELRs(to draft: inout RecordDraft) {
         guard draft.image.isELREnabled else { return }
         let image = draft.image
-        lazy var all = image.partitions { !$0.eligibleLeaders.isEmpty || !$0.lastKnownEligibleLeaders.isEmpty }
-        lazy var byTopic = Dictionary(grouping: all, by: \.topicID)
+        lazy var all = image.partitions(where: \.hasEligibleLeaderState)
         for case .config(let config) in draft.records where config.name == PartitionPolicy.minInsyncReplicasKey {
             let isTopic = config.resourceType == ConfigResource.Kind.topic.rawValue
-            let topic = isTopic ? draft.image.topic(named: config.resourceName)?.id : nil
-            let keeping = topic.map { byTopic[$0] ?? [] } ?? all
+            let topic = isTopic ? image.topic(named: config.resourceName) : nil
+            let keeping = topic?.partitionsWithEligibleLeaders ?? all
             guard keeping.contains(where: { draft.image.partition($0)?.isr.isEmpty == true }) else {
                 var record = ClearElrRecord()
                 if isTopic { record.topicName = config.resourceName }
@@ -276,5 +275,12 @@ extension Controller {
                 draft.append(.partitionChange(record))
             }
         }
+    }
+}
+
+extension TopicImage {
+    fileprivate var partitionsWithEligibleLeaders: [TopicIDPartition] {
+        zip(self.partitionIndexes, self.partitions).filter { $1.hasEligibleLeaderState }
+            .map { index, _ in TopicIDPartition(topicID: self.id, partition: index) }
     }
 }

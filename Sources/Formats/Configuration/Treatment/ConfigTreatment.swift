@@ -106,7 +106,6 @@ package enum ConfigTreatment: Hashable, Sendable {
         "replica.alter.log.dirs.io.max.bytes.per.second": "replicas are not moved between log directories",
         "sasl.kerberos.kinit.cmd": "the Kerberos library requests tickets itself",
         "sasl.kerberos.min.time.before.relogin": Self.tickets,
-        "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": "the backoff is constant",
         "server.max.startup.time.ms": "the startup time is not limited",
         "share.fetch.purgatory.purge.interval.requests": Self.purgatory,
         "ssl.keymanager.algorithm": Self.java,

@@ -28,7 +28,7 @@ struct DescribeAclsHandler: Sendable {
             return
         }
         response.errorMessage = nil
-        for entry in self.metadata.current.image.accessControl.entries.values.filter(filter.matches).sorted() {
+        for entry in self.metadata.current.image.accessControl.search(filter).matches.map(\.value).sorted() {
             if let last = response.resources.last, last.resourceType == entry.resourceType.rawValue,
                 last.patternType == entry.patternType.rawValue,
                 ExactText(last.resourceName) == ExactText(entry.resourceName)

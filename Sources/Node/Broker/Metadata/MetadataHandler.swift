@@ -190,9 +190,7 @@ private struct TopicListing: Sendable {
 
     func topic(named name: String) -> MetadataResponse.MetadataResponseTopic {
         if let topic = self.view.image.topic(named: name) { return self.topic(topic) }
-        var answer = MetadataResponse.MetadataResponseTopic()
-        answer.name = name
-        answer.errorCode = TopicName.isValid(name) ? .unknownTopicOrPartition : .invalidTopicException
+        var answer = self.refusal(TopicName.isValid(name) ? .unknownTopicOrPartition : .invalidTopicException, name)
         answer.isInternal = InternalTopic.isInternal(name)
         return answer
     }

@@ -181,11 +181,11 @@ final class BrokerRuntime: ControllerChannel.Observer, @unchecked Sendable {
             let before = self.services.metadata.current.image
             self.services.traffic.add(
                 LeadershipChanges(from: before, to: publication, localID: self.configuration.nodeID))
+            if isFirst { self.assigner.setStraysAside(publication.image) }
             self.assigner.apply(publication)
             if !publication.delta.changedClientQuotas.isEmpty {
                 self.services.throttle.apply(publication.image.clientQuotas)
             }
-            if isFirst { self.assigner.setStraysAside(publication.image) }
             self.checkDirectories()
             let end = publication.image.lastOffset + 1
             self.services.metadata.publish(
@@ -231,7 +231,7 @@ final class BrokerRuntime: ControllerChannel.Observer, @unchecked Sendable {
     /// An I/O error occurred in the log of this replica, or in a file that the log store has already handled.
     private func logFailed(_ partition: Partition?) {
         self.storage.assertInEventLoop()
-        if let partition { self.store.fail(directoryOf: partition.id) }
+        if let partition { self.store.fail(directoryOf: partition) }
         self.checkDirectories()
     }
 

@@ -19,13 +19,7 @@ struct NodeBuilder {
     let metrics: MetricRegistry
     let platform: NodePlatform
 
-    /// The locked log directories of the node with their properties.
-    struct Disks {
-        let clusterID: String
-        let logDirectories: [LogDirectory]
-        let metadataDirectory: LogDirectory
-        let metadataDirectoryID: KafkaUUID
-    }
+    typealias Disks = NodeDirectories
 
     struct Parts {
         let quorum: QuorumRuntime
@@ -43,27 +37,7 @@ struct NodeBuilder {
 
     func openDirectories() throws(StartError) -> Disks {
         do throws(LogError) {
-            let cache = OpenFileCache(fileSystem: self.platform.fileSystem, capacity: self.platform.openFilesMax)
-            var directories: [String: LogDirectory] = [:]
-            for path in self.configuration.allDirectories {
-                directories[path] = try LogDirectory(path: path, cache: cache)
-            }
-            guard let metadata = directories[self.configuration.metadataLog.directory] else {
-                preconditionFailure("the metadata directory must be one of the log directories")
-            }
-            guard let properties = try metadata.metaProperties() else {
-                throw LogError(
-                    .corruptFile, "\(metadata.path) is not formatted; run 'apus storage format -t ID -c FILE' first")
-            }
-            guard properties.nodeID == self.configuration.nodeID else {
-                throw LogError(
-                    .corruptFile,
-                    "\(metadata.path) belongs to node \(properties.nodeID), not \(self.configuration.nodeID)")
-            }
-            return Disks(
-                clusterID: properties.clusterID,
-                logDirectories: self.configuration.log.directories.compactMap { directories[$0] },
-                metadataDirectory: metadata, metadataDirectoryID: properties.directoryID ?? .zero)
+            return try NodeDirectories(self.configuration, platform: self.platform, log: self.logs.logger("storage"))
         } catch {
             throw StartError(.storage, error.message)
         }
@@ -118,8 +92,10 @@ struct NodeBuilder {
         let channel = ControllerChannel(
             loop: self.platform.control, network: self.platform.controlNetwork, localID: self.configuration.nodeID,
             endpoints: endpoints, log: self.logs.logger("broker"))
+        let isOnlyVoter = self.configuration.quorum.voters.map(\.id) == [self.configuration.nodeID]
         let broker = try self.broker(
-            disks, channel, metadata, security, access, tokens, seed: seeds.next(), ended: ended)
+            disks, hasNoMetadata: isOnlyVoter && quorum.metadataLog.log.logEndOffset == 0, channel, metadata, security,
+            access, tokens, seed: seeds.next(), ended: ended)
         follower.broker = broker
         let (pool, control) = (self.platform.pool, self.platform.control)
         let lookups = self.platform.dataNetwork.lookups
@@ -147,7 +123,8 @@ struct NodeBuilder {
     }
 
     private func broker(
-        _ disks: Disks, _ channel: ControllerChannel, _ metadata: PublishedMetadata, _ security: ListenerSecurity,
+        _ disks: Disks, hasNoMetadata: Bool, _ channel: ControllerChannel, _ metadata: PublishedMetadata,
+        _ security: ListenerSecurity,
         _ access: AccessControl, _ tokens: DelegationTokens?, seed: UInt64,
         ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) throws(StartError) -> BrokerRuntime? {
@@ -155,7 +132,8 @@ struct NodeBuilder {
         let store: LogStore
         do throws(LogError) {
             store = try LogStore(
-                directories: disks.logDirectories, clusterID: disks.clusterID, nodeID: self.configuration.nodeID,
+                directories: disks.logDirectories, offlinePaths: disks.offlinePaths, clusterID: disks.clusterID,
+                nodeID: self.configuration.nodeID, hasNoMetadata: hasNoMetadata,
                 log: self.logs.logger("storage"))
         } catch {
             throw StartError(.storage, error.message)

@@ -12,6 +12,7 @@ import LogStorage
 import Networking
 import Quorum
 import Raft
+import Replicas
 import Telemetry
 
 /// This node's replica of the metadata log. Connects the quorum's driver to the network, timers and the disk, and
@@ -54,7 +55,8 @@ final class QuorumRuntime: Journal, QuorumPort, @unchecked Sendable {
         do throws(LogError) {
             self.metadataLog = try LogStorage.MetadataLog.open(
                 in: disks.metadataDirectory, configuration: Self.logConfiguration(configuration),
-                now: loop.clock.wall, seed: 1)
+                now: loop.clock.wall, seed: 1,
+                report: log.recoveryReporter(partition: LogStorage.MetadataLog.folderName))
             self.bootstrapRecords = try BootstrapRecords.read(disks.metadataDirectory)
         } catch {
             throw StartError(.storage, error.message)

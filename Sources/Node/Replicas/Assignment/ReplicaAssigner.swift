@@ -52,11 +52,7 @@ package final class ReplicaAssigner: Sendable {
         if delta.changedConfigurations.contains(where: { $0.kind == .broker }) { self.applySettings(image) }
         self.fetchers.brokersChanged(delta.changedBrokers, image: image)
         for observer in self.observers.sorted(by: { $0.key < $1.key }) { observer.value.metadataChanged(publication) }
-        if !delta.deletedTopics.isEmpty {
-            for partition in self.services.replicas.all where delta.deletedTopics[partition.id.topicID] != nil {
-                self.remove(partition)
-            }
-        }
+        for partition in self.services.replicas.partitions(of: delta.deletedTopics.keys) { self.remove(partition) }
         let changed = delta.changedPartitions.sorted()
         if self.store.hasUntouchedLogs { self.openFound(changed, image) }
         var round = Round(image)
@@ -110,12 +106,15 @@ package final class ReplicaAssigner: Sendable {
 
     /// Renames log directories of partitions that the metadata does not assign to this broker.
     ///
-    /// - Parameter image: the first complete image, whose replicas are already open.
+    /// - Parameter image: the first complete image, before it is applied.
     package func setStraysAside(_ image: MetadataImage) {
         self.loop.assertInEventLoop()
-        self.store.setStraysAside(random: &self.random) { id in
-            image.partition(id)?.replicas.contains(self.localID) ?? false
-        }
+        let isOnlyVoter = self.services.configuration.quorum.voters.map(\.id) == [self.localID]
+        let lost = self.store.reconcile(
+            with: image, localID: self.localID, isOnlyVoter: isOnlyVoter, random: &self.random)
+        guard (image.metadataVersion ?? .oldest) >= .directoryAssignment else { return }
+        // The controller must not elect replicas without a log.
+        self.placements.place(lost.map { DirectoryAssignments.Assignment($0, DirectoryID.lost) })
     }
 
     // MARK: - Partitions
@@ -258,9 +257,8 @@ package final class ReplicaAssigner: Sendable {
     private func applyConfigurations(_ changed: Set<ConfigResource>, _ image: MetadataImage) {
         guard !changed.isEmpty else { return }
         let concernsAll = changed.contains { $0.kind == .broker }
-        let names = Set(changed.filter { $0.kind == .topic }.map(\.name))
-        for partition in self.services.replicas.all
-        where concernsAll || names.contains(partition.topicPartition.topic) {
+        let topics = changed.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }
+        for partition in concernsAll ? self.services.replicas.all : self.services.replicas.partitions(of: topics) {
             let policy = self.topics.policy(of: partition.topicPartition.topic, image)
             partition.policyChanged(policy, now: self.loop.clock.monotonic)
             self.services.replicas.noteFlushInterval(of: partition, milliseconds: policy.log.flushMilliseconds)

@@ -16,6 +16,8 @@ package final class LogStore: Sendable {
     let log: Logger
     /// The index of the log directory of each open partition.
     private let places = Mutex<[TopicIDPartition: Int]>([:])
+    /// The number of open partitions by the index of their log directory.
+    private let placeCounts = Mutex<[Int: Int]>([:])
     /// For each log directory, the partitions that were found at the start and neither opened nor renamed since.
     private let untouched: Mutex<[Set<TopicPartition>]>
     /// For each log directory, the partitions of deleted logs whose offsets may still be in the checkpoint files.
@@ -153,9 +155,9 @@ package final class LogStore: Sendable {
         let log = try place.directory.openLog(
             folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
             logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean,
-            isNew: !exists, seed: seed, now: time)
+            isNew: !exists, seed: seed, now: time, report: self.log.recoveryReporter(partition: folder.name))
         if isKnown, let end = place.compactedEnds[name] { log.compacted(to: end) }
-        self.places.withLock { $0[id] = index }
+        self.setPlace(index, of: id)
         self.forget(name, in: index)
         return Partition(
             id: id, topicPartition: name, localID: localID, policy: policy,
@@ -173,9 +175,7 @@ package final class LogStore: Sendable {
         if let wanted = directoryID, let index = self.directories.firstIndex(where: { $0.id == wanted }) {
             return index
         }
-        let counts = self.places.withLock { places in
-            places.values.reduce(into: [Int](repeating: 0, count: self.directories.count)) { $0[$1] += 1 }
-        }
+        let counts = self.placeCounts.withLock { counts in self.directories.indices.map { counts[$0] ?? 0 } }
         let failed = self.failed.withLock { $0 }
         let living = counts.indices.filter { !failed.contains($0) }
         let cordoned = self.cordoned.withLock { $0 }
@@ -215,7 +215,21 @@ package final class LogStore: Sendable {
     func isCordoned(directory index: Int) -> Bool { self.cordoned.withLock { $0.contains(index) } }
 
     /// The log of a partition will be deleted. Returns the index of its log directory, or nil if it is not open.
-    func removePlace(of id: TopicIDPartition) -> Int? { self.places.withLock { $0.removeValue(forKey: id) } }
+    func removePlace(of id: TopicIDPartition) -> Int? { self.setPlace(nil, of: id) }
+
+    /// Returns the previous index.
+    @discardableResult
+    private func setPlace(_ index: Int?, of id: TopicIDPartition) -> Int? {
+        let previous = self.places.withLock { places in
+            defer { places[id] = index }
+            return places[id]
+        }
+        self.placeCounts.withLock { counts in
+            if let previous { counts[previous, default: 0] -= 1 }
+            if let index { counts[index, default: 0] += 1 }
+        }
+        return previous
+    }
 
     /// The partition directory that was found at the start in log directory `index` was opened, renamed or deleted.
     func forget(_ name: TopicPartition, in index: Int) {

@@ -25,6 +25,9 @@ package final class StorageWork: Sendable {
         if !self.pool.submit(work) { work() }
     }
 
+    /// Executes `work` on one of the threads. Returns false without executing it if the queue is full.
+    func offer(_ work: @escaping @Sendable () -> Void) -> Bool { self.pool.submit(work) }
+
     /// Calls `work` for each item of each group and waits for all of them. Each group uses up to the given number of
     /// threads. Must not be called on a loop that serves clients.
     package func performAll<Item: Sendable>(
@@ -94,6 +97,7 @@ package final class StorageWork: Sendable {
     private func failed(_ message: String, _ partition: Partition, _ error: any Error) {
         guard !partition.isRetired else { return }
         self.log.error(message, ["partition": LogValue(partition.topicPartition), "error": LogValue("\(error)")])
+        if let error = error as? LogError { partition.withState { $0.failure = $0.failure ?? error } }
         self.failures.report(partition)
     }
 

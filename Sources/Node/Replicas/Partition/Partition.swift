@@ -52,6 +52,8 @@ package final class Partition: Sendable {
         var writeOut = WriteOut()
         /// Whether the files of the log are being deleted.
         var isRetired = false
+        /// The first I/O error of the log.
+        var failure: LogError?
         /// The last high watermark passed to the log. Transactions that ended below it are stable.
         fileprivate var notedHighWatermark: Offset = .unknown
     }

@@ -55,7 +55,7 @@ extension LogDirectory {
             for entry in try self.fileSystem.list(path) {
                 if entry.isDirectory { return false }
                 if [PartitionMetadata.name, PartitionMetadata.name + ".tmp"].contains(entry.name) { continue }
-                guard [SegmentFileName.name(0, .log), "gaps-recorded"].contains(entry.name),
+                guard [SegmentFileName.name(0, .log), CompactionGaps.markName].contains(entry.name),
                     try self.fileSystem.attributes("\(path)/\(entry.name)")?.size == 0
                 else { return false }
             }
@@ -125,12 +125,13 @@ extension LogDirectory {
     /// Opens the log in an existing partition directory; see `PartitionLog.open`.
     package func openLog(
         _ folder: PartitionFolder, configuration: LogConfiguration, recoveryPoint: Offset, logStartOffset: Offset,
-        isClean: Bool, isNew: Bool = false, seed: UInt64, now: Timestamp
+        isClean: Bool, isNew: Bool = false, seed: UInt64, now: Timestamp,
+        report: @escaping @Sendable (RecoveryNotice) -> Void = { _ in }
     ) throws(LogError) -> sending PartitionLog {
         try PartitionLog.open(
             PartitionLog.Origin(
                 folder: self.path(of: folder), configuration: configuration, recoveryPoint: recoveryPoint,
-                logStartOffset: logStartOffset, isClean: isClean, isNew: isNew, seed: seed),
+                logStartOffset: logStartOffset, isClean: isClean, isNew: isNew, seed: seed, report: report),
             cache: self.cache, now: now)
     }
 

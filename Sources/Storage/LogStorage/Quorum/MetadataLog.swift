@@ -32,7 +32,8 @@ package final class MetadataLog {
     /// snapshot, it is completed now. Blocks on the disk. Throws `corruptFile` if records are missing that no snapshot
     /// contains, or if the latest snapshot is damaged.
     package static func open(
-        in directory: LogDirectory, configuration: LogConfiguration, now: Timestamp, seed: UInt64
+        in directory: LogDirectory, configuration: LogConfiguration, now: Timestamp, seed: UInt64,
+        report: @escaping @Sendable (RecoveryNotice) -> Void = { _ in }
     ) throws(LogError) -> sending MetadataLog {
         let folder = "\(directory.path)/\(Self.folderName)"
         let fileSystem = directory.fileSystem
@@ -45,11 +46,11 @@ package final class MetadataLog {
         }
         let (snapshots, deleted) = try Self.snapshots(in: folder, fileSystem)
         if let newest = snapshots.last { try Self.checkSnapshot("\(folder)/\(newest.fileName)", fileSystem) }
-        let log = try PartitionLog.open(
-            PartitionLog.Origin(folder: folder, configuration: configuration, seed: seed), cache: directory.cache,
-            now: now)
+        var origin = PartitionLog.Origin(folder: folder, configuration: configuration, seed: seed, report: report)
+        origin.mayHaveGaps = false
+        let log = try PartitionLog.open(origin, cache: directory.cache, now: now)
         if let newest = snapshots.last, newest.offset > log.logEndOffset {
-            try log.truncateFully(startingAt: newest.offset, now: now)
+            try log.restart(after: newest, now: now)
         } else if log.logStartOffset > 0 {
             guard let first = snapshots.first(where: { $0.offset >= log.logStartOffset }) else {
                 throw LogError(.corruptFile, "\(folder) begins at \(log.logStartOffset) without a snapshot")
