@@ -6,13 +6,12 @@ import time
 import types
 
 import pytest
+from cluster import Cluster, create_topic, free_port, wait_until
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from kafka import KafkaAdminClient, TopicPartition
 from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, OffsetFetchRequest, SyncGroupRequest
 from kafka.protocol.metadata import FindCoordinatorRequest
-
-from cluster import Cluster, create_topic, free_port, wait_until
 from test_group_answers import join_fields, sync_fields
 from test_processes import Node, lead_or_none
 from test_transaction_protocol import Transactional

@@ -4,6 +4,7 @@ import struct
 import time
 import uuid
 
+from cluster import create_topic, wait_until
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.admin import AlterClientQuotasRequest, CreateTopicsRequest, DeleteTopicsRequest
 from kafka.protocol.consumer import OffsetFetchRequest
@@ -14,8 +15,6 @@ from kafka.protocol.producer import (
     InitProducerIdRequest,
     TxnOffsetCommitRequest,
 )
-
-from cluster import create_topic, wait_until
 from wire import ListOffsetsRequest, MetadataRequest, ProduceRequest, Wire, batch
 
 UNKNOWN_TOPIC = 3
@@ -45,18 +44,18 @@ def led_by_node_0(cluster):
 def produce(topic, records, transactional_id=None):
     kind = ProduceRequest.TopicProduceData
     data = kind(name=topic, partition_data=[kind.PartitionProduceData(index=0, records=records)])
-    return ProduceRequest, 12, dict(transactional_id=transactional_id, acks=-1, timeout_ms=60_000, topic_data=[data])
+    return ProduceRequest, 12, {"transactional_id": transactional_id, "acks": -1, "timeout_ms": 60_000, "topic_data": [data]}
 
 
 def end_offset(topic):
     kind = ListOffsetsRequest.ListOffsetsTopic
     wanted = kind(name=topic, partitions=[kind.ListOffsetsPartition(partition_index=0, timestamp=-1)])
-    return ListOffsetsRequest, 6, dict(replica_id=-1, topics=[wanted])
+    return ListOffsetsRequest, 6, {"replica_id": -1, "topics": [wanted]}
 
 
 def metadata(topic, creates=False):
     wanted = MetadataRequest.MetadataRequestTopic(name=topic)
-    return MetadataRequest, 9, dict(topics=[wanted], allow_auto_topic_creation=creates)
+    return MetadataRequest, 9, {"topics": [wanted], "allow_auto_topic_creation": creates}
 
 
 def coordinator(wire, key, key_type):
@@ -76,7 +75,7 @@ def producer(wire, identifier):
         answer = wire.ask(InitProducerIdRequest, 5, transactional_id=identifier, transaction_timeout_ms=60_000)
         return answer.error_code == 0 and answer
     answer = wait_until(ask, 30, "the producer has an id")
-    return dict(transactional_id=identifier, producer_id=answer.producer_id, producer_epoch=answer.producer_epoch)
+    return {"transactional_id": identifier, "producer_id": answer.producer_id, "producer_epoch": answer.producer_epoch}
 
 
 def test_a_broker_shows_the_change_that_it_has_answered(cluster):
@@ -85,8 +84,8 @@ def test_a_broker_shows_the_change_that_it_has_answered(cluster):
         creatable = CreateTopicsRequest.CreatableTopic(name=topic, num_partitions=1, replication_factor=3)
         with Wire(cluster.port + attempt % 3) as wire:
             _, created, _, deleted = pipelined(
-                wire, (CreateTopicsRequest, 7, dict(topics=[creatable], timeout_ms=60_000)), metadata(topic),
-                (DeleteTopicsRequest, 5, dict(topic_names=[topic], timeout_ms=60_000)), metadata(topic))
+                wire, (CreateTopicsRequest, 7, {"topics": [creatable], "timeout_ms": 60_000}), metadata(topic),
+                (DeleteTopicsRequest, 5, {"topic_names": [topic], "timeout_ms": 60_000}), metadata(topic))
         assert [created.topics[0].error_code, deleted.topics[0].error_code] == [0, UNKNOWN_TOPIC]
 
 
