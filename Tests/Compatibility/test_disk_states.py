@@ -12,6 +12,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import urllib.request
 from collections.abc import Callable
 
 import pytest
@@ -39,14 +40,14 @@ class Node:
             "controller.listener.names=CONTROLLER", "log.dirs=a,b", "log.retention.ms=-1",
             "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=20", "apus.log.stray.delete.delay.ms=0",
             "replica.high.watermark.checkpoint.interval.ms=20", "metadata.log.max.record.bytes.between.snapshots=300",
-            ""]))
+            f"apus.http.listener=127.0.0.1:{self.port + 250}", ""]))
 
     def start(self, user=None):
         """Returns whether the node serves; otherwise it has exited."""
         with open(self.folder / "server.log", "wb") as log:
             self.process = subprocess.Popen([self.program, "server", "server.properties"], cwd=self.home, stdout=log,
                                             stderr=log, user=user)
-        wait_until(lambda: self.process.poll() is not None or " serving" in self.log, 20, "the node serves or exits")
+        wait_until(lambda: self.process.poll() is not None or "broker serving" in self.log, 20, "it serves or exits")
         return self.process.poll() is None and is_listening(self.port)
 
     def end(self, how):
@@ -410,3 +411,21 @@ def test_an_offline_directory_returns_with_its_records(prepared):
         os.rename("away", "b")
         assert prepared.start(), prepared.log
         wait_until(lambda: prepared.end_offset(1) == 6, 5, "t-1 is served")
+
+
+def test_the_replicas_of_a_formatted_directory_are_named(prepared):
+    with restored(prepared, "clean"):
+        missing(pathlib.Path("b"))
+        subprocess.run([prepared.program, "storage", "format", "-t", "AAuFZB28lUH1DEo4-0CECA", "-c", "server.properties",
+                        "--ignore-formatted"], check=True, capture_output=True)
+        assert prepared.start(), prepared.log
+        lines = [line for line in prepared.log.splitlines() if "the replica starts empty" in line]
+        assert len(lines) == 1 and "t-1" in lines[0], prepared.log
+
+
+def test_a_partition_that_stays_offline_is_counted(prepared):
+    with restored(prepared, "clean"):
+        linked(pathlib.Path("b/t-1", SEGMENT))
+        assert prepared.start(), prepared.log
+        with urllib.request.urlopen(f"http://127.0.0.1:{prepared.port + 250}/metrics", timeout=30) as page:
+            assert re.findall(r"(?m)^apus_log_failed (\d+)", page.read().decode()) == ["1"], prepared.log

@@ -49,7 +49,8 @@ private final class Issuer: Sendable {
         }
         // The encoded key ends with the point: 4, x, y.
         let point = try self.openssl("pkey -in ec.pem -pubout -outform DER").suffix(64)
-        let (x, y) = (Self.url(Array(point.prefix(32))), Self.url(Array(point.suffix(32))))
+        // As some providers write them: one with a sign byte, and one with padding.
+        let (x, y) = (Self.url([0] + Array(point.prefix(32))), Self.url(Array(point.suffix(32))) + "=")
         return Array(
             """
             {"keys": [{"kty": "oct", "k": "x"}, {"kty": "RSA", "kid": "r", "use": "sig", "n": "\(Self.url(bytes))", "e": "AQAB"},

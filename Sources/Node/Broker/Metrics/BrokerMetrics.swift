@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import Configuration
 import EventLoop
 import FileSystem
@@ -9,6 +10,7 @@ package import Telemetry
 /// The metrics of the broker role: traffic, replicas and logs.
 package final class BrokerMetrics: Sendable {
     private let services: BrokerServices
+    private let store: LogStore
     private let census = RecentValue<PartitionCensus>(age: .seconds(1))
     private let transactionTimeoutMax: Int64
     private let zoneRisk = RecentValue<ZoneRiskCensus>(age: .seconds(1))
@@ -16,6 +18,7 @@ package final class BrokerMetrics: Sendable {
     /// Registers all metrics. Gauges are computed when they are read.
     package init(registry: MetricRegistry, services: BrokerServices, store: LogStore) {
         self.services = services
+        self.store = store
         self.transactionTimeoutMax = services.configuration.settings.integer("transaction.max.timeout.ms")
         self.registerTraffic(registry)
         self.countZones([FetchTraffic.unnamedZone, FetchTraffic.unknownZone], registry)
@@ -103,7 +106,11 @@ package final class BrokerMetrics: Sendable {
         ) { Double($0.lateTransactions) }
         self.register(registry, "apus_log_size_bytes", "Size of all log segments in bytes.") { Double($0.logBytes) }
         self.register(registry, "apus_log_segments", "Log segments.") { Double($0.segments) }
-        self.register(registry, "apus_log_failed", "Logs that failed with an I/O error.") { Double($0.failedLogs) }
+        self.register(registry, "apus_log_failed", "Logs that failed with an I/O error or cannot be opened.") {
+            let (image, localID) = (self.services.metadata.current.image, self.services.configuration.nodeID)
+            let unopened = self.store.unopenedReplicas.count { image.partition($0)?.replicas.contains(localID) == true }
+            return Double($0.failedLogs + unopened)
+        }
     }
 
     private func register(

@@ -72,7 +72,10 @@ private struct DirectoryOpener {
         _ = try self.resolved(path)
         let directory = try LogDirectory(path: path, cache: self.cache)
         guard var properties = try directory.metaProperties() else {
-            throw LogError(.corruptFile, "\(path) is not formatted; run 'apus storage format -t ID -c FILE' first")
+            throw LogError(
+                .corruptFile,
+                "\(path) is not formatted; run 'apus storage format -t ID -c FILE' first if it is new, or mount its disk"
+            )
         }
         try self.check(properties, of: path)
         try directory.checkWritable()
@@ -89,7 +92,9 @@ private struct DirectoryOpener {
 
     private func check(_ properties: MetaProperties, of path: String) throws(LogError) {
         guard properties.nodeID == self.nodeID else {
-            throw LogError(.corruptFile, "\(path) belongs to node \(properties.nodeID), not \(self.nodeID)")
+            throw LogError(
+                .corruptFile,
+                "\(path) belongs to node \(properties.nodeID), not \(self.nodeID); check node.id and log.dirs")
         }
         if let first = self.opened.first, first.clusterID != properties.clusterID {
             throw LogError(

@@ -47,7 +47,19 @@ extension LogStore {
                 }
             }
         }
-        return self.offlinePaths.isEmpty ? [] : self.withholdMissing(image, localID: localID)
+        let missing = self.missingReplicas(image, localID: localID)
+        let online = self.directories.map(\.id)
+        guard self.offlinePaths.isEmpty else {
+            self.withheld.withLock { $0.formUnion(missing.map(\.id)) }
+            return missing.filter { DirectoryID.isOnline($0.directory, online: online) }.map(\.id)
+        }
+        for replica in missing where !DirectoryID.isOnline(replica.directory, online: online) {
+            self.log.warn(
+                "the log directory of a replica was formatted or removed from log.dirs; the replica starts empty, and "
+                    + "its records are lost unless another replica has them",
+                ["partition": LogValue(replica.name)])
+        }
+        return []
     }
 
     private func verdict(
@@ -91,23 +103,23 @@ extension LogStore {
         }
     }
 
-    /// Records the replicas without a log that the metadata does not place in a working log directory.
-    private func withholdMissing(_ image: MetadataImage, localID: NodeID) -> [TopicIDPartition] {
+    /// The replicas without a log that the metadata does not place in a working log directory.
+    private func missingReplicas(
+        _ image: MetadataImage, localID: NodeID
+    ) -> [(id: TopicIDPartition, name: TopicPartition, directory: KafkaUUID)] {
         let online = self.directories.map(\.id)
-        var unplaced: [TopicIDPartition] = []
+        var missing: [(id: TopicIDPartition, name: TopicPartition, directory: KafkaUUID)] = []
         for topicID in image.topics.sortedKeys() {
             guard let topic = image.topic(id: topicID) else { continue }
             for index in topic.partitionIndexes {
+                let name = TopicPartition(topic: topic.name, partition: index)
                 guard let directory = topic[index]?.directory(of: localID), !online.contains(directory),
-                    self.foundDirectory(of: TopicPartition(topic: topic.name, partition: index), topicID: topicID)
-                        == nil
+                    self.foundDirectory(of: name, topicID: topicID) == nil
                 else { continue }
-                let id = TopicIDPartition(topicID: topicID, partition: index)
-                self.withheld.withLock { _ = $0.insert(id) }
-                if DirectoryID.isOnline(directory, online: online) { unplaced.append(id) }
+                missing.append((TopicIDPartition(topicID: topicID, partition: index), name, directory))
             }
         }
-        return unplaced
+        return missing
     }
 
     /// Renames a partition directory that is not open to a stray one. The new name survives a power loss when this

@@ -27,6 +27,8 @@ package final class LogStore: Sendable {
     let retiredPlaces = Mutex<[TopicIDPartition: Int]>([:])
     /// The replicas that may be in an offline log directory, and are therefore not created in another one.
     let withheld = Mutex<Set<TopicIDPartition>>([])
+    /// The replicas whose files prevented the latest attempt to open them, in a log directory that works.
+    private let unopened = Mutex<Set<TopicIDPartition>>([])
     /// Held while checkpoint files are written.
     private let checkpointing = Mutex(())
     /// The indexes of failed log directories. They are used again after a restart.
@@ -117,15 +119,19 @@ package final class LogStore: Sendable {
         guard !self.isFailed(directory: index) else {
             throw LogError(.unavailable, "\(place.directory.path) has failed")
         }
+        self.unopened.withLock { _ = $0.remove(id) }
         do throws(LogError) {
             return try self.open(
                 id, name: name, in: place, at: index, localID: localID, policy: policy, time: time, seed: seed,
                 effectHandler: effectHandler)
         } catch {
-            if error.code == .storage { self.fail(index, error) }
+            if error.code == .storage { self.fail(index, error) } else { self.unopened.withLock { _ = $0.insert(id) } }
             throw error
         }
     }
+
+    /// The replicas that stay offline because of their files. Some may have been deleted or moved since.
+    package var unopenedReplicas: Set<TopicIDPartition> { self.unopened.withLock { $0 } }
 
     private func open(
         _ id: TopicIDPartition, name: TopicPartition, in place: Opened, at index: Int, localID: NodeID,

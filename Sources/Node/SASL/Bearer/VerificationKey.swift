@@ -17,12 +17,20 @@ package final class VerificationKey: @unchecked Sendable {
     }
 
     private static let rsaBitsMin: Int32 = 2048
+    private static let coordinateSizes = ["P-256": 32, "P-384": 48, "P-521": 66]
 
     /// Parses a key of a key set (RFC 7517). Returns nil if it is not for signatures or has an unsupported type.
     init?(_ value: JSONValue) {
         if let use = value["use"]?.string, use != "sig" { return nil }
         func bytes(_ name: String) -> [UInt8]? {
-            value[name]?.string.flatMap { Base64.decode(url: Array($0.utf8)) }
+            // Providers also publish padded and standard Base64.
+            guard let text = value[name]?.string?.utf8.prefix(while: { $0 != UInt8(ascii: "=") }) else { return nil }
+            return Base64.decode(url: Array(text)) ?? Base64.decode(unpadded: Array(text))
+        }
+        // Providers omit or add leading zeros.
+        func coordinate(_ name: String, size: Int) -> [UInt8]? {
+            guard let digits = bytes(name)?.drop(while: { $0 == 0 }), digits.count <= size else { return nil }
+            return [UInt8](repeating: 0, count: size - digits.count) + Array(digits)
         }
         switch value["kty"]?.string {
         case "RSA":
@@ -33,7 +41,8 @@ package final class VerificationKey: @unchecked Sendable {
             self.raw = key
             self.family = .rsa
         case "EC":
-            guard let curve = value["crv"]?.string, let x = bytes("x"), let y = bytes("y"), x.count == y.count,
+            guard let curve = value["crv"]?.string, let size = Self.coordinateSizes[curve],
+                let x = coordinate("x", size: size), let y = coordinate("y", size: size),
                 let key = apus_curve_key(curve, [4] + x + y, x.count * 2 + 1)
             else { return nil }
             self.raw = key
