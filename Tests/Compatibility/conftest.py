@@ -68,8 +68,11 @@ def own_cluster(apus, request):
     yield from running(Cluster, apus, request, ["offsets.topic.num.partitions=3", *getattr(request, "param", ())])
 
 
-@pytest.fixture
-def fixed_ports():
+def reserved_ports():
     """Only one test on this machine at a time uses the clusters in cluster-configs/, which have fixed ports."""
     with wait_until(lambda: guard(9092), 120, "no other test has the ports of the ready clusters"):
         yield
+
+
+fixed_ports = pytest.fixture(reserved_ports, name="fixed_ports")
+module_ports = pytest.fixture(reserved_ports, name="module_ports", scope="module")

@@ -49,7 +49,7 @@ def test_denied_addresses_are_rejected_before_the_handshake(cluster):
 
 
 @pytest.fixture(scope="module")
-def documented(apus, tmp_path_factory):
+def documented(apus, tmp_path_factory, module_ports):
     """The cluster that docs/security.md uses, and the directory in which it was started."""
     folder = tmp_path_factory.mktemp("accounts")
     wait_until(lambda: not any(map(is_listening, PORTS)), 120, "the ports of the example clusters are free")

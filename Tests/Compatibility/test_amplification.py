@@ -142,15 +142,15 @@ def test_a_fetch_session_keeps_no_long_names(node):
         assert wire.ask(FetchRequest, 7, **fetch({TOPIC: 1, LONG: 1})).session_id == 0
 
 
-def test_a_connection_has_two_waiting_fetches_at_most(node):
+def test_a_connection_has_one_waiting_fetch_at_most(node):
     with Wire(node.port) as wire:
         session = wire.ask(FetchRequest, 7, **fetch({TOPIC: PARTITIONS})).session_id
         for epoch in range(1, 11):
             wire.tell(FetchRequest, 7, **fetch({}, session, epoch, wait=FOREVER))
-        # The session has not got beyond the second of them.
+        # The session has not got beyond the first of them.
         with Wire(node.port) as other:
             assert lead_or_none(node.port)
-            wait_until(lambda: other.ask(FetchRequest, 7, **fetch({}, session, 3)).error_code == 0, 2, "the third epoch is next")
+            wait_until(lambda: other.ask(FetchRequest, 7, **fetch({}, session, 2)).error_code == 0, 2, "the second epoch is next")
 
 
 def test_a_waiting_fetch_ends_with_its_connection(node):

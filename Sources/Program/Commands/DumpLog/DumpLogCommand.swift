@@ -81,6 +81,8 @@ enum DumpLogCommand {
         case .partitionMetadata, .metaProperties:
             PropertiesDump.run(file.kind, try fileSystem.wholeText(of: path), &report)
         case .quorumState: JSONFileDump.quorumState(try fileSystem.wholeText(of: path), &report)
+        // A start accepts any content of a marker, so it only has to be readable.
+        case .recoveryMarker: _ = try fileSystem.wholeText(of: path)
         case .cleanShutdown: JSONFileDump.cleanShutdown(try fileSystem.wholeText(of: path), &report)
         }
     }

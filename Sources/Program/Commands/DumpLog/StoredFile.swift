@@ -18,6 +18,7 @@ struct StoredFile {
         case metaProperties = "log directory properties"
         case quorumState = "quorum state"
         case cleanShutdown = "clean shutdown file"
+        case recoveryMarker = "marker for the recovery"
     }
 
     var path: String
@@ -29,6 +30,8 @@ struct StoredFile {
         "leader-epoch-checkpoint": .leaderEpochs, "quorum-state": .quorumState,
         "partition.metadata": .partitionMetadata, "meta.properties": .metaProperties,
         ".kafka_cleanshutdown": .cleanShutdown, "cleaner-offset-checkpoint": .offsetCheckpoint,
+        "gaps-recorded": .recoveryMarker, "compacted-gaps": .recoveryMarker, "copied-gaps": .recoveryMarker,
+        "lowered-recovery-point": .recoveryMarker,
     ]
 
     /// Returns nil for an unknown file name.
