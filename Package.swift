@@ -150,7 +150,9 @@ let targets: [Target] =
             target("SASL", ["ApusCore", "CGSSAPI", "COpenSSL", "CSASL"]),
             target(
                 "Networking",
-                ["KafkaProtocol", "ApusCore", "COpenSSL", "CSystem", "EventLoop", "KafkaPrimitives", "Quotas", "SASL"]),
+                ["ApusCore", "COpenSSL", "CSystem", "EventLoop", "KafkaPrimitives", "SASL"]),
+            target(
+                "RequestChannels", ["ApusCore", "EventLoop", "KafkaPrimitives", "KafkaProtocol", "Networking", "SASL"]),
             target(
                 "Quorum",
                 [
@@ -161,35 +163,54 @@ let targets: [Target] =
                 "Replicas",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
-                    "EventLoop",
-                    "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL", "StateMachine",
-                    "Replication", "Transactions",
+                    "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
+                    "StateMachine", "Replication", "Transactions", "RequestChannels",
+                ]),
+            target(
+                "Serving",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
+                    "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages",
+                    "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication",
+                    "RequestChannels", "SASL", "Telemetry",
+                ]),
+            target(
+                "Logins",
+                [
+                    "ApusCore", "Authorization", "CCurl", "ClusterMetadata", "Configuration", "Controller",
+                    "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL",
+                    "Serving", "Telemetry",
+                ]),
+            target(
+                "ControllerRole",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller",
+                    "CoordinatorRuntime", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
+                    "KafkaStoredMessages", "LogStorage", "Logins", "Networking", "Quorum", "Quotas", "Raft",
+                    "Replicas", "RequestChannels", "SASL", "Serving", "StateMachine", "StorageFormat", "Telemetry",
+                ]),
+            target(
+                "Coordinators",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller",
+                    "CoordinatorRuntime", "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol",
+                    "KafkaRecords", "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication",
+                    "RequestChannels", "SASL", "Serving", "StateMachine", "Telemetry", "Transactions",
                 ]),
             target(
                 "Broker",
                 [
-                    "ApusCore", "CCurl", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration",
-                    "FileSystem",
-                    "Telemetry",
-                    "EventLoop",
-                    "KafkaRecords",
-                    "LogStorage",
-                    "ClusterMetadata",
-                    "Quotas",
-                    "Networking",
-                    "SASL",
-                    "Controller",
-                    "StateMachine",
-                    "StorageFormat",
-                    "Replication",
-                    "Replicas",
-                    "Transactions",
-                    "Quorum",
-                    "Raft",
-                    "CoordinatorRuntime",
-                    "Authorization",
-                    "Groups",
-                    "RegularExpressions",
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
+                    "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
+                    "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
+                    "RequestChannels", "Serving",
+                ]),
+            target(
+                "NodeAssembly",
+                [
+                    "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller", "ControllerRole",
+                    "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "LogStorage",
+                    "Logins", "Networking", "Quotas", "Replicas", "Replication", "Serving", "Telemetry",
                 ]),
             target("Monitoring", ["ApusCore", "CHTTP", "Configuration", "EventLoop", "Telemetry"]),
         ])
@@ -199,14 +220,8 @@ let targets: [Target] =
             target(
                 "KafkaClient",
                 [
-                    "ApusCore",
-                    "KafkaPrimitives",
-                    "KafkaProtocol",
-                    "EventLoop",
-                    "KafkaRecords",
-                    "Authorization",
-                    "KafkaStoredMessages",
-                    "Networking", "SASL",
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "Authorization",
+                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels",
                 ])
         ])
     + room(
@@ -222,9 +237,10 @@ let targets: [Target] =
             target(
                 "Simulation",
                 [
-                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration", "EventLoop",
-                    "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft", "ClusterMetadata",
-                    "LogStorage", "Networking", "StorageFormat", "Replicas", "Broker", "KafkaClient", "Authorization",
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration",
+                    "EventLoop", "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft",
+                    "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient",
+                    "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -254,21 +270,9 @@ let targets: [Target] =
                 "Commands",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration", "EventLoop", "FileSystem",
-                    "Telemetry",
-                    "CommandLineArguments",
-                    "KafkaRecords",
-                    "Authorization",
-                    "ClusterMetadata",
-                    "StateMachine",
-                    "Groups",
-                    "LogStorage",
-                    "Networking",
-                    "StorageFormat",
-                    "KafkaClient",
-                    "Broker",
-                    "Monitoring",
-                    "SASL",
-                    "LocalCluster", "Chaos",
+                    "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization", "ClusterMetadata",
+                    "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat", "KafkaClient", "Monitoring",
+                    "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -350,7 +354,7 @@ let targets: [Target] =
                 ]),
             tests("CoordinatorRuntime", ["ApusCore", "EventLoop", "StateMachine"]),
             tests("SASL", ["ApusCore"]),
-            tests("Networking", ["ApusCore", "CSystem", "EventLoop", "KafkaPrimitives", "Quotas"]),
+            tests("Networking", ["ApusCore", "CSystem", "EventLoop", "KafkaPrimitives", "Quotas", "Serving"]),
             tests(
                 "Replicas",
                 [
@@ -360,13 +364,11 @@ let targets: [Target] =
             tests(
                 "Broker",
                 [
-                    "Replicas",
-                    "StateMachine",
-                    "SASL",
-                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration",
-                    "EventLoop", "FileSystem", "SimulatedStorage", "Telemetry", "KafkaRecords", "Raft",
-                    "Authorization", "ClusterMetadata", "LogStorage", "Networking", "Replication", "KafkaClient",
-                    "StorageFormat", "CSystem", "Fuzz", "Groups", "Transactions",
+                    "Replicas", "StateMachine", "SASL", "ApusCore", "KafkaPrimitives", "KafkaProtocol",
+                    "KafkaStoredMessages", "Configuration", "EventLoop", "FileSystem", "SimulatedStorage", "Telemetry",
+                    "KafkaRecords", "Raft", "Authorization", "ClusterMetadata", "LogStorage", "Networking",
+                    "Replication", "KafkaClient", "StorageFormat", "CSystem", "Fuzz", "Groups", "Transactions",
+                    "ControllerRole", "Coordinators", "Logins", "NodeAssembly", "RequestChannels", "Serving",
                 ]),
             tests("Monitoring", ["ApusCore", "Configuration", "Telemetry"]),
         ])
@@ -390,11 +392,8 @@ let targets: [Target] =
                 "Simulation",
                 [
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
-                    "KafkaRecords",
-                    "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas", "Broker",
-                    "ClusterMetadata",
-                    "Raft",
-                    "History",
+                    "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
+                    "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives"], resources: [.copy("Corpus")]),

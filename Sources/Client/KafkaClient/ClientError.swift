@@ -1,5 +1,6 @@
 package import ApusCore
 import Networking
+import RequestChannels
 
 /// An error of the client.
 package struct ClientError: Error, Hashable, Sendable, CustomStringConvertible {

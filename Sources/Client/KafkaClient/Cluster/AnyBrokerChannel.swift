@@ -3,6 +3,7 @@ import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
 import Networking
+import RequestChannels
 
 /// A connection to any broker, for requests that all brokers can handle. If it is lost, the next broker is tried
 /// immediately; after all brokers have failed there is a short delay. If all of them refuse the login or the

@@ -3,6 +3,7 @@ import EventLoop
 import KafkaPrimitives
 package import KafkaProtocol
 import Networking
+import RequestChannels
 
 /// The broker that receives a request.
 package enum RequestTarget: Hashable, Sendable {

@@ -2,6 +2,7 @@ package import ApusCore
 package import EventLoop
 import KafkaProtocol
 package import Networking
+package import RequestChannels
 
 /// Notified on the loop when leaders or connections have changed.
 package protocol ClusterObserver: AnyObject {

@@ -1,6 +1,7 @@
 import ApusCore
 import EventLoop
 import Networking
+import RequestChannels
 
 /// Watches requests to leaders that take too long, because the broker hangs or the network drops everything. It
 /// requests metadata from another broker, and closes the connection if the leader has changed. Only on the loop.

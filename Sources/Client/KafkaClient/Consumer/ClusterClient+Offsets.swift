@@ -3,6 +3,7 @@ import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
 import Networking
+import RequestChannels
 
 /// The response of a leader for one partition.
 struct FoundOffset: Hashable, Sendable {

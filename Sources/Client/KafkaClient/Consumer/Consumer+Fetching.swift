@@ -4,6 +4,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import Networking
+import RequestChannels
 
 // MARK: Requests
 

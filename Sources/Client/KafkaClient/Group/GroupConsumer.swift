@@ -4,6 +4,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
 import Networking
+import RequestChannels
 
 /// An event of a group member.
 package enum GroupConsumerEvent: Hashable, Sendable {

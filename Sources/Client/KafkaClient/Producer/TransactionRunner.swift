@@ -4,6 +4,7 @@ package import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import Networking
+import RequestChannels
 
 /// The content of a transaction.
 package struct TransactionDraft: Sendable {

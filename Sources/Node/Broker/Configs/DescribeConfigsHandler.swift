@@ -3,6 +3,7 @@ import ClusterMetadata
 import Configuration
 import Controller
 import KafkaProtocol
+import Serving
 
 /// DescribeConfigs, key 32, versions 0-4: the configurations of topics and nodes, with the source of each value.
 /// Brokers and controllers use the same handler for their own configurations.

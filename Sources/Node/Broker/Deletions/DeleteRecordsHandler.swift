@@ -5,6 +5,7 @@ import KafkaProtocol
 import Networking
 import Replicas
 import Replication
+import Serving
 
 /// DeleteRecords, key 21, versions 0-2: advances the log start offset, and responds when all live replicas have
 /// followed.

@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 import KafkaProtocol
 import Replicas
+import Serving
 
 /// A DeleteRecords request. The response is sent when the live replicas of all its partitions have advanced their log
 /// start offsets, or after the timeout.

@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaProtocol
 import Replication
+import Serving
 
 /// Authorizes a fetch: consumers need READ on each topic, followers need CLUSTER_ACTION.
 struct FetchAccess {

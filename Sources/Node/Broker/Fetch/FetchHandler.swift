@@ -3,6 +3,7 @@ import EventLoop
 import KafkaProtocol
 import Networking
 import Replication
+import Serving
 import Synchronization
 
 /// Fetch, key 1, versions 0-18, for consumers and followers.

@@ -9,6 +9,7 @@ import LogStorage
 import Networking
 import Replicas
 import Replication
+import Serving
 import Synchronization
 
 /// A fetch request that is being processed. It reads its partitions immediately, and again whenever one of them
@@ -16,16 +17,13 @@ import Synchronization
 /// only when they have changed.
 ///
 /// Runs on the data loop of its connection.
-final class WaitingFetch {
+final class WaitingFetch: DelayedFetch {
     private let request: Request
     private let services: BrokerServices
     private let loop: ServingLoop
     private let reader: FetchReader
     private let context: FetchContext
-    private var partitions: [FetchSessionPartition]
-    private var replicas: [ReplicaLookup] = []
-    private var access: FetchAccess
-    private var replies: [FetchReply] = []
+    private var reads: FetchReads
     private var id: FetchWaiterID?
     private var tokens: [(partition: Partition, token: FetchWaitToken)] = []
     private var timer: TimerID?
@@ -55,26 +53,8 @@ final class WaitingFetch {
         self.loop = loop
         self.reader = reader
         self.context = context
-        self.partitions = partitions
-        self.access = access
-        self.replicas.reserveCapacity(partitions.count)
-        self.replies.reserveCapacity(partitions.count)
-        self.findReplicas()
-    }
-
-    /// Finds the replicas of partitions that were added.
-    private func findReplicas() {
-        for partition in self.partitions[self.replicas.count...] {
-            let key = partition.request.key
-            if let denial = self.access.denial(of: key, for: self.request, services: self.services) {
-                self.replicas.append(.missing(denial))
-            } else if self.reader.session.usesTopicIDs {
-                self.replicas.append(
-                    self.services.replica(TopicIDPartition(topicID: key.topicID, partition: key.partition)))
-            } else {
-                self.replicas.append(self.services.replica(TopicPartition(topic: key.topic, partition: key.partition)))
-            }
-        }
+        self.reads = FetchReads(partitions, by: reader, access: access, services: services, loop: loop.loop)
+        self.reads.findReplicas(for: request)
     }
 
     /// Reads for the first time and updates the follower's state on the leader.
@@ -83,7 +63,7 @@ final class WaitingFetch {
     }
 
     private func answerOrWait() {
-        if self.isSatisfied || self.reader.maxWait == .zero || self.isEmpty {
+        if self.reads.isSatisfied || self.reader.maxWait == .zero || self.isEmpty {
             self.answer()
             return
         }
@@ -98,7 +78,7 @@ final class WaitingFetch {
     /// Whether the request has no partitions. A session without partitions does not exist.
     private var isEmpty: Bool {
         if case .incremental = self.context { return false }
-        return self.partitions.isEmpty
+        return self.reads.partitions.isEmpty
     }
 
     /// The id under which the loop finds this request.
@@ -122,15 +102,15 @@ final class WaitingFetch {
         guard self.id != nil, self.afterPending == nil else { return }
         self.cancelWaits()
         if case .incremental(let turn) = self.context {
-            self.services.loops.fetchSessions.withLock { $0.listChanges(turn, into: &self.partitions) }
-            self.findReplicas()
+            self.services.loops.fetchSessions.withLock { $0.listChanges(turn, into: &self.reads.partitions) }
+            self.reads.findReplicas(for: self.request)
         }
         self.read(isFirst: false, then: .goOn)
     }
 
     private func answerOrGoOn() {
         guard let id = self.id else { return }
-        if self.isSatisfied { return self.answer() }
+        if self.reads.isSatisfied { return self.answer() }
         if !self.isHurried, self.hasHighWatermarkToTell {
             self.isHurried = true
             self.schedule(after: Self.highWatermarkPatience)
@@ -178,7 +158,7 @@ final class WaitingFetch {
 
     private var hasHighWatermarkToTell: Bool {
         guard self.tellsHighWatermarks else { return false }
-        return zip(self.replies, self.partitions).contains { $0.highWatermark > $1.toldHighWatermark }
+        return zip(self.reads.replies, self.reads.partitions).contains { $0.highWatermark > $1.toldHighWatermark }
     }
 
     /// The maximum wait. It is shorter while a broker is suspected to have failed: leaders will change soon, and a
@@ -201,47 +181,25 @@ final class WaitingFetch {
 
     // MARK: - Reading
 
-    private var isSatisfied: Bool {
-        var bytes = 0
-        for reply in self.replies {
-            if reply.error != .noError || reply.divergence != nil || reply.preferredReadReplica != .none {
-                return true
-            }
-            bytes += reply.byteCount
-        }
-        return bytes >= self.reader.minBytes
-    }
-
     /// Reads all partitions, then continues with `step`, immediately or when another thread has read pending records.
     private func read(isFirst: Bool, then step: Step) {
-        guard self.read(isFirst: isFirst) else { return self.proceed(step) }
+        guard self.reads.read(isFirst: isFirst) else { return self.proceed(step) }
         var pending: [(index: Int, records: PendingRecords)] = []
-        for (index, reply) in self.replies.enumerated() {
+        for (index, reply) in self.reads.replies.enumerated() {
             if case .pending(let records) = reply.records { pending.append((index, records)) }
         }
         self.afterPending = step
         let (id, loop, work) = (self.registered(), self.loop, pending)
         self.services.storageWork.perform {
             let found = work.map { (index: $0.index, records: $0.records.perform()) }
-            loop.loop.execute { loop.confined.fetches[id]?.found(found) }
+            loop.loop.execute { (loop.confined.fetches[id] as? WaitingFetch)?.found(found) }
         }
     }
 
     private func found(_ found: [(index: Int, records: Result<FoundRecords, RecordsUnavailable>)]) {
         guard let step = self.afterPending else { return }
         self.afterPending = nil
-        for (index, result) in found {
-            switch result {
-            case .success(let found):
-                self.replies[index].records = found.records
-                if self.replies[index].abortedTransactions != nil {
-                    self.replies[index].abortedTransactions = found.abortedTransactions
-                }
-            case .failure(let error):
-                self.replies[index].records = .none
-                self.replies[index].error = error.code
-            }
-        }
+        self.reads.add(found)
         self.proceed(step)
     }
 
@@ -253,116 +211,21 @@ final class WaitingFetch {
         }
     }
 
-    /// Returns whether there are pending records.
-    private func read(isFirst: Bool) -> Bool {
-        self.replies.removeAll(keepingCapacity: true)
-        var bytesLeft =
-            self.reader.isFollower
-            ? self.reader.maxBytes : min(self.reader.maxBytes, self.services.fetchBytesMax)
-        var isEmpty = true
-        var hasPending = false
-        for (index, partition) in self.partitions.enumerated() {
-            var reply = FetchReply()
-            switch self.replicas[index] {
-            case .missing(let error):
-                reply.error = error
-            case .here(let replica):
-                let budget = FetchBudget(
-                    bytesMax: min(bytesLeft, Int(max(0, partition.request.maxBytes))), minOneBatch: isEmpty)
-                reply = self.read(partition.request, replica, budget: budget, isFirst: isFirst)
-            }
-            bytesLeft = max(0, bytesLeft - reply.byteCount)
-            if reply.byteCount > 0 { isEmpty = false }
-            if case .pending = reply.records { hasPending = true }
-            self.replies.append(reply)
-        }
-        return hasPending
-    }
-
-    private func read(
-        _ wanted: FetchPartitionRequest, _ replica: Partition, budget: FetchBudget, isFirst: Bool
-    ) -> FetchReply {
-        let epoch = wanted.currentLeaderEpoch >= 0 ? wanted.currentLeaderEpoch : nil
-        let lastEpoch = wanted.lastFetchedEpoch >= 0 ? wanted.lastFetchedEpoch : nil
-        guard self.reader.isFollower else {
-            if let rack = self.reader.rack,
-                let preferred = self.services.preferredReadReplica(of: replica, rack: rack, offset: wanted.fetchOffset)
-            {
-                var reply = FetchReply()
-                reply.preferredReadReplica = preferred
-                return reply
-            }
-            let fetch = ConsumerFetch(
-                fetchOffset: wanted.fetchOffset, currentLeaderEpoch: epoch, lastFetchedEpoch: lastEpoch,
-                isolation: self.reader.isolation, mayReadFollower: self.reader.version >= 11)
-            if !self.reader.knowsZstd, replica.storesZstd { return .refusal(.unsupportedCompressionType) }
-            guard let magic = self.reader.legacyMagic else { return replica.fetch(fetch, budget: budget) }
-            return self.legacyReply(fetch, replica, magic: magic, budget: budget)
-        }
-        let fetch = FollowerFetch(
-            replicaID: self.reader.replicaID, brokerEpoch: self.reader.brokerEpoch, fetchOffset: wanted.fetchOffset,
-            logStartOffset: wanted.logStartOffset, currentLeaderEpoch: epoch, lastFetchedEpoch: lastEpoch)
-        let allowed = self.isHeldBack(replica) ? FetchBudget(bytesMax: 0, minOneBatch: false) : budget
-        guard isFirst else { return replica.fetchAgain(fetch, budget: allowed) }
-        return replica.fetch(fetch, budget: allowed, now: self.loop.loop.now)
-    }
-
-    /// Whether the follower gets no records of `replica` now, because replication is throttled. Replicas in the ISR are
-    /// never throttled.
-    private func isHeldBack(_ replica: Partition) -> Bool {
-        guard let throttle = self.services.replication.leaderThrottle.whereNeeded, replica.isThrottledAsLeader,
-            throttle.wait(now: self.loop.loop.now) > .zero
-        else { return false }
-        let isr = self.services.metadata.current.image.partition(replica.id)?.isr ?? []
-        return !isr.contains(self.reader.replicaID)
-    }
-
-    /// Counts the bytes of throttled partitions that a follower gets, including those of replicas in the ISR.
-    private func countThrottled() {
-        guard self.reader.isFollower, let throttle = self.services.replication.leaderThrottle.whereNeeded else {
-            return
-        }
-        var bytes = 0
-        for (index, lookup) in self.replicas.enumerated() where self.replies[index].byteCount > 0 {
-            if case .here(let replica) = lookup, replica.isThrottledAsLeader { bytes += self.replies[index].byteCount }
-        }
-        if bytes > 0 { throttle.copied(bytes, now: self.loop.loop.now) }
-    }
-
-    /// The result for a client that does not support record batches. If there are records, another thread converts
-    /// them.
-    private func legacyReply(
-        _ fetch: ConsumerFetch, _ replica: Partition, magic: Int8, budget: FetchBudget
-    ) -> FetchReply {
-        let isHard = self.reader.hasHardLimits
-        var budget = budget
-        if isHard { budget.minOneBatch = budget.bytesMax > 0 }
-        var reply = replica.fetch(fetch, budget: budget)
-        guard reply.byteCount > 0 else { return reply }
-        let reader = LegacyRecordsWriter.Reader(
-            magic: magic, firstOffset: fetch.fetchOffset, bytesMax: budget.bytesMax,
-            largeMessage: isHard ? .cut : budget.minOneBatch ? .whole : .leftOut)
-        reply.records = .pending(
-            .conversion(
-                RecordConversion(partition: replica, fetch: fetch, reader: reader), storedBytes: reply.byteCount))
-        return reply
-    }
-
     // MARK: - Waiting
 
     /// Registers a wait for every partition. Returns false if one has changed meanwhile or has too many waiting
     /// fetches.
     private func registerWaits(_ id: FetchWaiterID) -> Bool {
         let watchesHighWatermark = !self.isHurried && self.tellsHighWatermarks
-        for (index, lookup) in self.replicas.enumerated() {
+        for (index, lookup) in self.reads.replicas.enumerated() {
             guard case .here(let replica) = lookup else { continue }
-            let end = max(self.replies[index].endOffset, self.partitions[index].request.fetchOffset)
+            let end = max(self.reads.replies[index].endOffset, self.reads.partitions[index].request.fetchOffset)
             guard let token = replica.awaitFetch(id, isolation: self.reader.isolation, endOffset: end) else {
                 return false
             }
             self.tokens.append((replica, token))
             guard watchesHighWatermark else { continue }
-            let told = self.replies[index].highWatermark
+            let told = self.reads.replies[index].highWatermark
             guard let token = replica.awaitFetch(id, isolation: .highWatermark, endOffset: told) else { return false }
             self.tokens.append((replica, token))
         }
@@ -375,8 +238,6 @@ final class WaitingFetch {
         self.tokens.removeAll(keepingCapacity: true)
     }
 
-    // MARK: - Responding
-
     private func answer() {
         self.cancelWaits()
         if let timer = self.timer { self.loop.loop.cancel(timer) }
@@ -384,149 +245,6 @@ final class WaitingFetch {
         if let id = self.id { self.loop.confined.fetches.removeValue(forKey: id) }
         self.id = nil
 
-        if self.request.throttle != nil {
-            let wait = self.request.fetched(self.answerSize)
-            guard wait == .zero else { return self.answerNothing(wait) }
-        }
-        self.countThrottled()
-        var answers = self.replies.indices.map { self.sessionAnswer($0) }
-        var response = FetchResponse()
-        switch self.context {
-        case .refused, .sessionless:
-            break
-        case .full:
-            response.sessionId = self.services.loops.fetchSessions.withLock {
-                $0.open(
-                    self.reader.session, partitions: self.partitions.map(\.request), answers: answers,
-                    now: self.loop.loop.now)
-            }
-        case .incremental(let turn):
-            response.errorCode = self.services.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
-            response.sessionId = turn.sessionID
-            if response.errorCode == .noError { self.awaitChanges(of: answers, turn) }
-        }
-        if response.errorCode == .noError { self.fill(&response, answers) }
-        self.count(response)
-        self.request.respond(response)
-    }
-
-    /// The approximate size of the response.
-    private var answerSize: Int { self.replies.reduce(16) { $0 + 48 + $1.byteCount } }
-
-    /// Responds without records because the client is throttled. Its fetch session is unchanged, so the next response
-    /// contains everything.
-    private func answerNothing(_ wait: Interval) {
-        var response = FetchResponse()
-        response.throttleTimeMs = Int32(clamping: wait.milliseconds)
-        if case .incremental(let turn) = self.context {
-            var answers: [FetchPartitionAnswer] = []
-            response.errorCode = self.services.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
-            response.sessionId = turn.sessionID
-        }
-        self.request.respond(response)
-    }
-
-    /// Counts the records of the response in the broker's traffic.
-    private func count(_ response: FetchResponse) {
-        let size = response.responses.reduce(0) { size, topic in
-            topic.partitions.reduce(size) { $0 + $1.records.count }
-        }
-        guard size > 0 else { return }
-        let ownZone = self.services.configuration.rack
-        guard self.reader.isFollower else {
-            return self.services.traffic.consumed.add(size, zone: self.reader.rack, ownZone: ownZone)
-        }
-        // A follower's request does not contain its rack, but its registration does.
-        let zone = ownZone == nil ? nil : self.services.metadata.current.image.brokers[self.reader.replicaID]?.rack
-        self.services.traffic.replicated.add(size, zone: zone, ownZone: ownZone)
-    }
-
-    private func sessionAnswer(_ index: Int) -> FetchPartitionAnswer {
-        let reply = self.replies[index]
-        return FetchPartitionAnswer(
-            slot: self.partitions[index].slot, highWatermark: reply.highWatermark,
-            logStartOffset: reply.logStartOffset, recordsSize: reply.byteCount, error: reply.error,
-            hasRedirection: reply.divergence != nil || reply.preferredReadReplica != .none,
-            isUpToDate: self.reader.isFollower && reply.error == .noError && reply.byteCount == 0
-                && reply.divergence == nil && reply.highWatermark == reply.endOffset
-                && self.partitions[index].request.fetchOffset == reply.endOffset)
-    }
-
-    /// Settles the partitions that the follower has read completely. Later requests do not read them until they change.
-    private func awaitChanges(of answers: [FetchPartitionAnswer], _ turn: FetchSessionTurn) {
-        var changed: [FetchSessionSlot] = []
-        for (index, answer) in answers.enumerated() where answer.isUpToDate {
-            let slot = FetchSessionSlot(sessionID: turn.sessionID, slot: answer.slot)
-            guard case .here(let replica) = self.replicas[index] else { continue }
-            if !replica.awaitChange(slot, of: self.reader.replicaID, since: self.replies[index]) {
-                changed.append(slot)
-            }
-        }
-        // No request of the session is waiting now.
-        if !changed.isEmpty { _ = self.services.loops.fetchSessions.withLock { $0.partitionsChanged(changed) } }
-    }
-
-    private func fill(_ response: inout FetchResponse, _ answers: [FetchPartitionAnswer]) {
-        var leaders: [NodeID] = []
-        for (index, answer) in answers.enumerated() where answer.isIncluded {
-            let key = self.partitions[index].request.key
-            let data = self.partitionData(index, key)
-            if data.currentLeader.leaderId != .none { leaders.append(data.currentLeader.leaderId) }
-            if let last = response.responses.indices.last, response.responses[last].topic == key.topic,
-                response.responses[last].topicId == key.topicID
-            {
-                response.responses[last].partitions.append(data)
-            } else {
-                var topic = FetchResponse.FetchableTopicResponse()
-                topic.topic = key.topic
-                topic.topicId = key.topicID
-                topic.partitions = [data]
-                response.responses.append(topic)
-            }
-        }
-        guard self.reader.version >= 16, !leaders.isEmpty else { return }
-        response.nodeEndpoints = self.services.endpoints(
-            of: leaders, listener: self.request.connection.listenerName
-        ).map { node in
-            var endpoint = FetchResponse.NodeEndpoint()
-            endpoint.nodeId = node.id
-            endpoint.host = node.host
-            endpoint.port = node.port
-            endpoint.rack = node.rack
-            return endpoint
-        }
-    }
-
-    private func partitionData(_ index: Int, _ key: FetchPartitionKey) -> FetchResponse.PartitionData {
-        let reply = self.replies[index]
-        var data = FetchResponse.PartitionData()
-        data.partitionIndex = key.partition
-        // Older clients do not know this error code and would not refresh their metadata.
-        let isUnknown = reply.error == .kafkaStorageError && self.reader.version <= 5
-        data.errorCode = isUnknown ? .notLeaderOrFollower : reply.error
-        data.highWatermark = reply.highWatermark
-        data.lastStableOffset = reply.lastStableOffset
-        data.logStartOffset = reply.logStartOffset
-        data.preferredReadReplica = reply.preferredReadReplica
-        switch reply.records {
-        case .file(let region): data.records = .file(region)
-        case .bytes(let bytes): data.records = .bytes(bytes)
-        case .none, .pending: data.records = .bytes(.empty)
-        }
-        data.abortedTransactions = reply.abortedTransactions?.map { aborted in
-            var transaction = FetchResponse.AbortedTransaction()
-            transaction.producerId = aborted.producerID
-            transaction.firstOffset = aborted.firstOffset
-            return transaction
-        }
-        if let divergence = reply.divergence {
-            data.divergingEpoch.epoch = divergence.leaderEpoch
-            data.divergingEpoch.endOffset = divergence.endOffset
-        }
-        if reply.error == .notLeaderOrFollower || reply.error == .fencedLeaderEpoch {
-            data.currentLeader.leaderId = reply.leader
-            data.currentLeader.leaderEpoch = reply.leaderEpoch
-        }
-        return data
+        self.reads.respond(to: self.request, in: self.context)
     }
 }

@@ -3,6 +3,7 @@ import ClusterMetadata
 import KafkaProtocol
 import Networking
 import Replicas
+import Serving
 
 /// DescribeCluster, key 60, versions 0-2, on a broker's listener: the brokers of the cluster.
 ///

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import KafkaProtocol
 import Networking
+import Serving
 
 /// DescribeCluster, key 60, versions 0-2, on a controller's listener: the controllers of the cluster (KIP-919).
 ///

@@ -2,6 +2,7 @@ import ApusCore
 import FileSystem
 import KafkaProtocol
 import Replicas
+import Serving
 
 /// DescribeLogDirs, key 35, versions 0-5: the log directories of this broker with the size of every replica.
 ///

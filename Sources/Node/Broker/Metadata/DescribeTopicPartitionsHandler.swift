@@ -5,6 +5,7 @@ import Controller
 import KafkaProtocol
 import Networking
 import Replicas
+import Serving
 
 /// DescribeTopicPartitions, key 75, version 0: partitions in pages, with their eligible leader replicas (KIP-966).
 ///

@@ -7,6 +7,7 @@ import EventLoop
 import KafkaProtocol
 import Networking
 import Replicas
+import Serving
 
 /// Metadata, key 3, versions 0-13: brokers, topics and leaders. Creates missing topics if allowed.
 ///

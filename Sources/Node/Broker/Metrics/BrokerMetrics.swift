@@ -1,14 +1,17 @@
 import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import Configuration
 import EventLoop
 import FileSystem
 import LogStorage
 package import Replicas
+import Serving
 package import Telemetry
 
 /// The metrics of the broker role: traffic, replicas and logs.
-package final class BrokerMetrics: Sendable {
+package final class BrokerMetrics: NodeComponent {
+    /// Its gauges refer to this object.
+    private unowned let registry: MetricRegistry
     private let services: BrokerServices
     private let store: LogStore
     private let census = RecentValue<PartitionCensus>(age: .seconds(1))
@@ -17,6 +20,7 @@ package final class BrokerMetrics: Sendable {
 
     /// Registers all metrics. Gauges are computed when they are read.
     package init(registry: MetricRegistry, services: BrokerServices, store: LogStore) {
+        self.registry = registry
         self.services = services
         self.store = store
         self.transactionTimeoutMax = services.configuration.settings.integer("transaction.max.timeout.ms")
@@ -36,8 +40,15 @@ package final class BrokerMetrics: Sendable {
         }
     }
 
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        let before = self.services.metadata.current.image
+        self.services.traffic.add(
+            LeadershipChanges(from: before, to: publication, localID: self.services.configuration.nodeID))
+        if !publication.delta.changedBrokers.isEmpty { self.countZones(publication.image.zones, self.registry) }
+    }
+
     /// Registers counters of fetched bytes for these consumer racks. Not used if this broker has no rack.
-    package func countZones(_ zones: [String], _ registry: MetricRegistry) {
+    private func countZones(_ zones: [String], _ registry: MetricRegistry) {
         guard let ownZone = self.services.configuration.rack else { return }
         let traffic = self.services.traffic
         for (reader, fetched) in [("consumer", traffic.consumed), ("follower", traffic.replicated)] {

@@ -1,6 +1,7 @@
 package import ApusCore
 package import ClusterMetadata
 package import EventLoop
+package import Serving
 package import Telemetry
 
 /// The metrics of the cluster metadata, which all nodes have.

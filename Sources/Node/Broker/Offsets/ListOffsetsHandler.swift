@@ -7,6 +7,7 @@ import LogStorage
 import Networking
 import Replicas
 import Replication
+import Serving
 
 /// ListOffsets, key 2, versions 0-11: offsets by timestamp.
 ///

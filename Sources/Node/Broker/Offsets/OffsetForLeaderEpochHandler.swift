@@ -3,6 +3,7 @@ import Authorization
 import KafkaProtocol
 import Replicas
 import Replication
+import Serving
 
 /// OffsetForLeaderEpoch, key 23, versions 0-4: the end offset of a leader epoch. Followers and clients use it to detect
 /// diverging logs (KIP-101, KIP-279, KIP-320).

@@ -1,7 +1,9 @@
 import ApusCore
 import Authorization
 import Configuration
+import Coordinators
 import KafkaProtocol
+import Serving
 import StateMachine
 import Transactions
 
@@ -10,7 +12,7 @@ import Transactions
 /// Version 2: flexible. 3: the current id and epoch of a transactional producer (KIP-360). 4: PRODUCER_FENCED. Version
 /// 6 (two-phase commit) is not stable in Kafka 4.3 and is not supported.
 struct InitProducerIdHandler: Sendable {
-    let services: BrokerServices
+    let producerIDs: ProducerIDBlocks
     let transactions: TransactionService
 
     static let versions: ClosedRange<Int16> = 0...5
@@ -34,9 +36,7 @@ struct InitProducerIdHandler: Sendable {
             self.initialize(transactionalID, message, request)
             return
         }
-        self.services.producerIDs.next(
-            brokerID: self.services.configuration.nodeID, brokerEpoch: self.services.brokerEpoch
-        ) { [refusal] result in
+        self.producerIDs.next { [refusal] result in
             var response = refusal
             switch result {
             case .success(let id):

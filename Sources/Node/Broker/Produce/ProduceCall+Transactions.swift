@@ -1,19 +1,14 @@
 import ApusCore
+import Coordinators
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import LogStorage
 import Replicas
+import Serving
 import StateMachine
 import Transactions
-
-/// A transactional producer and a partition, for which the coordinator verifies the transaction.
-struct ProduceAdmission: Hashable, Sendable {
-    var partition: TopicIDPartition
-    var transactionalID: String
-    var producer: TransactionalProducer
-}
 
 extension ProduceCall {
     /// Appends a transactional batch. Before the first batch of a producer in the partition, the coordinator verifies
@@ -52,10 +47,11 @@ extension ProduceCall {
             }
             produce.release()
         }
-        if self.loop.confined.admissions[admission] != nil {
+        let admissions = self.services.admissions[self.loop.index]
+        if admissions.waiting[admission] != nil {
             partition.expect(batch.header, time: self.services.clock.wall)
             produce.hold()
-            self.loop.confined.admissions[admission]?.append(appended)
+            admissions.waiting[admission]?.append(appended)
             return
         }
         guard let token = partition.transactionGuard(for: producer, isAddition: client.isAddition) else {
@@ -64,13 +60,13 @@ extension ProduceCall {
         }
         partition.expect(batch.header, time: self.services.clock.wall)
         produce.hold()
-        self.loop.confined.admissions[admission] = [appended]
+        admissions.waiting[admission] = [appended]
         let question = TransactionGate.Question(
             transactionalID: transactionalID, producer: producer, partition: partition, client: client)
         let loop = self.loop
         self.gate.ask(question, guardedBy: token, on: loop.loop) { answer in
             loop.loop.execute {
-                for appended in loop.confined.admissions.removeValue(forKey: admission) ?? [] { appended(answer) }
+                for appended in admissions.waiting.removeValue(forKey: admission) ?? [] { appended(answer) }
                 if case .confirmed(let token?) = answer { partition.release(token) }
             }
         }

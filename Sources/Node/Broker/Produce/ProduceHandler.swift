@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
 import Configuration
+import Coordinators
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
@@ -9,6 +10,7 @@ import LogStorage
 import Networking
 import Replicas
 import Replication
+import Serving
 import Telemetry
 
 /// Produce, key 0, versions 0-13: appends one batch to each partition.
@@ -214,7 +216,7 @@ struct ProduceCall {
         let (loop, work) = (self.loop, slow.work)
         let number = loop.confined.nextWaiterNumber()
         loop.confined.preparations[number] = completion
-        self.services.compute {
+        self.services.threads.compute {
             let batch = work.perform()
             loop.loop.execute { loop.confined.preparations.removeValue(forKey: number)?(batch) }
         }

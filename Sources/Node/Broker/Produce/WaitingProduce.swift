@@ -5,13 +5,14 @@ import KafkaProtocol
 import Networking
 import Replicas
 import Replication
+import Serving
 import StateMachine
 
 /// A produce request that is being processed. It collects the results of its partitions, some of which may wait for
 /// their replicas.
 ///
 /// Runs on the data loop of its connection.
-final class WaitingProduce {
+final class WaitingProduce: DelayedProduce {
     private let request: Request
     private let services: BrokerServices
     private let loop: ServingLoop
@@ -29,21 +30,7 @@ final class WaitingProduce {
     /// The number of records for which a reason of their rejection was made.
     var rejectionCount = 0
 
-    /// The position of a partition's result in the response.
-    struct Place {
-        let topic: Int
-        let partition: Int
-    }
-
-    /// A waiting partition of the request.
-    struct Part {
-        let produce: WaitingProduce
-        let place: Place
-
-        func completed(_ error: ErrorCode) {
-            self.produce.completed(self.place, error)
-        }
-    }
+    typealias Place = ProducePlace
 
     /// - Parameter response: has an entry for every partition of the request.
     init(_ request: Request, services: BrokerServices, loop: ServingLoop, response: ProduceResponse) {
@@ -61,7 +48,7 @@ final class WaitingProduce {
     func expect(_ place: Place) -> ProduceWaiterID {
         let confined = self.loop.confined
         let id = ProduceWaiterID(rawValue: confined.nextWaiterNumber())
-        confined.produces[id] = .produce(Part(produce: self, place: place))
+        confined.produces[id] = .produce(self, place)
         self.outstanding += 1
         return id
     }
@@ -137,7 +124,7 @@ final class WaitingProduce {
         for partition in self.waiting { partition.tick(now: self.loop.loop.now) }
     }
 
-    private func completed(_ place: Place, _ error: ErrorCode) {
+    func completed(_ place: Place, _ error: ErrorCode) {
         self.outstanding -= 1
         if error != .noError {
             self.response.responses[place.topic].partitionResponses[place.partition].errorCode = error

@@ -3,6 +3,7 @@ import ClusterMetadata
 import Configuration
 import Replicas
 import Replication
+import Serving
 
 /// The address of a broker on a listener.
 struct NodeAddress {

@@ -22,7 +22,7 @@ package final class Connection: @unchecked Sendable {
     private let authenticator: (any FrameHandler)?
     private let principalName: @Sendable (String) -> String?
     private let denial: @Sendable (SocketAddress, String?) -> CloseReason?
-    private let budget: ConnectionBudget?
+    private let budget: (any ConnectionAdmission)?
     private let observer: (any ListenerObserver)?
     private let accepted: AcceptedConnections
     private let socket: FramedSocket

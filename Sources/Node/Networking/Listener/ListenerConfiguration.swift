@@ -37,7 +37,7 @@ package struct ListenerConfiguration: Sendable {
     /// The number of unsent response bytes above which the connection is not read.
     package var unsentBytesMax = 4 * 1024 * 1024
     /// Limits of the number and the rate of connections, shared by the listeners of a broker.
-    package var budget: ConnectionBudget?
+    package var budget: (any ConnectionAdmission)?
 
     package init(name: String, host: String, port: UInt16) {
         self.name = name

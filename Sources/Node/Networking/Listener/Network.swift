@@ -8,7 +8,7 @@ package final class Network: Sendable {
     /// Kerberos logins of clients to this process.
     package let serverLogins = RemoteCallThreads(name: "kerberos-server")
     /// Kerberos and OAUTHBEARER logins of this process to other nodes.
-    let clientLogins = RemoteCallThreads(name: "login-client")
+    package let clientLogins = RemoteCallThreads(name: "login-client")
     /// Downloads of the keys of identity providers.
     package let downloads = RemoteCallThreads(name: "download")
     /// Lookups of host names.

@@ -90,7 +90,7 @@ package final class OutgoingConnection: @unchecked Sendable {
     }
 
     /// Nil unless the connection is open. Only on the loop.
-    var closeProbe: CloseProbe? {
+    package var closeProbe: CloseProbe? {
         if case .open(let socket) = self.state { CloseProbe(socket.wire) } else { nil }
     }
 

@@ -3,6 +3,7 @@ import Configuration
 import EventLoop
 import KafkaProtocol
 import Networking
+import RequestChannels
 import Telemetry
 
 /// Reports the log directories of this broker's replicas to the controller: AssignReplicasToDirs (73) 0.

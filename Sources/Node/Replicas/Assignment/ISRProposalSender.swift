@@ -3,6 +3,7 @@ import EventLoop
 import KafkaProtocol
 import Networking
 import Replication
+import RequestChannels
 
 /// Sends the ISR proposals of leaders to the controller, several in one AlterPartition request, with one request in
 /// flight.

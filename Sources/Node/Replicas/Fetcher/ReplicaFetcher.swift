@@ -6,6 +6,7 @@ import KafkaProtocol
 import LogStorage
 import Networking
 import Replication
+import RequestChannels
 import Telemetry
 
 /// Fetches partitions from one leader broker, over one connection with a fetch session.

@@ -2,6 +2,7 @@ package import ApusCore
 package import EventLoop
 import KafkaProtocol
 package import Networking
+package import RequestChannels
 import Synchronization
 package import Telemetry
 

@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import Coordinators
 import EventLoop
 import Groups
 import KafkaClient

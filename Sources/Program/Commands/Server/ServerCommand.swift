@@ -1,9 +1,9 @@
 import ApusCore
-import Broker
 import CommandLineArguments
 import Configuration
 import FileSystem
 import Monitoring
+import NodeAssembly
 import StorageFormat
 import Telemetry
 

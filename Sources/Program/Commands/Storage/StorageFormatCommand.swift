@@ -1,8 +1,8 @@
-import Broker
 import CommandLineArguments
 import Configuration
 import EventLoop
 import FileSystem
+import NodeAssembly
 import StorageFormat
 
 /// `apus storage format`

@@ -1,6 +1,7 @@
 package import ApusCore
-import Broker
 import ClusterMetadata
+import NodeAssembly
+import Serving
 
 /// Checks whether the cluster has recovered, according to its nodes.
 extension SimulatedCluster {

@@ -1,6 +1,6 @@
 package import ApusCore
-import Broker
 import Configuration
+import NodeAssembly
 package import Telemetry
 
 /// A cluster of production nodes in a simulated world.

@@ -1,12 +1,13 @@
 package import ApusCore
-package import Broker
 package import Configuration
 import EventLoop
 package import FileSystem
 import Glibc
 import KafkaPrimitives
 import Networking
+package import NodeAssembly
 import Replicas
+package import Serving
 package import SimulatedStorage
 import StorageFormat
 import Telemetry

@@ -1,6 +1,6 @@
 package import ApusCore
-import Broker
 import ClusterMetadata
+import NodeAssembly
 
 /// Several faults in an order that is dangerous. With independent faults it would occur once in many thousand seeds.
 /// The affected nodes are selected when the sequence starts.

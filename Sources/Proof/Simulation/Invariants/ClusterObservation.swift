@@ -1,6 +1,6 @@
 package import ApusCore
-package import Broker
 package import ClusterMetadata
+package import ControllerRole
 package import Replicas
 
 /// A change of the cluster that was caused by an event.

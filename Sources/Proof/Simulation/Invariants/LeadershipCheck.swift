@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import NodeAssembly
 import Replicas
 
 /// Checks partition leaders: there is one in each leader epoch, the controller has elected it, and its ISR is

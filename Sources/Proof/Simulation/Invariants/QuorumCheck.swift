@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import ControllerRole
 import Raft
 
 /// Checks the metadata quorum: there is one leader in each epoch, epochs and votes are not forgotten, and all nodes

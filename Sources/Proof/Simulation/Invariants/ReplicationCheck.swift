@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import NodeAssembly
 import Replicas
 
 /// Checks records: all replicas have the same committed records, and members of the ISR and ELR have all of them.

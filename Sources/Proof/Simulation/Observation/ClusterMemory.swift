@@ -1,6 +1,6 @@
 package import ApusCore
-package import Broker
 package import ClusterMetadata
+package import ControllerRole
 package import Replicas
 
 /// The observed state of a cluster: the committed metadata and records, and the state of each replica. Checks compare

@@ -1,9 +1,9 @@
 import ApusCore
-import Broker
 import ClusterMetadata
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
+import NodeAssembly
 import Replicas
 
 // Replicas compact their logs at different times, so the stored bytes of a compacted topic differ. Instead, every replica

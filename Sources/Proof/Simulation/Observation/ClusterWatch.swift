@@ -1,9 +1,10 @@
 package import ApusCore
-import Broker
 import ClusterMetadata
+import ControllerRole
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
+import NodeAssembly
 import Raft
 import Replicas
 

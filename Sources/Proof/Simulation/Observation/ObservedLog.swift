@@ -1,8 +1,8 @@
 import ApusCore
-import Broker
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
+import NodeAssembly
 
 /// The log of a replica as far as it was read in one lifetime of its process.
 struct ObservedLog {

@@ -1,6 +1,7 @@
 package import ApusCore
-import Broker
 package import ClusterMetadata
+import NodeAssembly
+import Serving
 
 /// Checks whether a cluster without faults has recovered.
 struct Convergence {

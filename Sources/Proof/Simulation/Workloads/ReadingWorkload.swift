@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import NodeAssembly
 import Replicas
 
 /// Consumers that read all topics, from leaders or from replicas in their own zone.

@@ -1,7 +1,7 @@
 import ApusCore
-import Broker
 import KafkaPrimitives
 import KafkaProtocol
+import Serving
 import Testing
 
 @Suite("Denied addresses on a node")

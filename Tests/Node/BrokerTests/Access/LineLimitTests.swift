@@ -1,7 +1,7 @@
 import ApusCore
 import Testing
 
-@testable import Broker
+@testable import Serving
 
 @Suite struct LineLimitTests {
     @Test("twenty lines per second are logged, and the next line counts the omitted ones")

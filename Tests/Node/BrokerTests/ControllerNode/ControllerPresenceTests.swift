@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import ControllerRole
 import Testing
 
 @Suite("Registration of a controller")

@@ -5,7 +5,8 @@ import StateMachine
 import Synchronization
 import Testing
 
-@testable import Broker
+@testable import Coordinators
+@testable import NodeAssembly
 
 /// Requests with several parts for a coordinator.
 @Suite struct CommandOrderTests {

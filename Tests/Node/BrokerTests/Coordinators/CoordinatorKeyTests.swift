@@ -1,7 +1,7 @@
 import ApusCore
 import Testing
 
-@testable import Broker
+@testable import Coordinators
 
 struct CoordinatorKeyTests {
     @Test(

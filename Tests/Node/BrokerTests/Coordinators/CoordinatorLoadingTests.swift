@@ -8,7 +8,9 @@ import Replicas
 import SimulatedStorage
 import Testing
 
-@testable import Broker
+@testable import Coordinators
+@testable import NodeAssembly
+@testable import Serving
 
 /// A broker that reads the log of its groups.
 @Suite struct CoordinatorLoadingTests {

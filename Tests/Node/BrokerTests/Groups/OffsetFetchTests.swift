@@ -6,7 +6,9 @@ import KafkaProtocol
 import StateMachine
 import Testing
 
-@testable import Broker
+@testable import Coordinators
+@testable import NodeAssembly
+@testable import Serving
 
 @Suite struct OffsetFetchTests {
     /// The offset that OffsetFetch, version 1, returns for partition 0 of `events`.

@@ -1,10 +1,11 @@
 import ApusCore
-import Broker
 import ClusterMetadata
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
+import Logins
 import SASL
+import Serving
 import Testing
 
 @Suite("SASL authentication of a client")

@@ -2,7 +2,7 @@ import ApusCore
 import Telemetry
 import Testing
 
-@testable import Broker
+@testable import Serving
 
 @Suite struct ErrorCountsTests {
     @Test("Error codes of newer versions are counted as unknown errors")

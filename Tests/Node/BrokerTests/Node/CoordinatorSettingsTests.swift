@@ -1,8 +1,10 @@
 import ApusCore
-import Broker
 import ClusterMetadata
 import KafkaProtocol
+import NodeAssembly
 import Testing
+
+@testable import Serving
 
 /// Settings of groups, transactions and their internal topics.
 @Suite struct CoordinatorSettingsTests {

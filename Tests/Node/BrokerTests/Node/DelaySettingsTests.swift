@@ -6,6 +6,8 @@ import Raft
 import Testing
 
 @testable import Broker
+@testable import ControllerRole
+@testable import NodeAssembly
 @testable import Replicas
 
 /// Settings that make requests wait.

@@ -1,8 +1,8 @@
 import ApusCore
-import Broker
 import FileSystem
 import KafkaStoredMessages
 import LogStorage
+import Serving
 import StorageFormat
 import Testing
 

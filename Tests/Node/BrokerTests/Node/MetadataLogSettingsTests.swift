@@ -1,7 +1,9 @@
 import ApusCore
-import Broker
+import NodeAssembly
 import SimulatedStorage
 import Testing
+
+@testable import ControllerRole
 
 /// Settings of the metadata log.
 @Suite struct MetadataLogSettingsTests {

@@ -1,7 +1,7 @@
 import ApusCore
-import Broker
 import KafkaPrimitives
 import KafkaProtocol
+import NodeAssembly
 import Testing
 
 /// Settings that limit connections and requests.

@@ -1,10 +1,12 @@
 import ApusCore
-import Broker
 import ClusterMetadata
 import KafkaProtocol
+import NodeAssembly
 import Replicas
 import SimulatedStorage
 import Testing
+
+@testable import Serving
 
 /// Settings have the documented effect, from the file and after dynamic changes.
 @Suite struct SettingsTests {

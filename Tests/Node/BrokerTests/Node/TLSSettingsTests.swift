@@ -2,7 +2,7 @@ import Configuration
 import Networking
 import Testing
 
-@testable import Broker
+@testable import Logins
 
 /// The `ssl.*` settings reach the TLS configuration, whose effect on handshakes `TLSTests` checks.
 @Suite struct TLSSettingsTests {

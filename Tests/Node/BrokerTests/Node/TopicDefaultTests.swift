@@ -1,8 +1,8 @@
 import ApusCore
-import Broker
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
+import NodeAssembly
 import Replicas
 import SimulatedStorage
 import Testing

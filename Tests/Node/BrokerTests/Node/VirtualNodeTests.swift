@@ -1,5 +1,4 @@
 import ApusCore
-import Broker
 import ClusterMetadata
 import EventLoop
 import FileSystem
@@ -12,8 +11,12 @@ import LogStorage
 import Networking
 import Raft
 import Replicas
+import Serving
 import SimulatedStorage
 import Testing
+
+@testable import ControllerRole
+@testable import NodeAssembly
 
 @Suite struct VirtualNodeTests {
     /// Produces values and records their results.

@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import Logins
 import Testing
 
 @Suite struct AddressQuotasTests {

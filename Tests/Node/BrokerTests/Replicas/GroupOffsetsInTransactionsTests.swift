@@ -8,7 +8,7 @@ import SimulatedStorage
 import StateMachine
 import Testing
 
-@testable import Broker
+@testable import Coordinators
 @testable import Replicas
 
 private final class IgnoredEffects: ReplicaEffectHandler {

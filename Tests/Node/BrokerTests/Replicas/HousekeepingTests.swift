@@ -1,5 +1,5 @@
 import ApusCore
-import Broker
+import NodeAssembly
 import Testing
 
 @testable import Replicas

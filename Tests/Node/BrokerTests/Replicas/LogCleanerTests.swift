@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import FileSystem
+import NodeAssembly
 import SimulatedStorage
 import Synchronization
 import Testing

@@ -1,9 +1,9 @@
 import ApusCore
-import Broker
 import Foundation
 import Fuzz
 import KafkaPrimitives
 import KafkaProtocol
+import NodeAssembly
 import Testing
 
 @Suite("Invalid requests")

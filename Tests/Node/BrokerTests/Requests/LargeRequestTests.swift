@@ -1,8 +1,8 @@
 import ApusCore
-import Broker
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
+import NodeAssembly
 import Testing
 
 /// A loop serves many clients: none of them waits for the work of another one's request.

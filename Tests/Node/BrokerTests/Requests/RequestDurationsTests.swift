@@ -1,5 +1,5 @@
 import ApusCore
-import Broker
+import Serving
 import Testing
 
 @Suite("Request durations")

@@ -3,6 +3,7 @@ import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
 import Networking
+import RequestChannels
 
 /// A client of the controller listener of a `TestNode`, with any address.
 final class ControllerClient: RequestChannelObserver, @unchecked Sendable {

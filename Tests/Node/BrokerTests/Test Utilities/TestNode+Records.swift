@@ -1,10 +1,10 @@
 import ApusCore
-import Broker
 import EventLoop
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
+import NodeAssembly
 import Replicas
 import Testing
 

@@ -1,10 +1,11 @@
 import ApusCore
-import Broker
 import Configuration
 import EventLoop
 import KafkaClient
 import KafkaProtocol
 import Networking
+import NodeAssembly
+import Serving
 import SimulatedStorage
 import StorageFormat
 import Telemetry

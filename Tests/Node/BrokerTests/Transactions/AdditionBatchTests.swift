@@ -4,7 +4,7 @@ import StateMachine
 import Testing
 import Transactions
 
-@testable import Broker
+@testable import Coordinators
 
 @Suite("Additions of partitions to transactions")
 struct AdditionBatchTests {

@@ -2,7 +2,7 @@ import ApusCore
 import Testing
 import Transactions
 
-@testable import Broker
+@testable import Coordinators
 
 /// The response to a client if the coordinator rejects its first records in a partition.
 @Suite("Errors of the transaction coordinator for clients")

@@ -1,6 +1,7 @@
 import ApusCore
 import Networking
 import Quotas
+import Serving
 import Testing
 
 @Suite("Connection limits")

@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 import Networking
 import Quotas
+import Serving
 import Synchronization
 import Testing
 

@@ -4,6 +4,7 @@ import Glibc
 import KafkaPrimitives
 import Networking
 import Quotas
+import Serving
 import Synchronization
 import Testing
 

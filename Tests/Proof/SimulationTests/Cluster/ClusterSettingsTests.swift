@@ -6,6 +6,9 @@ import Simulation
 import Testing
 
 @testable import Broker
+@testable import ControllerRole
+@testable import NodeAssembly
+@testable import Serving
 
 /// Settings whose effect needs several nodes.
 @Suite struct ClusterSettingsTests {

@@ -1,8 +1,10 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import NodeAssembly
 import Simulation
 import Testing
+
+@testable import Serving
 
 @Suite struct NearbyReaderTests {
     private func last(_ world: World) -> Comment {

@@ -1,10 +1,12 @@
 import ApusCore
-import Broker
 import ClusterMetadata
 import FileSystem
+import NodeAssembly
 import SimulatedStorage
 import Simulation
 import Testing
+
+@testable import Serving
 
 @Suite struct SimulatedClusterTests {
     private func last(_ world: World) -> Comment {

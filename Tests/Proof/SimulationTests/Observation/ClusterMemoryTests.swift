@@ -1,6 +1,6 @@
 import ApusCore
-import Broker
 import ClusterMetadata
+import NodeAssembly
 import Replicas
 import Simulation
 import Testing

@@ -3,6 +3,7 @@ import EventLoop
 import KafkaClient
 import KafkaProtocol
 import Networking
+import RequestChannels
 
 /// Asks one broker again and again which topics of the `AccessWorkload` it denies.
 ///

@@ -4,6 +4,7 @@ import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import Networking
+import RequestChannels
 
 /// The process of a group member and its requests to the coordinator, as far as both group protocols have them in common.
 ///

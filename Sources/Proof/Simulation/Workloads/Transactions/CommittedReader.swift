@@ -1,11 +1,11 @@
 import ApusCore
-import Broker
 import ClusterMetadata
 import EventLoop
 import History
 import KafkaClient
 import KafkaProtocol
 import KafkaRecords
+import NodeAssembly
 import Replicas
 
 /// A `read_committed` consumer that reads the topic of the transactions from beginning to end.

@@ -6,6 +6,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import Networking
+import RequestChannels
 
 /// A transactional producer that writes to several partitions and commits an offset in each transaction, like an
 /// application that reads, processes and writes. It has one request in flight. Sometimes it aborts a transaction or

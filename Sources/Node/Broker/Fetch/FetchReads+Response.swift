@@ -1,0 +1,163 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import LogStorage
+import Networking
+import Replicas
+import Replication
+import Serving
+import Synchronization
+
+extension FetchReads {
+    /// Responds with what was read, and updates the fetch session.
+    func respond(to request: Request, in context: FetchContext) {
+        if request.throttle != nil {
+            let wait = request.fetched(self.answerSize)
+            guard wait == .zero else { return self.answerNothing(to: request, in: context, wait) }
+        }
+        self.countThrottled()
+        var answers = self.replies.indices.map { self.sessionAnswer($0) }
+        var response = FetchResponse()
+        switch context {
+        case .refused, .sessionless:
+            break
+        case .full:
+            response.sessionId = self.services.loops.fetchSessions.withLock {
+                $0.open(
+                    self.reader.session, partitions: self.partitions.map(\.request), answers: answers,
+                    now: self.loop.now)
+            }
+        case .incremental(let turn):
+            response.errorCode = self.services.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
+            response.sessionId = turn.sessionID
+            if response.errorCode == .noError { self.awaitChanges(of: answers, turn) }
+        }
+        if response.errorCode == .noError { self.fill(&response, answers, for: request) }
+        self.count(response)
+        request.respond(response)
+    }
+
+    /// The approximate size of the response.
+    private var answerSize: Int { self.replies.reduce(16) { $0 + 48 + $1.byteCount } }
+
+    /// Responds without records because the client is throttled. Its fetch session is unchanged, so the next response
+    /// contains everything.
+    private func answerNothing(to request: Request, in context: FetchContext, _ wait: Interval) {
+        var response = FetchResponse()
+        response.throttleTimeMs = Int32(clamping: wait.milliseconds)
+        if case .incremental(let turn) = context {
+            var answers: [FetchPartitionAnswer] = []
+            response.errorCode = self.services.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
+            response.sessionId = turn.sessionID
+        }
+        request.respond(response)
+    }
+
+    /// Counts the records of the response in the broker's traffic.
+    private func count(_ response: FetchResponse) {
+        let size = response.responses.reduce(0) { size, topic in
+            topic.partitions.reduce(size) { $0 + $1.records.count }
+        }
+        guard size > 0 else { return }
+        let ownZone = self.services.configuration.rack
+        guard self.reader.isFollower else {
+            return self.services.traffic.consumed.add(size, zone: self.reader.rack, ownZone: ownZone)
+        }
+        // A follower's request does not contain its rack, but its registration does.
+        let zone = ownZone == nil ? nil : self.services.metadata.current.image.brokers[self.reader.replicaID]?.rack
+        self.services.traffic.replicated.add(size, zone: zone, ownZone: ownZone)
+    }
+
+    private func sessionAnswer(_ index: Int) -> FetchPartitionAnswer {
+        let reply = self.replies[index]
+        return FetchPartitionAnswer(
+            slot: self.partitions[index].slot, highWatermark: reply.highWatermark,
+            logStartOffset: reply.logStartOffset, recordsSize: reply.byteCount, error: reply.error,
+            hasRedirection: reply.divergence != nil || reply.preferredReadReplica != .none,
+            isUpToDate: self.reader.isFollower && reply.error == .noError && reply.byteCount == 0
+                && reply.divergence == nil && reply.highWatermark == reply.endOffset
+                && self.partitions[index].request.fetchOffset == reply.endOffset)
+    }
+
+    /// Settles the partitions that the follower has read completely. Later requests do not read them until they change.
+    private func awaitChanges(of answers: [FetchPartitionAnswer], _ turn: FetchSessionTurn) {
+        var changed: [FetchSessionSlot] = []
+        for (index, answer) in answers.enumerated() where answer.isUpToDate {
+            let slot = FetchSessionSlot(sessionID: turn.sessionID, slot: answer.slot)
+            guard case .here(let replica) = self.replicas[index] else { continue }
+            if !replica.awaitChange(slot, of: self.reader.replicaID, since: self.replies[index]) {
+                changed.append(slot)
+            }
+        }
+        // No request of the session is waiting now.
+        if !changed.isEmpty { _ = self.services.loops.fetchSessions.withLock { $0.partitionsChanged(changed) } }
+    }
+
+    private func fill(_ response: inout FetchResponse, _ answers: [FetchPartitionAnswer], for request: Request) {
+        var leaders: [NodeID] = []
+        for (index, answer) in answers.enumerated() where answer.isIncluded {
+            let key = self.partitions[index].request.key
+            let data = self.partitionData(index, key)
+            if data.currentLeader.leaderId != .none { leaders.append(data.currentLeader.leaderId) }
+            if let last = response.responses.indices.last, response.responses[last].topic == key.topic,
+                response.responses[last].topicId == key.topicID
+            {
+                response.responses[last].partitions.append(data)
+            } else {
+                var topic = FetchResponse.FetchableTopicResponse()
+                topic.topic = key.topic
+                topic.topicId = key.topicID
+                topic.partitions = [data]
+                response.responses.append(topic)
+            }
+        }
+        guard self.reader.version >= 16, !leaders.isEmpty else { return }
+        response.nodeEndpoints = self.services.endpoints(
+            of: leaders, listener: request.connection.listenerName
+        ).map { node in
+            var endpoint = FetchResponse.NodeEndpoint()
+            endpoint.nodeId = node.id
+            endpoint.host = node.host
+            endpoint.port = node.port
+            endpoint.rack = node.rack
+            return endpoint
+        }
+    }
+
+    private func partitionData(_ index: Int, _ key: FetchPartitionKey) -> FetchResponse.PartitionData {
+        let reply = self.replies[index]
+        var data = FetchResponse.PartitionData()
+        data.partitionIndex = key.partition
+        // Older clients do not know this error code and would not refresh their metadata.
+        let isUnknown = reply.error == .kafkaStorageError && self.reader.version <= 5
+        data.errorCode = isUnknown ? .notLeaderOrFollower : reply.error
+        data.highWatermark = reply.highWatermark
+        data.lastStableOffset = reply.lastStableOffset
+        data.logStartOffset = reply.logStartOffset
+        data.preferredReadReplica = reply.preferredReadReplica
+        switch reply.records {
+        case .file(let region): data.records = .file(region)
+        case .bytes(let bytes): data.records = .bytes(bytes)
+        case .none, .pending: data.records = .bytes(.empty)
+        }
+        data.abortedTransactions = reply.abortedTransactions?.map { aborted in
+            var transaction = FetchResponse.AbortedTransaction()
+            transaction.producerId = aborted.producerID
+            transaction.firstOffset = aborted.firstOffset
+            return transaction
+        }
+        if let divergence = reply.divergence {
+            data.divergingEpoch.epoch = divergence.leaderEpoch
+            data.divergingEpoch.endOffset = divergence.endOffset
+        }
+        if reply.error == .notLeaderOrFollower || reply.error == .fencedLeaderEpoch {
+            data.currentLeader.leaderId = reply.leader
+            data.currentLeader.leaderEpoch = reply.leaderEpoch
+        }
+        return data
+    }
+}

@@ -1,0 +1,152 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import LogStorage
+import Networking
+import Replicas
+import Replication
+import Serving
+import Synchronization
+
+/// The partitions of a fetch request, and what was last read from them.
+struct FetchReads {
+    let services: BrokerServices
+    let loop: EventLoop
+    let reader: FetchReader
+    var partitions: [FetchSessionPartition]
+    private(set) var replicas: [ReplicaLookup] = []
+    private(set) var replies: [FetchReply] = []
+    private var access: FetchAccess
+
+    init(
+        _ partitions: [FetchSessionPartition], by reader: FetchReader, access: FetchAccess, services: BrokerServices,
+        loop: EventLoop
+    ) {
+        self.services = services
+        self.loop = loop
+        self.reader = reader
+        self.partitions = partitions
+        self.access = access
+        self.replicas.reserveCapacity(partitions.count)
+        self.replies.reserveCapacity(partitions.count)
+    }
+
+    /// Finds the replicas of partitions that were added.
+    mutating func findReplicas(for request: Request) {
+        for partition in self.partitions[self.replicas.count...] {
+            let key = partition.request.key
+            if let denial = self.access.denial(of: key, for: request, services: self.services) {
+                self.replicas.append(.missing(denial))
+            } else if self.reader.session.usesTopicIDs {
+                self.replicas.append(
+                    self.services.replica(TopicIDPartition(topicID: key.topicID, partition: key.partition)))
+            } else {
+                self.replicas.append(self.services.replica(TopicPartition(topic: key.topic, partition: key.partition)))
+            }
+        }
+    }
+
+    var isSatisfied: Bool {
+        var bytes = 0
+        for reply in self.replies {
+            if reply.error != .noError || reply.divergence != nil || reply.preferredReadReplica != .none {
+                return true
+            }
+            bytes += reply.byteCount
+        }
+        return bytes >= self.reader.minBytes
+    }
+
+    /// Returns whether there are pending records.
+    mutating func read(isFirst: Bool) -> Bool {
+        self.replies.removeAll(keepingCapacity: true)
+        var bytesLeft =
+            self.reader.isFollower
+            ? self.reader.maxBytes : min(self.reader.maxBytes, self.services.fetchBytesMax)
+        var isEmpty = true
+        var hasPending = false
+        for (index, partition) in self.partitions.enumerated() {
+            var reply = FetchReply()
+            switch self.replicas[index] {
+            case .missing(let error):
+                reply.error = error
+            case .here(let replica):
+                let budget = FetchBudget(
+                    bytesMax: min(bytesLeft, Int(max(0, partition.request.maxBytes))), minOneBatch: isEmpty)
+                reply = self.read(partition.request, replica, budget: budget, isFirst: isFirst)
+            }
+            bytesLeft = max(0, bytesLeft - reply.byteCount)
+            if reply.byteCount > 0 { isEmpty = false }
+            if case .pending = reply.records { hasPending = true }
+            self.replies.append(reply)
+        }
+        return hasPending
+    }
+
+    private func read(
+        _ wanted: FetchPartitionRequest, _ replica: Partition, budget: FetchBudget, isFirst: Bool
+    ) -> FetchReply {
+        let epoch = wanted.currentLeaderEpoch >= 0 ? wanted.currentLeaderEpoch : nil
+        let lastEpoch = wanted.lastFetchedEpoch >= 0 ? wanted.lastFetchedEpoch : nil
+        guard self.reader.isFollower else {
+            if let rack = self.reader.rack,
+                let preferred = self.services.preferredReadReplica(of: replica, rack: rack, offset: wanted.fetchOffset)
+            {
+                var reply = FetchReply()
+                reply.preferredReadReplica = preferred
+                return reply
+            }
+            let fetch = ConsumerFetch(
+                fetchOffset: wanted.fetchOffset, currentLeaderEpoch: epoch, lastFetchedEpoch: lastEpoch,
+                isolation: self.reader.isolation, mayReadFollower: self.reader.version >= 11)
+            if !self.reader.knowsZstd, replica.storesZstd { return .refusal(.unsupportedCompressionType) }
+            guard let magic = self.reader.legacyMagic else { return replica.fetch(fetch, budget: budget) }
+            return self.legacyReply(fetch, replica, magic: magic, budget: budget)
+        }
+        let fetch = FollowerFetch(
+            replicaID: self.reader.replicaID, brokerEpoch: self.reader.brokerEpoch, fetchOffset: wanted.fetchOffset,
+            logStartOffset: wanted.logStartOffset, currentLeaderEpoch: epoch, lastFetchedEpoch: lastEpoch)
+        let allowed = self.isHeldBack(replica) ? FetchBudget(bytesMax: 0, minOneBatch: false) : budget
+        guard isFirst else { return replica.fetchAgain(fetch, budget: allowed) }
+        return replica.fetch(fetch, budget: allowed, now: self.loop.now)
+    }
+
+    /// Takes the pending records that another thread has read.
+    mutating func add(_ found: [(index: Int, records: Result<FoundRecords, RecordsUnavailable>)]) {
+        for (index, result) in found {
+            switch result {
+            case .success(let found):
+                self.replies[index].records = found.records
+                if self.replies[index].abortedTransactions != nil {
+                    self.replies[index].abortedTransactions = found.abortedTransactions
+                }
+            case .failure(let error):
+                self.replies[index].records = .none
+                self.replies[index].error = error.code
+            }
+        }
+    }
+
+    /// The result for a client that does not support record batches. If there are records, another thread converts
+    /// them.
+    private func legacyReply(
+        _ fetch: ConsumerFetch, _ replica: Partition, magic: Int8, budget: FetchBudget
+    ) -> FetchReply {
+        let isHard = self.reader.hasHardLimits
+        var budget = budget
+        if isHard { budget.minOneBatch = budget.bytesMax > 0 }
+        var reply = replica.fetch(fetch, budget: budget)
+        guard reply.byteCount > 0 else { return reply }
+        let reader = LegacyRecordsWriter.Reader(
+            magic: magic, firstOffset: fetch.fetchOffset, bytesMax: budget.bytesMax,
+            largeMessage: isHard ? .cut : budget.minOneBatch ? .whole : .leftOut)
+        reply.records = .pending(
+            .conversion(
+                RecordConversion(partition: replica, fetch: fetch, reader: reader), storedBytes: reply.byteCount))
+        return reply
+    }
+}

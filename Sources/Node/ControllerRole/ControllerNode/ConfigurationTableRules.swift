@@ -1,0 +1,73 @@
+import ApusCore
+import Authorization
+package import ClusterMetadata
+package import Configuration
+package import Controller
+import Serving
+
+/// The rules for configurations that the controller applies, derived from the declared settings.
+package struct ConfigurationTableRules: ConfigurationRules {
+    private let layers: ConfigLayers
+
+    package init(layers: ConfigLayers) {
+        self.layers = layers
+    }
+
+    package func isList(_ key: String, of kind: ConfigResource.Kind) -> Bool {
+        self.key(key, kind)?.type == .list
+    }
+
+    package func defaultValue(of key: String, kind: ConfigResource.Kind) -> String? {
+        self.key(key, kind)?.defaultValue.text
+    }
+
+    package func problem(
+        in configuration: [String: String], previous: [String: String], of resource: ConfigResource
+    ) -> ControllerError? {
+        switch resource.kind {
+        case .topic:
+            return TopicConfigValidator.refusal(of: configuration.mapValues { Optional($0) })
+                .map { ControllerError(.invalidConfig, $0) }
+        case .broker:
+            // A stored value that is outside of newer limits must not prevent other changes.
+            let changed = configuration.filter { previous[$0.key] != $0.value }
+            let refusal =
+                BrokerConfigValidator.refusal(of: configuration, perBroker: !resource.name.isEmpty)
+                ?? AddressRules.refusal(of: configuration)
+                ?? GroupConfigValidator.refusal(ofBrokerConfigs: changed, layers: self.layers)
+            // Kafka's error codes differ between topics and brokers.
+            return refusal.map { ControllerError(.invalidRequest, $0) }
+        case .group:
+            guard !resource.name.isEmpty else {
+                return ControllerError(.invalidRequest, "Default group resources are not allowed.")
+            }
+            return GroupConfigValidator.refusal(of: configuration, layers: self.layers)
+                .map { ControllerError(.invalidConfig, $0) }
+        default:
+            return ControllerError(.invalidRequest, "Configs of this resource type are not supported.")
+        }
+    }
+
+    package func effectiveTopicConfiguration(
+        names: Set<String>?, overrides: [String: String], clusterDefaults: [String: String],
+        nodeOverrides: [String: String]
+    ) -> [EffectiveConfiguration] {
+        var layers = self.layers
+        layers.dynamicDefault = clusterDefaults
+        layers.dynamicBroker = nodeOverrides
+        return ConfigResolver(layers: layers).topic(overrides: overrides, names: names).map { config in
+            EffectiveConfiguration(
+                name: config.name, value: config.value, isReadOnly: config.isReadOnly, source: config.source.rawValue,
+                isSensitive: config.isSensitive)
+        }
+    }
+
+    private func key(_ name: String, _ kind: ConfigResource.Kind) -> ConfigKey? {
+        switch kind {
+        case .topic: ConfigTable.topic[name]
+        case .broker: ConfigTable.broker[name] ?? ConfigTable.dynamicBroker[name]
+        case .group: ConfigTable.group[name]
+        default: nil
+        }
+    }
+}

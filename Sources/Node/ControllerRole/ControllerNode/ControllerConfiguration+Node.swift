@@ -1,0 +1,38 @@
+import ApusCore
+import Configuration
+import Controller
+import Quotas
+import Serving
+
+extension ControllerConfiguration {
+    init(_ configuration: BrokerConfiguration, clusterID: String) {
+        let topics = configuration.topicCreation
+        self.init(nodeID: configuration.nodeID, clusterID: clusterID)
+        self.defaultPartitionCount = topics.partitionCount
+        self.defaultReplicationFactor = topics.replicationFactor
+        self.isTopicDeletionEnabled = topics.deleteEnable
+        self.minInsyncReplicas = configuration.topicDefaults.minInsyncReplicas
+        self.isUncleanLeaderElectionEnabled = configuration.topicDefaults.uncleanLeaderElectionEnable
+        self.sessionTimeout = configuration.liveness.sessionTimeout
+        self.leaderDiscoveryTime =
+            configuration.quorum.fetchTimeout + configuration.quorum.requestTimeout
+        self.disconnectGrace = configuration.liveness.disconnectFencing
+        self.idleIntervalMax = configuration.metadataLog.idleIntervalMax ?? .zero
+        self.isLeaderBalancingEnabled = topics.autoLeaderRebalanceEnable
+        self.leaderImbalanceCheckInterval = topics.leaderImbalanceCheckInterval
+        self.uncleanElectionInterval = topics.uncleanElectionInterval
+        self.quotaWindows = .ofMutations(configuration.settings)
+        self.delegationTokens = DelegationTokenLimits(configuration.settings)
+    }
+}
+
+extension DelegationTokenLimits {
+    /// Returns nil without `delegation.token.secret.key`.
+    init?(_ settings: ConfigSettings) {
+        guard settings.string("delegation.token.secret.key")?.isEmpty == false else { return nil }
+        self.init(
+            lifetimeMax: settings.integer("delegation.token.max.lifetime.ms"),
+            renewalMax: settings.integer("delegation.token.expiry.time.ms"),
+            sweepInterval: settings.interval("delegation.token.expiry.check.interval.ms"))
+    }
+}

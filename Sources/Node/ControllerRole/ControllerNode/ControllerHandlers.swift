@@ -1,0 +1,246 @@
+import ApusCore
+import Controller
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaStoredMessages
+package import Serving
+import StateMachine
+
+/// The APIs of the controller. Each handler decodes its request, executes one command of the controller, and responds
+/// when the records are committed.
+///
+/// BrokerRegistration (62) 0-4, BrokerHeartbeat (63) 0-2, AlterPartition (56) 2-3, AllocateProducerIds (67) 0,
+/// ControllerRegistration (70) 0, AssignReplicasToDirs (73) 0, UnregisterBroker (64) 0, CreateTopics (19) 0-7,
+/// DeleteTopics (20) 0-6, CreatePartitions (37) 0-3, AlterConfigs (33) 0-2, IncrementalAlterConfigs (44) 0-1,
+/// ElectLeaders (43) 0-2, AlterUserScramCredentials (51) 0, AlterClientQuotas (49) 0-1, UpdateFeatures (57) 0-2,
+/// CreateAcls (30) 0-3, DeleteAcls (31) 0-3, AlterPartitionReassignments (45) 0-1, ListPartitionReassignments (46) 0.
+/// AlterPartition 0 and 1 contain topic names instead of ids; KRaft brokers do not send them.
+package final class ControllerHandlers: @unchecked Sendable {
+    // Unchecked: the controller's listener calls every handler on the quorum's loop, which also runs the service; the
+    // service asserts that.
+    private let service: ControllerService
+    private let metadata: PublishedMetadata
+
+    package init(service: ControllerService, metadata: PublishedMetadata) {
+        self.service = service
+        self.metadata = metadata
+    }
+
+    /// The APIs that brokers forward to the controller in an envelope.
+    package var forwardable: [ServedAPI] {
+        [
+            ServedAPI(.createTopics, CreateTopicsRequest.validVersions) { try self.createTopics($0) },
+            ServedAPI(.deleteTopics, DeleteTopicsRequest.validVersions) { try self.deleteTopics($0) },
+            ServedAPI(.createPartitions, CreatePartitionsRequest.validVersions) { try self.createPartitions($0) },
+            ServedAPI(.alterConfigs, AlterConfigsRequest.validVersions) { try self.alterConfigs($0) },
+            ServedAPI(.incrementalAlterConfigs, IncrementalAlterConfigsRequest.validVersions) {
+                try self.incrementalAlterConfigs($0)
+            },
+            ServedAPI(.electLeaders, ElectLeadersRequest.validVersions) { try self.electLeaders($0) },
+            ServedAPI(.updateFeatures, UpdateFeaturesRequest.validVersions) { try self.updateFeatures($0) },
+            ServedAPI(.unregisterBroker, UnregisterBrokerRequest.validVersions) { try self.unregisterBroker($0) },
+            ServedAPI(.createAcls, CreateAclsRequest.validVersions) { try self.createAcls($0) },
+            ServedAPI(.deleteAcls, DeleteAclsRequest.validVersions) { try self.deleteAcls($0) },
+            self.alterUserScramCredentials, self.alterClientQuotas, self.alterPartitionReassignments,
+            self.listPartitionReassignments,
+        ]
+    }
+
+    /// The APIs for brokers and controllers.
+    package var internalAPIs: [ServedAPI] {
+        [
+            ServedAPI(.brokerRegistration, BrokerRegistrationRequest.validVersions) { try self.register($0) },
+            ServedAPI(.brokerHeartbeat, BrokerHeartbeatRequest.validVersions) { try self.heartbeat($0) },
+            ServedAPI(.alterPartition, 2...3) { try self.alterPartition($0) },
+            ServedAPI(.allocateProducerIds, AllocateProducerIdsRequest.validVersions) {
+                try self.allocateProducerIDs($0)
+            },
+            ServedAPI(.controllerRegistration, ControllerRegistrationRequest.validVersions) {
+                try self.registerController($0)
+            },
+            ServedAPI(.assignReplicasToDirs, AssignReplicasToDirsRequest.validVersions) {
+                try self.assignReplicas($0)
+            },
+        ]
+    }
+
+    /// Executes a command for a request and sends its response.
+    ///
+    /// - Parameter subjects: returns the changed resources for the log, for a request that does not name them.
+    private func run<Message: KafkaRequest>(
+        _ request: Request, _: Message.Type, subjects: ((Message.Response) -> [String])? = nil,
+        command: (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>,
+        refusal: @escaping (Message, ErrorCode) -> Message.Response
+    ) throws {
+        let message = try request.decode(Message.self)
+        let change = message as? any ClusterChange
+        let rules = subjects == nil && change == nil ? nil : request.rules(deciding: message)
+        self.service.run(apiVersion: request.apiVersion) { controller, context in
+            command(&controller, message, context)
+        } reply: { response in
+            if let rules, let subjects = subjects?(response) ?? change?.subjects {
+                request.note(ClusterChangeSummary(subjects, rules: rules), response: response)
+            }
+            guard rules != nil, Self.mustBePublished(request) else { return request.respond(response) }
+            self.metadata.whenPublished(upTo: self.metadata.replayedEndOffset, on: request.loop) {
+                request.respond(response)
+            }
+        } refuse: { error in
+            // If the request was forwarded, the broker finds the active controller and retries. Other errors are
+            // returned to the client.
+            if error == .notController, let envelope = request.envelope {
+                envelope.refuse(error)
+            } else {
+                request.respond(refusal(message, error))
+            }
+        }
+    }
+
+    /// Whether the client's next request depends on this node having published the change: it may read the metadata here,
+    /// or this node authorizes it. Otherwise the forwarding broker waits for its own metadata.
+    private static func mustBePublished(_ request: Request) -> Bool {
+        request.envelope == nil || request.apiKey == .createAcls || request.apiKey == .deleteAcls
+    }
+
+    /// The same for requests that create their own error response.
+    func run<Message: RefusableRequest>(
+        _ request: Request, _: Message.Type, subjects: ((Message.Response) -> [String])? = nil,
+        command: (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>
+    ) throws {
+        try self.run(
+            request, Message.self, subjects: subjects, command: command, refusal: { $0.refused(with: $1) })
+    }
+
+    // MARK: - Brokers
+
+    private func register(_ request: Request) throws {
+        // A registration does not extend the broker's session, because it may come from a new process while the session
+        // belongs to the previous one. The first heartbeat extends it.
+        try self.run(request, BrokerRegistrationRequest.self) { controller, message, context in
+            controller.registerBroker(message, context: context)
+        } refusal: { _, error in
+            var response = BrokerRegistrationResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    private func heartbeat(_ request: Request) throws {
+        let message = try request.decode(BrokerHeartbeatRequest.self)
+        self.service.heard(message.brokerId, epoch: message.brokerEpoch, on: request.connection)
+        try self.run(request, BrokerHeartbeatRequest.self) { controller, message, context in
+            controller.brokerHeartbeat(message, context: context)
+        } refusal: { _, error in
+            var response = BrokerHeartbeatResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    private func unregisterBroker(_ request: Request) throws {
+        try self.run(request, UnregisterBrokerRequest.self) { controller, message, context in
+            controller.unregisterBroker(message, context: context)
+        } refusal: { _, error in
+            var response = UnregisterBrokerResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    private func registerController(_ request: Request) throws {
+        try self.run(request, ControllerRegistrationRequest.self) { controller, message, context in
+            controller.registerController(message, context: context)
+        } refusal: { _, error in
+            var response = ControllerRegistrationResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    private func alterPartition(_ request: Request) throws {
+        try self.run(request, AlterPartitionRequest.self) { controller, message, context in
+            controller.alterPartition(message, context: context)
+        } refusal: { _, error in
+            var response = AlterPartitionResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    private func allocateProducerIDs(_ request: Request) throws {
+        try self.run(request, AllocateProducerIdsRequest.self) { controller, message, context in
+            controller.allocateProducerIDs(message, context: context)
+        } refusal: { _, error in
+            var response = AllocateProducerIdsResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    private func assignReplicas(_ request: Request) throws {
+        try self.run(request, AssignReplicasToDirsRequest.self) { controller, message, context in
+            controller.assignReplicasToDirectories(message, context: context)
+        } refusal: { _, error in
+            var response = AssignReplicasToDirsResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    // MARK: - Topics
+
+    private func createTopics(_ request: Request) throws {
+        let permitted = PermittedCommands(request: request)
+        try self.run(request, CreateTopicsRequest.self) { controller, message, context in
+            permitted.createTopics(&controller, message, context)
+        }
+    }
+
+    private func deleteTopics(_ request: Request) throws {
+        let permitted = PermittedCommands(request: request)
+        try self.run(request, DeleteTopicsRequest.self) { controller, message, context in
+            permitted.deleteTopics(&controller, message, context)
+        }
+    }
+
+    private func createPartitions(_ request: Request) throws {
+        let permitted = PermittedCommands(request: request)
+        try self.run(request, CreatePartitionsRequest.self) { controller, message, context in
+            permitted.createPartitions(&controller, message, context)
+        }
+    }
+
+    private func alterConfigs(_ request: Request) throws {
+        let permitted = PermittedCommands(request: request)
+        try self.run(request, AlterConfigsRequest.self) { controller, message, context in
+            permitted.alterConfigs(&controller, message, context)
+        }
+    }
+
+    private func incrementalAlterConfigs(_ request: Request) throws {
+        let permitted = PermittedCommands(request: request)
+        try self.run(request, IncrementalAlterConfigsRequest.self) { controller, message, context in
+            permitted.incrementalAlterConfigs(&controller, message, context)
+        }
+    }
+
+    private func electLeaders(_ request: Request) throws {
+        try self.run(request, ElectLeadersRequest.self) { controller, message, context in
+            controller.electLeaders(message, context: context)
+        } refusal: { _, error in
+            var response = ElectLeadersResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+
+    private func updateFeatures(_ request: Request) throws {
+        try self.run(request, UpdateFeaturesRequest.self) { controller, message, context in
+            controller.updateFeatures(message, context: context)
+        } refusal: { _, error in
+            var response = UpdateFeaturesResponse()
+            response.errorCode = error
+            return response
+        }
+    }
+}

@@ -1,0 +1,60 @@
+package import ApusCore
+package import ClusterMetadata
+package import Configuration
+import Controller
+package import Logins
+package import Networking
+package import Replicas
+package import Serving
+package import Telemetry
+
+/// The controller role of a node: the controller, its registration, and the APIs of controller and quorum.
+package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
+    // Unchecked: the service runs on the control loop, like the controller's listeners and the components; it asserts that.
+
+    private let service: ControllerService
+    private let quorum: QuorumRuntime
+    private let registrar: ControllerRegistrar
+    private let handlers: ControllerHandlers
+    private let tokens: DelegationTokens?
+
+    /// Creates the controller and makes it the one of `follower`.
+    package init(
+        configuration: BrokerConfiguration, clusterID: String, platform: NodePlatform, quorum: QuorumRuntime,
+        follower: MetadataFollower, channel: ControllerChannel, metadata: PublishedMetadata, tokens: DelegationTokens?,
+        log: Logger, seeds: inout SeededRandom
+    ) {
+        self.service = ControllerService(
+            configuration: ControllerConfiguration(configuration, clusterID: clusterID),
+            rules: ConfigurationTableRules(layers: configuration.layers), quorum: quorum,
+            probe: BrokerProbe(
+                network: platform.controlNetwork, loop: platform.control,
+                listener: configuration.listeners.interBrokerName ?? ""),
+            log: log, seed: seeds.next())
+        var random = SeededRandom(seed: seeds.next())
+        self.registrar = ControllerRegistrar(
+            registration: ControllerRegistration(of: configuration, incarnationID: .random(using: &random)),
+            channel: channel, log: log)
+        self.handlers = ControllerHandlers(service: self.service, metadata: metadata)
+        self.quorum = quorum
+        self.tokens = tokens
+        follower.controller = self.service
+    }
+
+    package func apis(at place: APIPlace) -> [ServedAPI] {
+        switch place {
+        case .broker: []
+        case .controller: self.handlers.internalAPIs + self.quorum.apis
+        case .forwarded:
+            self.handlers.forwardable + [self.quorum.describeQuorum]
+                + ControllerTokenHandlers(handlers: self.handlers, tokens: self.tokens).apis
+        }
+    }
+
+    package func committed(_ publication: MetadataPublication, controller: NodeID) {
+        self.registrar.metadataApplied(publication.image)
+    }
+
+    /// A connection to a listener of the controller was closed.
+    package func connectionClosed(_ connection: Connection) { self.service.connectionClosed(connection) }
+}

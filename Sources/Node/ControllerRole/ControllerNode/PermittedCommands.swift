@@ -1,0 +1,172 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import Controller
+import KafkaProtocol
+import KafkaStoredMessages
+import Serving
+import StateMachine
+
+/// Authorizes controller commands for topics and configurations. Resources without authorization are removed before the
+/// controller executes the command, and the response contains an error for them.
+///
+/// Duplicate names are not removed, because the controller rejects them without accessing the topic.
+struct PermittedCommands {
+    let request: Request
+
+    private static let refusal = "Authorization failed."
+
+    private static func repeated(_ names: [String]) -> Set<String> {
+        var seen: Set<String> = []
+        return Set(names.filter { !seen.insert($0).inserted })
+    }
+
+    // MARK: - Topics
+
+    func createTopics(
+        _ controller: inout Controller, _ given: CreateTopicsRequest, _ givenContext: ControllerContext
+    ) -> CommandResult<MetadataRecord, CreateTopicsResponse> {
+        var (message, context) = (given, givenContext)
+        let repeated = Self.repeated(given.topics.map(\.name))
+        var refused: [CreateTopicsResponse.CreatableTopicResult] = []
+        message.topics.removeAll { topic in
+            guard !repeated.contains(topic.name), let error = self.request.denial(.topic, topic.name) else {
+                return false
+            }
+            var result = CreateTopicsResponse.CreatableTopicResult()
+            result.name = topic.name
+            result.errorCode = error
+            result.errorMessage = Self.refusal
+            refused.append(result)
+            return true
+        }
+        context.client = self.request.quotaClient
+        context.hiddenConfigurations = Set(
+            message.topics.map(\.name).filter {
+                !self.request.allows(.describeConfigs, on: .topic, $0, audit: .probe)
+            })
+        var result = controller.createTopics(message, context: context)
+        result.response.topics += refused
+        return result
+    }
+
+    func createPartitions(
+        _ controller: inout Controller, _ given: CreatePartitionsRequest, _ givenContext: ControllerContext
+    ) -> CommandResult<MetadataRecord, CreatePartitionsResponse> {
+        var (message, context) = (given, givenContext)
+        context.client = self.request.quotaClient
+        let repeated = Self.repeated(given.topics.map(\.name))
+        var refused: [CreatePartitionsResponse.CreatePartitionsTopicResult] = []
+        message.topics.removeAll { topic in
+            guard !repeated.contains(topic.name), let error = self.request.denial(.topic, topic.name) else {
+                return false
+            }
+            var result = CreatePartitionsResponse.CreatePartitionsTopicResult()
+            result.name = topic.name
+            result.errorCode = error
+            result.errorMessage = nil
+            refused.append(result)
+            return true
+        }
+        var result = controller.createPartitions(message, context: context)
+        result.response.results += refused
+        return result
+    }
+
+    /// If the caller is not allowed to describe a topic, the response does not reveal whether the topic exists, nor its
+    /// name if the request contains its id.
+    func deleteTopics(
+        _ controller: inout Controller, _ given: DeleteTopicsRequest, _ givenContext: ControllerContext
+    ) -> CommandResult<MetadataRecord, DeleteTopicsResponse> {
+        var (message, context) = (given, givenContext)
+        context.client = self.request.quotaClient
+        let image = controller.image
+        let repeated = Self.repeated(given.topicNames + given.topics.compactMap(\.name))
+        var refused: [DeleteTopicsResponse.DeletableTopicResult] = []
+        message.topicNames.removeAll { name in
+            guard !repeated.contains(name), !self.mayDelete(name, in: image) else { return false }
+            refused.append(Self.deletion(name, .zero))
+            return true
+        }
+        message.topics.removeAll { target in
+            if let name = target.name {
+                guard target.topicId == .zero, !repeated.contains(name), !self.mayDelete(name, in: image) else {
+                    return false
+                }
+                refused.append(Self.deletion(name, .zero))
+                return true
+            }
+            guard let name = image.topic(id: target.topicId)?.name, self.request.denial(.topic, name) != nil else {
+                return false
+            }
+            let isVisible = self.request.allows(.describe, on: .topic, name, audit: .probe)
+            refused.append(Self.deletion(isVisible ? name : nil, target.topicId))
+            return true
+        }
+        var result = controller.deleteTopics(message, context: context)
+        result.response.responses += refused
+        return result
+    }
+
+    /// Also true for a topic that does not exist but may be described. The controller then returns the error.
+    private func mayDelete(_ name: String, in image: MetadataImage) -> Bool {
+        if self.request.allows(.delete, on: .cluster, ResourceType.clusterName, audit: .probe) { return true }
+        guard self.request.allows(.describe, on: .topic, name) else { return false }
+        return image.topic(named: name) == nil || self.request.denial(.topic, name) == nil
+    }
+
+    private static func deletion(_ name: String?, _ id: TopicID) -> DeleteTopicsResponse.DeletableTopicResult {
+        var result = DeleteTopicsResponse.DeletableTopicResult()
+        result.name = name
+        result.topicId = id
+        result.errorCode = .topicAuthorizationFailed
+        result.errorMessage = Self.refusal
+        return result
+    }
+
+    // MARK: - Configs
+
+    func alterConfigs(
+        _ controller: inout Controller, _ given: AlterConfigsRequest, _ context: ControllerContext
+    ) -> CommandResult<MetadataRecord, AlterConfigsResponse> {
+        var message = given
+        var refused: [AlterConfigsResponse.AlterConfigsResourceResponse] = []
+        message.resources.removeAll { resource in
+            guard let error = self.request.configDenial(resource.resourceType, resource.resourceName) else {
+                return false
+            }
+            var result = AlterConfigsResponse.AlterConfigsResourceResponse()
+            result.resourceType = resource.resourceType
+            result.resourceName = resource.resourceName
+            result.errorCode = error
+            result.errorMessage = Self.refusal
+            refused.append(result)
+            return true
+        }
+        var result = controller.alterConfigs(message, context: context)
+        result.response.responses += refused
+        return result
+    }
+
+    func incrementalAlterConfigs(
+        _ controller: inout Controller, _ given: IncrementalAlterConfigsRequest, _ context: ControllerContext
+    ) -> CommandResult<MetadataRecord, IncrementalAlterConfigsResponse> {
+        var message = given
+        var refused: [IncrementalAlterConfigsResponse.AlterConfigsResourceResponse] = []
+        message.resources.removeAll { resource in
+            guard let error = self.request.configDenial(resource.resourceType, resource.resourceName) else {
+                return false
+            }
+            var result = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
+            result.resourceType = resource.resourceType
+            result.resourceName = resource.resourceName
+            result.errorCode = error
+            result.errorMessage = Self.refusal
+            refused.append(result)
+            return true
+        }
+        var result = controller.incrementalAlterConfigs(message, context: context)
+        result.response.responses += refused
+        return result
+    }
+}

@@ -1,0 +1,89 @@
+import ApusCore
+import ClusterMetadata
+package import EventLoop
+package import Groups
+import KafkaProtocol
+package import Replicas
+package import Serving
+import Synchronization
+package import Telemetry
+
+/// The coordinators of a broker: the state machines of the internal topics, and their APIs.
+package final class BrokerCoordinators: NodeComponent {
+    package let groups: CoordinatorShards<GroupCoordinator>
+    package let transactions: TransactionService
+    private let census: GroupCensus
+    private let hangingTransactions: HangingTransactions
+    private let services: CoordinatorServices
+    private let replicas: LocalReplicas
+    private let topicCreation: AutoTopicCreation
+    private let threads: RequestThreads
+    private let storage: EventLoop
+    private let isStopped = Atomic(false)
+
+    package init(
+        _ services: CoordinatorServices, replicas: LocalReplicas, producerIDs: ProducerIDBlocks,
+        topicCreation: AutoTopicCreation, threads: RequestThreads, access: PeerAccess, storage: EventLoop,
+        seeds: SeedSource, log: Logger, metrics: MetricRegistry
+    ) {
+        let groupMetrics = GroupMetrics()
+        let groups = CoordinatorShards.groups(services, seeds: seeds, log: log, metrics: groupMetrics)
+        self.groups = groups
+        self.census = GroupCensus(
+            shards: groups, ends: PartitionEnds(services: services, replicas: replicas, access: access),
+            clock: services.clock)
+        groupMetrics.register(metrics, self.census)
+        self.transactions = TransactionService(
+            services: services, replicas: replicas, producerIDs: producerIDs, access: access
+        ) { groups.end($1, in: $0, reply: $2) }
+        self.hangingTransactions = HangingTransactions(
+            services: services, replicas: replicas.replicas, transactions: self.transactions, access: access)
+        self.services = services
+        self.replicas = replicas
+        self.topicCreation = topicCreation
+        self.threads = threads
+        self.storage = storage
+    }
+
+    /// The observers of the internal topics' leadership, by topic.
+    package var observers: [String: any LeadershipObserver] {
+        [InternalTopic.offsets: self.groups, InternalTopic.transactions: self.transactions.shards]
+    }
+
+    package func apis(at place: APIPlace) -> [ServedAPI] {
+        guard place == .broker else { return [] }
+        let finder = FindCoordinatorHandler(metadata: self.services.metadata, topicCreation: self.topicCreation)
+        let calls = GroupCalls(services: self.services, shards: self.groups)
+        return [ServedAPI(.findCoordinator, FindCoordinatorRequest.validVersions) { try finder.handle($0) }]
+            + GroupAPIs.rows(calls, gate: self.transactions.gate, threads: self.threads)
+            + TransactionAPIs.rows(
+                self.services, self.transactions, replicas: self.replicas, topicCreation: self.topicCreation,
+                threads: self.threads)
+    }
+
+    package func brokerServes() { self.storage.execute { self.watchHangingTransactions() } }
+
+    private func watchHangingTransactions() {
+        _ = self.storage.schedule(after: HangingTransactions.interval) {
+            guard !self.isStopped.load(ordering: .relaxed) else { return }
+            self.hangingTransactions.look()
+            self.watchHangingTransactions()
+        }
+    }
+
+    /// Closes the connections to other brokers.
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.isStopped.store(true, ordering: .relaxed)
+        self.transactions.stop()
+        self.census.stop()
+        self.storage.execute {
+            self.hangingTransactions.stop()
+            completion()
+        }
+    }
+
+    package func abandon() {
+        self.groups.abandon()
+        self.transactions.shards.abandon()
+    }
+}

@@ -1,0 +1,34 @@
+import KafkaProtocol
+import Serving
+
+/// The table of served APIs for groups.
+enum GroupAPIs {
+    static func rows(_ calls: GroupCalls, gate: TransactionGate, threads: RequestThreads) -> [ServedAPI] {
+        let membership = MembershipHandler(calls: calls)
+        let administration = GroupAdministrationHandler(calls: calls)
+        let consumers = ConsumerGroupHandler(calls: calls, threads: threads)
+        let commit = OffsetCommitHandler(calls: calls)
+        let transactionalCommit = TxnOffsetCommitHandler(calls: calls, gate: gate)
+        let fetch = OffsetFetchHandler(calls: calls)
+        let large = threads.proportional
+        return [
+            ServedAPI(.offsetCommit, 0...10, largeRequests: large) { try commit.handle($0) },
+            ServedAPI(.offsetFetch, 0...10, largeRequests: large) { try fetch.handle($0) },
+            ServedAPI(.joinGroup, 0...9) { try membership.join($0) },
+            ServedAPI(.heartbeat, 0...4) { try membership.heartbeat($0) },
+            ServedAPI(.leaveGroup, 0...5) { try membership.leave($0) },
+            ServedAPI(.syncGroup, 0...5) { try membership.sync($0) },
+            ServedAPI(.describeGroups, 0...6, largeRequests: large) {
+                try administration.describe($0)
+            },
+            ServedAPI(.listGroups, 0...5) { try administration.list($0) },
+            ServedAPI(.txnOffsetCommit, 0...5, largeRequests: large) { try transactionalCommit.handle($0) },
+            ServedAPI(.deleteGroups, 0...2, largeRequests: large) { try administration.delete($0) },
+            ServedAPI(.offsetDelete, 0...0, largeRequests: large) { try administration.deleteOffsets($0) },
+            ServedAPI(.consumerGroupHeartbeat, 0...1) { try consumers.heartbeat($0) },
+            ServedAPI(.consumerGroupDescribe, 0...1, largeRequests: large) {
+                try consumers.describe($0)
+            },
+        ]
+    }
+}

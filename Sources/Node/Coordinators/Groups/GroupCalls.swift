@@ -1,0 +1,190 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import Configuration
+import Groups
+import KafkaProtocol
+import Networking
+import Replicas
+import Serving
+import StateMachine
+import Telemetry
+
+/// Passes group requests to the coordinators on this broker and maps their errors.
+struct GroupCalls: Sendable {
+    let services: CoordinatorServices
+    let shards: CoordinatorShards<GroupCoordinator>
+
+    typealias Reply = @Sendable (CoordinatorReply<GroupAnswer>) -> Void
+
+    /// Passes a request to the coordinator of `group` if the caller is authorized. `reply` is called once on any
+    /// thread.
+    func ask(_ request: Request, of group: String, _ question: GroupRequest, reply: @escaping Reply) {
+        if let denial = request.denial(.group, group) {
+            reply(.refused(denial))
+            return
+        }
+        self.askAdmitted(request, of: group, question, reply: reply)
+    }
+
+    /// Passes a request to the coordinator of `group`. The caller was already authorized.
+    func askAdmitted(_ request: Request, of group: String, _ question: GroupRequest, reply: @escaping Reply) {
+        // Without `__consumer_offsets` there are no groups and no coordinators. FindCoordinator creates it.
+        guard let partition = self.shards.partition(of: group) else {
+            reply(.refused(.notCoordinator))
+            return
+        }
+        self.ask(request, partition, question, reply: reply)
+    }
+
+    /// Passes a request to the coordinator of a partition, if it is on this broker.
+    func ask(
+        _ request: Request, _ partition: PartitionIndex, _ question: GroupRequest, reply: @escaping Reply
+    ) {
+        let caller = Self.caller(of: request)
+        self.shards.run(partition) { coordinator, call, context in
+            coordinator.handle(question, from: caller, call: call, context)
+        } reply: { answer in
+            reply(Self.clientReply(answer))
+        }
+    }
+
+    /// Passes the parts of a commit to the coordinator of `group`. Other clients are served between two parts, but later
+    /// commits of the group are executed after the last part. Otherwise an older offset could replace a newer one.
+    ///
+    /// - Parameters:
+    ///   - refusal: called immediately before a part is passed on. If it returns a response, the coordinator is not
+    ///     called.
+    ///   - completion: called once with the responses in the order of the parts; on a storage thread if there is more
+    ///     than one.
+    func commit(
+        _ parts: [GroupRequest], of request: Request, group: String,
+        unless refusal: @escaping @Sendable (GroupRequest) -> GroupAnswer? = { _ in nil },
+        completion: @escaping @Sendable ([CoordinatorReply<GroupAnswer>]) -> Void
+    ) {
+        guard let partition = self.shards.partition(of: group) else {
+            completion(parts.map { _ in .refused(.notCoordinator) })
+            return
+        }
+        let caller = Self.caller(of: request)
+        let collected = self.collectedReplies(count: parts.count, completion)
+        let commands = parts.map { part -> CoordinatorShard<GroupCoordinator>.Command in
+            { coordinator, call, context in
+                if let refusal = refusal(part) { return .answer([.answer(call, refusal)]) }
+                return coordinator.handle(part, from: caller, call: call, context)
+            }
+        }
+        self.shards.run(partition, commands, inLineFor: group) { index, answer in
+            collected.add(Self.clientReply(answer), at: index)
+        }
+    }
+
+    private static func caller(of request: Request) -> GroupCaller {
+        GroupCaller(
+            apiVersion: request.apiVersion, clientID: request.caller.clientID ?? "",
+            clientHost: "/\(request.connection.peer.host)")
+    }
+
+    private static func clientReply(_ reply: CoordinatorReply<GroupAnswer>) -> CoordinatorReply<GroupAnswer> {
+        guard case .refused(let error) = reply else { return reply }
+        return .refused(Self.clientError(error))
+    }
+
+    /// The error for the client if the coordinator could not append records. Clients do not expect log errors in
+    /// responses of group APIs.
+    private static func clientError(_ error: ErrorCode) -> ErrorCode {
+        switch error {
+        case .unknownTopicOrPartition, .notEnoughReplicas, .notEnoughReplicasAfterAppend, .requestTimedOut:
+            .coordinatorNotAvailable
+        case .notLeaderOrFollower, .kafkaStorageError: .notCoordinator
+        case .messageTooLarge, .recordListTooLarge, .invalidFetchSize: .unknownServerError
+        default: error
+        }
+    }
+}
+
+extension CoordinatorShards where Machine == GroupCoordinator {
+    /// Creates the coordinators for the partitions of `__consumer_offsets`.
+    static func groups(_ services: CoordinatorServices, seeds: SeedSource, log: Logger, metrics: GroupMetrics)
+        -> CoordinatorShards
+    {
+        CoordinatorShards(topic: InternalTopic.offsets, services: services) { _ in
+            var configuration = GroupConfiguration(services.configuration.settings)
+            configuration.brokerID = services.configuration.nodeID
+            var machine = GroupCoordinator(configuration: configuration, seed: seeds.next())
+            machine.metadataChanged(services.metadata.current.image)
+            return machine
+        } noteMetadata: { machine, publication in
+            let delta = publication.delta
+            machine.metadataChanged(
+                publication.image, deletedTopics: delta.deletedTopics, hasNewTopics: !delta.createdTopics.isEmpty,
+                hasChangedTopics: !delta.deletedTopics.isEmpty || !delta.changedPartitions.isEmpty
+                    || !delta.changedBrokers.isEmpty)
+        } perform: { effect, _ in
+            guard case .event(let event) = effect else { return }
+            log.note(event)
+            metrics.note(event)
+        }
+    }
+}
+
+extension GroupConfiguration {
+    init(_ settings: ConfigSettings) {
+        self.init()
+        self.sessionTimeoutMin = settings.interval("group.min.session.timeout.ms")
+        self.sessionTimeoutMax = settings.interval("group.max.session.timeout.ms")
+        self.memberCountMax = settings.int("group.max.size")
+        self.initialRebalanceDelay = settings.interval("group.initial.rebalance.delay.ms")
+        self.offsetMetadataMax = settings.int("offset.metadata.max.bytes")
+        self.offsetRetention = .seconds(settings.integer("offsets.retention.minutes") * 60)
+        self.offsetRetentionCheckInterval = settings.interval("offsets.retention.check.interval.ms")
+        self.consumerSessionTimeout = settings.interval("group.consumer.session.timeout.ms")
+        self.consumerSessionTimeoutRange = settings.range(
+            "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms")
+        self.consumerHeartbeatInterval = settings.interval("group.consumer.heartbeat.interval.ms")
+        self.consumerHeartbeatIntervalRange = settings.range(
+            "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms")
+        self.consumerAssignmentInterval = settings.interval("group.consumer.assignment.interval.ms")
+        self.consumerAssignmentIntervalRange = settings.range(
+            "group.consumer.min.assignment.interval.ms", "group.consumer.max.assignment.interval.ms")
+        self.consumerMemberCountMax = settings.int("group.consumer.max.size")
+        self.assignors = settings.list("group.consumer.assignors").compactMap(Assignor.init)
+        let policy = settings.string("group.consumer.migration.policy")?.lowercased()
+        self.migrationPolicy = policy.flatMap(MigrationPolicy.init) ?? .bidirectional
+        self.patternRefreshInterval = settings.interval("group.consumer.regex.refresh.interval.ms")
+    }
+}
+
+extension ConfigSettings {
+    /// The range between two configs. If the maximum is smaller than the minimum by mistake, it is the minimum.
+    fileprivate func range(_ least: String, _ most: String) -> ClosedRange<Interval> {
+        let least = self.interval(least)
+        return least...max(least, self.interval(most))
+    }
+}
+
+extension Logger {
+    fileprivate func note(_ event: GroupEvent) {
+        switch event {
+        case .rebalanceStarted(let group, let generation, let cause, let reason):
+            self.info(
+                "group rebalances",
+                [
+                    "group": LogValue("\(group)"), "generation": LogValue(generation),
+                    "cause": LogValue(cause.rawValue), "reason": LogValue(reason),
+                ])
+        case .rebalanceCompleted(let group, let generation, let memberCount):
+            self.info(
+                "group is stable",
+                ["group": LogValue("\(group)"), "generation": LogValue(generation), "members": LogValue(memberCount)])
+        case .epochBegan(let group, let epoch, let cause):
+            self.info(
+                "consumer group rebalances",
+                ["group": LogValue("\(group)"), "epoch": LogValue(epoch), "cause": LogValue(cause.rawValue)])
+        case .memberExpired(let group, let member):
+            self.info(
+                "removed group member, because its session expired",
+                ["group": LogValue("\(group)"), "member": LogValue(member)])
+        }
+    }
+}

@@ -1,0 +1,31 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import Serving
+
+/// Checks for a group request which topics exist and which of them the caller may use. It uses one metadata image.
+struct TopicCheck {
+    let request: Request
+    let image: MetadataImage
+    /// Whether this version of the request identifies topics by id.
+    let usesIDs: Bool
+
+    /// The topic in the request, or the error code.
+    func topic(named name: String, id: TopicID) -> Result<TopicImage, RequestRefusal> {
+        if self.usesIDs {
+            guard let topic = self.image.topic(id: id) else { return .failure(RequestRefusal(code: .unknownTopicID)) }
+            if let denial = self.request.denial(.topic, topic.name) { return .failure(RequestRefusal(code: denial)) }
+            return .success(topic)
+        }
+        if let denial = self.request.denial(.topic, name) { return .failure(RequestRefusal(code: denial)) }
+        guard let topic = self.image.topic(named: name) else {
+            return .failure(RequestRefusal(code: .unknownTopicOrPartition))
+        }
+        return .success(topic)
+    }
+}
+
+/// The error for a part of a request.
+struct RequestRefusal: Error {
+    let code: ErrorCode
+}

@@ -1,0 +1,27 @@
+package import Configuration
+package import EventLoop
+package import Replicas
+package import Serving
+package import Telemetry
+
+/// What every coordinator needs to load its partition and to run on a loop.
+package final class CoordinatorServices: Sendable {
+    let configuration: BrokerConfiguration
+    let metadata: PublishedMetadata
+    let loops: ServingLoops
+    let storageWork: StorageWork
+    let log: Logger
+    let clock: NodeClock
+
+    package init(
+        configuration: BrokerConfiguration, metadata: PublishedMetadata, loops: ServingLoops, storageWork: StorageWork,
+        log: Logger, clock: NodeClock
+    ) {
+        self.configuration = configuration
+        self.metadata = metadata
+        self.loops = loops
+        self.storageWork = storageWork
+        self.log = log
+        self.clock = clock
+    }
+}

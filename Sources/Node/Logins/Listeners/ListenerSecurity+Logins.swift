@@ -1,0 +1,121 @@
+import ApusCore
+package import Configuration
+package import EventLoop
+import FileSystem
+import Glibc
+import KafkaPrimitives
+package import Networking
+package import SASL
+package import Serving
+package import Telemetry
+
+extension ListenerSecurity {
+    /// Binds a listener. `handler` receives the requests of authenticated clients.
+    package func listen(
+        _ listener: ListenerEndpoint, on network: Network, credentials: ScramCredentials,
+        metrics registry: MetricRegistry, handler: any FrameHandler
+    ) throws(StartError) -> Networking.Listener {
+        var configuration = try ListenerConfiguration(listener, self)
+        let isController = self.configuration.listeners.isController(listener)
+        configuration.budget = isController ? self.connections.ofController : self.connections.ofBroker
+        if let tls = configuration.tls {
+            registry.gauge(
+                "apus_certificate_expiry_seconds", "Expiry of the listener's certificate as a Unix time in seconds.",
+                ["listener": listener.name]
+            ) { (tls.certificate?.expiry.rawValue).map { Double($0) / 1000 } ?? 0 }
+        }
+        let addresses = self.addresses.check(
+            at: AddressGuard.Place(
+                listener: listener.name, isForClients: self.configuration.listeners.isForClients(listener),
+                network: network, metrics: registry))
+        configuration.denial = { addresses.refusal(of: $0, user: $1) }
+        let metrics = LoginMetrics(
+            registry: registry, listener: listener.name, log: self.log, clock: network.loops.loops[0].clock)
+        var handler = handler
+        var authenticator: (any FrameHandler)?
+        if listener.securityProtocol.usesSASL {
+            let tokens = BearerConfiguration(
+                configuration: self.configuration, listener: listener, javaOptions: Self.javaOptions,
+                threads: network.downloads, loop: network.loops.loops[0], log: self.log)
+            let policy = try LoginPolicy(
+                listener, self.configuration, file: try Self.loginFile(), credentials: credentials
+            ) { module throws(StartError) in try tokens.rules(module) }
+            let logins = LoginHandler(
+                policy, versions: handler, threads: network.serverLogins, metrics: metrics, addresses: addresses)
+            authenticator = logins
+            handler = SessionGate(logins, next: handler, metrics: metrics)
+        }
+        do throws(ListenError) {
+            return try Networking.Listener(
+                configuration, network: network, handler: handler, authenticator: authenticator, observer: metrics)
+        } catch {
+            throw StartError(.listener, "listener \(listener.name): \(error)")
+        }
+    }
+
+    /// The credentials of this node for a listener with that name on other nodes; nil if the listener does not use
+    /// SASL.
+    ///
+    /// The credentials are those of the listener's JAAS entry for the mechanism.
+    package func login(to name: String, clock: NodeClock) throws(StartError) -> ClientLogin? {
+        let listeners = self.configuration.listeners
+        guard let security = listeners.securityProtocols[name], security.usesSASL else { return nil }
+        let isController = listeners.controllerNames.contains(name)
+        let key = isController ? "sasl.mechanism.controller.protocol" : "sasl.mechanism.inter.broker.protocol"
+        let text = self.configuration.settings.string(key) ?? ""
+        guard let mechanism = Mechanism.allCases.first(where: { $0.rawValue == text }) else {
+            let served = Mechanism.allCases.map(\.rawValue).joined(separator: ", ")
+            throw StartError(.listener, "\(key) is \(text); for listener \(name) use one of \(served)")
+        }
+        let listener = ListenerEndpoint(name: name, host: "", port: 0, securityProtocol: security)
+        let file = try Self.loginFile()
+        let module: LoginModule?
+        do throws(ConfigurationError) {
+            module = try self.configuration.loginModule(
+                listener: listener, mechanism: mechanism.rawValue, className: mechanism.loginModule, file: file)
+        } catch {
+            throw StartError(.listener, "listener \(name): \(error)")
+        }
+        if mechanism == .oauthBearer {
+            let bearer = BearerLoginConfiguration(
+                configuration: self.configuration, listener: listener, options: module?.options ?? [:],
+                javaOptions: Self.javaOptions, clock: clock, log: self.log)
+            return ClientLogin(try bearer.login())
+        }
+        guard let module else { throw StartError.missingLogin(listener, mechanism) }
+        if mechanism == .gssapi {
+            return ClientLogin(try KerberosConfiguration(self.configuration, listener).login(module))
+        }
+        guard let user = module.options["username"], let password = module.options["password"] else {
+            throw StartError(
+                .listener,
+                "listener \(name): the JAAS entry for \(mechanism.rawValue) needs a username and a password, which "
+                    + "nodes use to authenticate to each other")
+        }
+        return ClientLogin(mechanism, user: user, password: password)
+    }
+
+    /// The options that Java would get in the environment of this process.
+    static var javaOptions: String { JavaOption.options { getenv($0).map { String(cString: $0) } } }
+
+    private static let loginFileBytesMax = 1 << 20
+
+    /// The JAAS file specified in KAFKA_OPTS; empty if there is none.
+    private static func loginFile() throws(StartError) -> LoginFile {
+        guard let path = JavaOption.value(of: "java.security.auth.login.config", in: self.javaOptions) else {
+            return LoginFile()
+        }
+        let contents: ByteSlice?
+        do throws(FileSystemError) {
+            contents = try PosixFileSystem().contents(of: path, maxBytes: self.loginFileBytesMax)
+        } catch {
+            throw StartError(.listener, "\(path) cannot be read: \(error)")
+        }
+        guard let contents else { throw StartError(.listener, "\(path) is missing; KAFKA_OPTS names it") }
+        do throws(ConfigurationError) {
+            return try LoginFile(contents.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
+        } catch {
+            throw StartError(.listener, "\(path): \(error.message)")
+        }
+    }
+}

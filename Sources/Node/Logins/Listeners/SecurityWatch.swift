@@ -1,0 +1,41 @@
+package import ApusCore
+package import ClusterMetadata
+import EventLoop
+import Networking
+package import Serving
+
+/// Keeps keys, certificates, address rules and connection limits current while the node runs.
+package final class SecurityWatch: NodeComponent {
+    private let security: ListenerSecurity
+    private let control: EventLoop
+    private let pool: BlockingPool
+    private let lookups: RemoteCallThreads
+
+    package init(_ security: ListenerSecurity, platform: NodePlatform) {
+        self.security = security
+        self.control = platform.control
+        self.pool = platform.pool
+        self.lookups = platform.dataNetwork.lookups
+    }
+
+    package func start() {
+        self.security.watchExpiry(on: self.control)
+        self.security.watchFiles(on: self.control, pool: self.pool)
+    }
+
+    package func committed(_ publication: MetadataPublication, controller: NodeID) {
+        let security = self.security
+        if security.connections.isAffected(by: publication.delta) {
+            security.connections.follow(publication.image, on: self.control, threads: self.lookups)
+            security.addresses.follow(publication.image)
+        }
+        guard security.isAffected(by: publication.delta) else { return }
+        if !self.pool.submit({ security.take(publication.image) }) { security.refuseReload() }
+    }
+
+    /// Reloads keys and certificates. Returns immediately. Thread-safe.
+    package func reload() {
+        let security = self.security
+        if !self.pool.submit({ security.reload() }) { security.refuseReload() }
+    }
+}

@@ -1,0 +1,81 @@
+import ApusCore
+import Broker
+import Configuration
+package import Coordinators
+import EventLoop
+import LogStorage
+import Logins
+import Networking
+import Quotas
+import Replicas
+import Serving
+import Telemetry
+
+/// Creates the components of the broker role.
+package struct BrokerParts: Sendable {
+    let runtime: BrokerRuntime
+    package let coordinators: BrokerCoordinators
+    let services: BrokerServices
+    let store: LogStore
+    /// The components in the order of their start.
+    let components: [any NodeComponent]
+    let listeners: NodeListeners
+    let throttle: ClientThrottle
+
+    init(
+        _ node: SharedParts, store: LogStore, channel: ControllerChannel, seed: UInt64,
+        ended: @escaping @Sendable (_ clean: Bool) -> Void
+    ) throws(StartError) {
+        let (configuration, platform, metadata, logs) = (node.configuration, node.platform, node.metadata, node.logs)
+        var random = SeededRandom(seed: seed)
+        let incarnationID = KafkaUUID.random(using: &random)
+        let loops = ServingLoops(
+            group: platform.dataNetwork.loops, largeRequests: platform.largeRequests,
+            fetchSessionsMax: configuration.network.fetchSessionSlots, linger: configuration.replication.linger,
+            seed: random.next())
+        let storageWork = StorageWork(pool: platform.pool, log: logs.logger("storage"), clock: platform.clock)
+        let threads = RequestThreads(storage: storageWork, computing: platform.computing, clock: platform.clock)
+        let replication = ReplicaServices(
+            configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
+            delayedRequests: loops, storageWork: storageWork, log: logs.logger("replica"), clock: platform.clock,
+            seed: random.next())
+        let producerIDs = ProducerIDBlocks(
+            controller: channel, brokerID: configuration.nodeID, brokerEpoch: replication.brokerEpoch)
+        // A second connection to the controller, for the requests of clients.
+        let forwarding = ForwardingQueue(channel: channel.another(for: "forwarding"))
+        let forwarded = ForwardedHandler(
+            queue: forwarding, metadata: metadata, requestBytesMax: configuration.network.requestBytesMax)
+        let topicCreation = AutoTopicCreation(queue: forwarding, configuration: configuration)
+        let interBroker = configuration.listeners.interBrokerName ?? ""
+        let access = PeerAccess(
+            network: platform.dataNetwork, listener: interBroker, tls: try node.security.client(interBroker),
+            login: try node.security.login(to: interBroker, clock: platform.clock))
+        self.store = store
+        self.services = BrokerServices(
+            replication: replication, clusterID: node.clusterID, metadata: metadata, loops: loops, threads: threads,
+            topicCreation: topicCreation)
+        self.coordinators = BrokerCoordinators(
+            CoordinatorServices(
+                configuration: configuration, metadata: metadata, loops: loops, storageWork: storageWork,
+                log: replication.log, clock: platform.clock),
+            replicas: LocalReplicas(replicas: replication.replicas, metadata: metadata), producerIDs: producerIDs,
+            topicCreation: topicCreation, threads: threads, access: access, storage: platform.storage,
+            seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
+        self.runtime = BrokerRuntime(
+            self.services, store: store, platform: platform, access: access, observers: self.coordinators.observers,
+            components: node.components, incarnationID: incarnationID, log: logs.logger("broker"),
+            seed: random.next(), ended: ended)
+        self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
+        self.listeners = NodeListeners(.broker, of: node)
+        self.components = [
+            ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle, self.coordinators,
+            BrokerAPIs.ofBroker(
+                self.services, store, self.coordinators.transactions, producerIDs: producerIDs, forwarded: forwarded),
+            ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
+            BrokerMetrics(registry: node.metrics, services: self.services, store: store),
+            ZoneRiskMonitor(
+                configuration: configuration, metadata: metadata, storage: platform.storage, log: logs.logger("zones")),
+            self.listeners,
+        ]
+    }
+}

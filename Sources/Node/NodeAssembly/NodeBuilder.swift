@@ -1,0 +1,131 @@
+import ApusCore
+import Broker
+import Configuration
+import ControllerRole
+import EventLoop
+import LogStorage
+import Logins
+import Networking
+import Replicas
+import Serving
+import Telemetry
+
+/// Creates the components of a node from its configuration.
+package struct NodeBuilder {
+    let configuration: BrokerConfiguration
+    let logs: LogSink
+    let metrics: MetricRegistry
+    let platform: NodePlatform
+
+    /// The components, and those of them that `Node` calls itself.
+    package struct Parts {
+        let components: NodeComponents
+        let quorum: QuorumRuntime
+        let follower: MetadataFollower
+        package let broker: BrokerParts?
+        let metadata: PublishedMetadata
+        let security: SecurityWatch
+    }
+
+    func openDirectories() throws(StartError) -> NodeDirectories {
+        do throws(LogError) {
+            return try NodeDirectories(self.configuration, platform: self.platform, log: self.logs.logger("storage"))
+        } catch {
+            throw StartError(.storage, error.message)
+        }
+    }
+
+    func build(
+        _ disks: NodeDirectories, ended: @escaping @Sendable (_ clean: Bool) -> Void
+    ) throws(StartError) -> Parts {
+        try NodeCheck.quorum(self.configuration)
+        let node = try SharedParts(
+            configuration: self.configuration, clusterID: disks.clusterID, platform: self.platform,
+            metrics: self.metrics, logs: self.logs)
+        do throws(StartError) {
+            return try self.build(node, disks, ended: ended)
+        } catch {
+            // The components refer to each other, so they must be released explicitly.
+            node.components.abandon()
+            throw error
+        }
+    }
+
+    /// The list of components. They stop in the reverse order: clients leave before the logs are closed, and the quorum
+    /// hands its leadership over before the controller's listeners close.
+    private func build(
+        _ node: SharedParts, _ disks: NodeDirectories, ended: @escaping @Sendable (_ clean: Bool) -> Void
+    ) throws(StartError) -> Parts {
+        let (components, metadata) = (node.components, node.metadata)
+        // The order of the draws determines the course of a simulation. Add new draws at the end.
+        var seeds = SeededRandom(seed: self.platform.seed)
+        let endpoints = try self.voters(node.security)
+        let follower = MetadataFollower(metadata: metadata, components: components, log: self.logs.logger("quorum"))
+        let controllerListeners = components.add(NodeListeners(.controller, of: node))
+        let security = components.add(SecurityWatch(node.security, platform: self.platform))
+        let quorum = components.add(
+            try QuorumRuntime(
+                configuration: self.configuration,
+                disks: MetadataDirectory(
+                    directory: disks.metadataDirectory, id: disks.metadataDirectoryID, clusterID: disks.clusterID),
+                endpoints: endpoints, platform: self.platform, follower: follower, log: self.logs.logger("quorum"),
+                seed: seeds.next()))
+        let channel = ControllerChannel(
+            loop: self.platform.control, network: self.platform.controlNetwork, localID: self.configuration.nodeID,
+            endpoints: endpoints, log: self.logs.logger("broker"))
+        components.add(ControllerLink(channel))
+        components.add(ServedAPIs.logins(metadata: metadata, tokens: node.tokens))
+        components.add(
+            BrokerAPIs.ofController(configuration: self.configuration, metadata: metadata, clusterID: disks.clusterID))
+        let brokerSeed = seeds.next()
+        var controller: ControllerRuntime?
+        if self.configuration.roles.contains(.controller) {
+            controller = components.add(
+                ControllerRuntime(
+                    configuration: self.configuration, clusterID: disks.clusterID, platform: self.platform,
+                    quorum: quorum, follower: follower, channel: channel, metadata: metadata, tokens: node.tokens,
+                    log: self.logs.logger("controller"), seeds: &seeds))
+        }
+        var broker: BrokerParts?
+        if self.configuration.roles.contains(.broker) {
+            let store = try self.openStore(disks, quorum)
+            broker = try BrokerParts(node, store: store, channel: channel, seed: brokerSeed, ended: ended)
+        }
+        for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
+
+        if let broker { try broker.listeners.bind(throttle: broker.throttle) }
+        if let controller { try controllerListeners.bind(controller, quorum: quorum) }
+        return Parts(
+            components: components, quorum: quorum, follower: follower, broker: broker, metadata: metadata,
+            security: security)
+    }
+
+    /// How this node connects to the voters of the quorum.
+    private func voters(_ security: ListenerSecurity) throws(StartError) -> [NodeID: OutgoingConfiguration] {
+        let controllerName = self.configuration.listeners.controllerNames[0]
+        let tls = try security.client(controllerName)
+        let login = try security.login(to: controllerName, clock: self.platform.clock)
+        var endpoints: [NodeID: OutgoingConfiguration] = [:]
+        for voter in self.configuration.quorum.voters {
+            var endpoint = OutgoingConfiguration(
+                host: voter.endpoint.host, port: voter.endpoint.port, limits: self.configuration.network)
+            endpoint.tls = tls
+            endpoint.login = login
+            endpoints[voter.id] = endpoint
+        }
+        return endpoints
+    }
+
+    private func openStore(_ disks: NodeDirectories, _ quorum: QuorumRuntime) throws(StartError) -> LogStore {
+        let isOnlyVoter = self.configuration.quorum.voters.map(\.id) == [self.configuration.nodeID]
+        do throws(LogError) {
+            return try LogStore(
+                directories: disks.logDirectories, offlinePaths: disks.offlinePaths, clusterID: disks.clusterID,
+                nodeID: self.configuration.nodeID,
+                hasNoMetadata: isOnlyVoter && quorum.metadataLog.log.logEndOffset == 0,
+                log: self.logs.logger("storage"))
+        } catch {
+            throw StartError(.storage, error.message)
+        }
+    }
+}

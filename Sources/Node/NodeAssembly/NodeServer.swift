@@ -1,0 +1,183 @@
+import ApusCore
+package import Configuration
+import EventLoop
+import FileSystem
+import Glibc
+import Networking
+package import Serving
+import Synchronization
+package import Telemetry
+
+/// Runs a node in a process: creates its threads, handles signals, and waits for the node's end.
+package final class NodeServer: Sendable {
+    private let configuration: BrokerConfiguration
+    private let log: Logger
+    private let controlLoops: EventLoopGroup
+    private let dataLoops: EventLoopGroup
+    private let storage: EventLoop
+    private let largeRequests: EventLoop
+    private let pool: BlockingPool
+    private let computing: BlockingPool
+    private let quorumFlushes: BlockingPool
+    private let node: Node
+    private let ending: NodeEnding
+
+    package var metrics: MetricRegistry { self.node.metrics }
+
+    /// Opens everything that the node needs. It serves no requests and opens no connections before `start`.
+    ///
+    /// - Throws: `StartError` with a one-line description of the problem.
+    package init(configuration: BrokerConfiguration, logs: LogSink) throws(StartError) {
+        self.configuration = configuration
+        self.log = logs.logger("node")
+        FreedMemory.returnToSystem()
+        do throws(SystemError) {
+            // Before any thread is created, because threads inherit the signal mask.
+            try ProcessSignal.takeOver()
+            self.controlLoops = try EventLoopGroup(count: 1, name: "control")
+            self.dataLoops = try EventLoopGroup(
+                count: min(configuration.network.loopCount ?? .max, WorkerThread.processorCount), name: "data")
+            self.storage = try EventLoop(name: "storage")
+            self.largeRequests = try EventLoop(name: "large")
+            self.pool = try BlockingPool(
+                threadCount: min(configuration.network.ioThreadCount, Self.ioThreadsMax), name: "io")
+            self.computing = try BlockingPool(threadCount: WorkerThread.processorCount, name: "compute")
+            self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
+        } catch {
+            throw StartError(.system, "cannot create the node's threads: \(error)")
+        }
+        var random = SystemRandomNumberGenerator()
+        let descriptors = DescriptorPlan.raisingLimit()
+        let pool = self.pool
+        let accepted = AcceptedConnections(capacity: descriptors.connectionsMax)
+        func network(_ loops: EventLoopGroup) -> Network {
+            Network(loops: loops, blocking: pool, accepted: accepted)
+        }
+        var platform = NodePlatform(
+            control: network(self.controlLoops), storage: self.storage, largeRequests: self.largeRequests,
+            data: network(self.dataLoops), pool: self.pool, fileSystem: PosixFileSystem(), seed: random.next(),
+            halt: { exit(1) })
+        platform.computing = self.computing
+        platform.quorumFlushes = self.quorumFlushes
+        platform.openFilesMax = descriptors.openFilesMax
+        let ending = NodeEnding()
+        self.ending = ending
+        self.node = try Node(configuration: configuration, logs: logs, platform: platform) {
+            ending.reached(clean: $0)
+        }
+    }
+
+    /// More threads would not speed up disk access.
+    private static let ioThreadsMax = 256
+
+    /// Starts serving requests and returns immediately.
+    package func start() throws(StartError) {
+        do throws(SystemError) {
+            try self.controlLoops.start()
+            try self.dataLoops.start()
+            try self.storage.start()
+            try self.largeRequests.start()
+        } catch {
+            throw StartError(.system, "cannot start the node's threads: \(error)")
+        }
+        try self.watchSignals()
+        self.trimHeap()
+        self.node.start()
+        let roles = [
+            self.configuration.roles.contains(.broker) ? "broker" : nil,
+            self.configuration.roles.contains(.controller) ? "controller" : nil,
+        ].compactMap(\.self).joined(separator: ",")
+        self.log.info(
+            "started",
+            [
+                "version": LogValue(ApusVersion.current), "node": LogValue(self.configuration.nodeID),
+                "roles": LogValue(roles),
+                "listeners": LogValue(self.configuration.listeners.listeners.map(\.description).joined(separator: ",")),
+            ])
+    }
+
+    private static let heapCheckInterval = Interval.seconds(1)
+
+    /// Returns free memory to the system from now on.
+    private func trimHeap() {
+        let (control, pool) = (self.controlLoops.loops[0], self.pool)
+        let trimming = Mutex(HeapTrimming(residentBytes: ProcessMetrics.residentBytes))
+        @Sendable func check() {
+            _ = control.schedule(after: Self.heapCheckInterval) {
+                defer { check() }
+                guard trimming.withLock({ $0.isDue(residentBytes: ProcessMetrics.residentBytes) }) else { return }
+                pool.submit {
+                    FreedMemory.trim()
+                    trimming.withLock { $0.trimmed(residentBytes: ProcessMetrics.residentBytes) }
+                }
+            }
+        }
+        control.execute { check() }
+    }
+
+    private func watchSignals() throws(StartError) {
+        let control = self.controlLoops.loops[0]
+        let done = ThreadSignal()
+        let failure = Mutex<SystemError?>(nil)
+        control.execute {
+            do throws(SystemError) {
+                try SignalWatch.begin(on: control) { signal in self.receive(signal) }
+            } catch {
+                failure.withLock { $0 = error }
+            }
+            done.signal()
+        }
+        done.wait()
+        if let error = failure.withLock({ $0 }) { throw StartError(.system, "cannot handle signals: \(error)") }
+    }
+
+    /// Waits until the node has shut down, because of a signal or because the controller rejected it. Returns the exit
+    /// code.
+    package func waitUntilEnded() -> Int32 {
+        let clean = self.ending.wait()
+        let stopped = ThreadSignal()
+        self.node.stop { stopped.signal() }
+        stopped.wait()
+        self.controlLoops.stop()
+        self.dataLoops.stop()
+        for loop in [self.storage, self.largeRequests] {
+            loop.stop()
+            loop.join()
+        }
+        self.pool.stop()
+        self.computing.stop()
+        self.quorumFlushes.stop()
+        self.log.info("ended", ["clean": LogValue("\(clean)")])
+        return clean ? 0 : 1
+    }
+
+    /// The health of the node. Thread-safe.
+    package var health: NodeHealth { self.node.health }
+
+    private func receive(_ signal: ProcessSignal) {
+        switch signal {
+        case .terminate, .interrupt:
+            self.log.info("shutdown requested", ["signal": LogValue("\(signal)")])
+            self.node.requestShutdown()
+        case .hangUp:
+            self.log.info("reload requested", ["signal": LogValue("\(signal)")])
+            self.node.reload()
+        }
+    }
+}
+
+/// Signals the end of a node to the waiting thread.
+private final class NodeEnding: Sendable {
+    private let isClean = Mutex(true)
+    private let signal = ThreadSignal()
+
+    func reached(clean: Bool) {
+        self.isClean.withLock { $0 = $0 && clean }
+        self.signal.signal()
+    }
+
+    func wait() -> Bool {
+        self.signal.wait()
+        return self.isClean.withLock { $0 }
+    }
+}

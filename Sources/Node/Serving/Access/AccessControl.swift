@@ -1,0 +1,129 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+package import Configuration
+package import EventLoop
+import KafkaProtocol
+import Synchronization
+package import Telemetry
+
+/// Authorizes operations with the ACLs of the node's current metadata. Thread-safe.
+package final class AccessControl: Sendable {
+    /// Nil if the node has no authorizer. Everything is then allowed.
+    private let authorizer: Authorizer?
+    private let metadata: PublishedMetadata
+    private let audit: AccessAudit
+    private let denials: Counter
+
+    package init(
+        configuration: BrokerConfiguration, metadata: PublishedMetadata, metrics: MetricRegistry, log: Logger,
+        clock: NodeClock
+    ) {
+        self.authorizer = configuration.authorizer.map { settings in
+            Authorizer(
+                superUsers: settings.superUsers.compactMap { Principal($0) },
+                allowsWithoutEntries: settings.allowsEveryoneWithoutACL)
+        }
+        self.metadata = metadata
+        self.audit = AccessAudit(log: log, clock: clock)
+        self.denials = metrics.counter(
+            "apus_access_denials_total", "Denied operations on resources that clients named in a request.")
+    }
+
+    /// Whether the node has an authorizer. Without one it does not accept ACLs.
+    package var isEnabled: Bool { self.authorizer != nil }
+
+    /// How a decision is logged.
+    package enum Audit {
+        /// The client requested the resource by name.
+        case request
+        /// The decision only determines whether a response contains the resource.
+        case probe
+    }
+
+    /// An operation on a resource in a request of an API.
+    struct Question {
+        let api: APIKey
+        let operation: AccessOperation
+        let type: ResourceType
+        let name: String
+    }
+
+    /// Whether `caller` is allowed to perform the operation.
+    func allows(_ question: Question, to caller: CallerIdentity, audit: Audit) -> Bool {
+        guard let authorizer = self.authorizer else { return true }
+        let isAllowed = self.operations(
+            allowedTo: caller, on: question.type, question.name, isRemembered: audit == .request
+        ).allows(question.operation)
+        if !isAllowed, audit == .request { self.denials.increment() }
+        self.audit.note(question, caller, isAllowed: isAllowed, audit) {
+            authorizer.explain(
+                question.operation, by: caller.subject, on: question.type, question.name,
+                in: self.metadata.current.image.accessControl
+            ).reason
+        }
+        return isAllowed
+    }
+
+    /// The rules that decide about a change, for its log line. Call it before the change, which may remove them.
+    ///
+    /// - Parameter onCluster: the operation that the whole request requires, if any.
+    func rules(deciding message: some KafkaRequest, by caller: CallerIdentity, api: APIKey, onCluster: AccessOperation?)
+        -> String
+    {
+        guard let authorizer = self.authorizer else { return "no authorizer" }
+        let image = self.metadata.current.image
+        func explain(_ operation: AccessOperation, _ resource: GuardedResource) -> Authorizer.Decision {
+            authorizer.explain(operation, by: caller.subject, on: resource.type, resource.name, in: image.accessControl)
+        }
+        if let operation = onCluster {
+            return explain(operation, .cluster).reason.description
+        }
+        let resources =
+            (message as? any GuardedChange)?.guardedResources(for: caller.subject.principal, in: image) ?? []
+        var rules: [String] = []
+        for resource in resources.prefix(ClusterChangeSummary.subjectsMax) {
+            guard let need = AccessTable.need(of: api, on: resource.type) else { continue }
+            let isCovered = need.isCoveredByCluster && explain(need.operation, .cluster).isAllowed
+            let rule = explain(need.operation, isCovered ? .cluster : resource).reason.description
+            if !rules.contains(rule) { rules.append(rule) }
+        }
+        return rules.isEmpty ? "no ACL is required" : rules.joined(separator: "; ")
+    }
+
+    /// Logs the outcome of a request to change the cluster.
+    func noteChange(_ outcome: ChangeOutcome, rules: String, by caller: CallerIdentity, api: APIKey) {
+        self.audit.note(outcome, rules: rules, by: caller, api: api)
+    }
+
+    /// All operations that `caller` is allowed on a resource.
+    ///
+    /// - Parameter isRemembered: whether the result is cached. Pass false for responses that list all topics, which
+    ///   would otherwise evict the topics that the client uses.
+    func operations(
+        allowedTo caller: CallerIdentity, on type: ResourceType, _ name: String, isRemembered: Bool = true
+    ) -> OperationSet {
+        guard let authorizer = self.authorizer, !caller.isSuperUser else { return .every }
+        let snapshot = self.metadata.current
+        let stamp = snapshot.image.accessControl.stamp
+        if let known = caller.decisions.withLock({ $0.operations(on: type, name, under: stamp) }) { return known }
+        let allowed = authorizer.operations(
+            allowedTo: caller.subject, on: type, name, in: snapshot.image.accessControl)
+        if isRemembered { caller.decisions.withLock { $0.remember(allowed, on: type, name, under: stamp) } }
+        return allowed
+    }
+
+    /// Whether `caller` is allowed `operation` on any resource of `type`.
+    func allowsAny(_ operation: AccessOperation, to caller: CallerIdentity, on type: ResourceType) -> Bool {
+        guard let authorizer = self.authorizer else { return true }
+        return authorizer.allowsAny(
+            operation, by: caller.subject, on: type, in: self.metadata.current.image.accessControl)
+    }
+
+    /// False until the first metadata is available. Only super users can be authorized until then.
+    func canDecide(about caller: CallerIdentity) -> Bool {
+        self.authorizer == nil || caller.isSuperUser || self.metadata.current.endOffset > 0
+    }
+
+    func isSuperUser(_ principal: Principal) -> Bool { self.authorizer?.isSuperUser(principal) ?? false }
+}

@@ -1,0 +1,7 @@
+package import ClusterMetadata
+
+extension ClientThrottle: NodeComponent {
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        if !publication.delta.changedClientQuotas.isEmpty { self.apply(publication.image.clientQuotas) }
+    }
+}

@@ -1,0 +1,87 @@
+import ApusCore
+import ClusterMetadata
+package import Configuration
+import KafkaPrimitives
+import KafkaProtocol
+import Networking
+import Replicas
+import Synchronization
+
+/// Creates missing topics that clients request. Each topic is requested from the controller only once at a time.
+///
+/// The creation precedes whatever the client asks of the controller afterwards, because both use the `ForwardingQueue`.
+package final class AutoTopicCreation: Sendable {
+    private let queue: ForwardingQueue
+    private let configuration: BrokerConfiguration
+    private let underWay = Mutex<Set<String>>([])
+
+    package init(queue: ForwardingQueue, configuration: BrokerConfiguration) {
+        self.queue = queue
+        self.configuration = configuration
+    }
+
+    /// Sends a CreateTopics request for those of `names` that are not already being created. It is sent on behalf of
+    /// `caller`, or of this broker if `caller` is nil, which is used for internal topics. Thread-safe.
+    package func create(_ names: [String], for caller: Caller?) {
+        let fresh = self.underWay.withLock { underWay in
+            names.filter { underWay.insert($0).inserted }
+        }
+        guard !fresh.isEmpty else { return }
+        let timeout = self.configuration.network.requestTimeout
+        var request = CreateTopicsRequest()
+        request.timeoutMs = Int32(clamping: timeout.milliseconds)
+        request.topics = fresh.map { self.topic(named: $0) }
+        let done: @Sendable () -> Void = {
+            self.underWay.withLock { $0.subtract(fresh) }
+        }
+        if let caller {
+            self.queue.send(Self.frame(request, clientID: caller.clientID), from: caller) { _ in done() }
+        } else {
+            self.queue.send(
+                request, isMisdirected: { $0.topics.contains { $0.errorCode == .notController } },
+                completion: { _ in done() })
+        }
+    }
+
+    private func topic(named name: String) -> CreateTopicsRequest.CreatableTopic {
+        var topic = CreateTopicsRequest.CreatableTopic()
+        topic.name = name
+        topic.numPartitions = self.configuration.topicCreation.partitionCount
+        topic.replicationFactor = self.configuration.topicCreation.replicationFactor
+        let (shape, configs): (InternalTopicConfiguration, KeyValuePairs<String, String>)
+        switch name {
+        case InternalTopic.offsets:
+            (shape, configs) = (self.configuration.offsetsTopic, ["compression.type": "producer"])
+        case InternalTopic.transactions:
+            shape = self.configuration.transactionTopic
+            configs = ["compression.type": "uncompressed", "unclean.leader.election.enable": "false"]
+        default:
+            return topic
+        }
+        topic.numPartitions = shape.partitionCount
+        topic.replicationFactor = shape.replicationFactor
+        var values = configs.map { ($0.key, $0.value) }
+        values += [("cleanup.policy", "compact"), ("segment.bytes", "\(shape.segmentBytes)")]
+        if let minimum = shape.minInsyncReplicas { values.append(("min.insync.replicas", "\(minimum)")) }
+        topic.configs = values.map { name, value in
+            var config = CreateTopicsRequest.CreatableTopicConfig()
+            config.name = name
+            config.value = value
+            return config
+        }
+        return topic
+    }
+
+    /// The request with a header, as a client would send it.
+    private static func frame(_ request: CreateTopicsRequest, clientID: String?) -> ByteSlice {
+        let version = CreateTopicsRequest.validVersions.upperBound
+        var writer = ByteWriter(capacity: 256)
+        writer.writeInt16(APIKey.createTopics.rawValue)
+        writer.writeInt16(version)
+        writer.writeInt32(0)
+        writer.writeNullableString(clientID, compact: false)
+        writer.writeUnsignedVarint(0)
+        request.encode(into: &writer, version: version)
+        return writer.finish()
+    }
+}

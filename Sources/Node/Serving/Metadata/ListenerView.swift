@@ -1,0 +1,67 @@
+package import ApusCore
+package import ClusterMetadata
+
+/// A metadata image from the perspective of clients of one listener, with the brokers and endpoints reachable there.
+package struct ListenerView {
+    package let image: MetadataImage
+    package let listener: String
+    /// Brokers that are not returned as leaders, although they are alive in the image.
+    let suspected: Set<NodeID>
+
+    package init(image: MetadataImage, listener: String, suspected: Set<NodeID> = []) {
+        self.image = image
+        self.listener = listener
+        self.suspected = suspected
+    }
+
+    /// The unfenced brokers with this listener, in ascending order of id.
+    var reachableBrokers: [(broker: BrokerRegistration, endpoint: Endpoint)] {
+        self.image.brokerIDs.compactMap { id in
+            guard let broker = self.image.brokers[id], !broker.isFenced,
+                let endpoint = broker.endpoint(listener: self.listener)
+            else { return nil }
+            return (broker, endpoint)
+        }
+    }
+
+    /// The reachable brokers and those of `fenced` with this listener, in ascending order of id.
+    package func listedBrokers(with fenced: Set<NodeID>) -> [(broker: BrokerRegistration, endpoint: Endpoint)] {
+        self.image.brokerIDs.compactMap { id in
+            guard let broker = self.image.brokers[id], !broker.isFenced || fenced.contains(id),
+                let endpoint = broker.endpoint(listener: self.listener)
+            else { return nil }
+            return (broker, endpoint)
+        }
+    }
+
+    package func endpoint(of broker: NodeID) -> Endpoint? {
+        guard let registration = self.image.brokers[broker], !registration.isFenced else { return nil }
+        return registration.endpoint(listener: self.listener)
+    }
+
+    func isAlive(_ broker: NodeID) -> Bool {
+        self.image.brokers[broker].map { !$0.isFenced } ?? false
+    }
+
+    /// The replicas of a partition that are offline or unreachable.
+    package func offlineReplicas(of partition: PartitionState) -> [NodeID] {
+        partition.replicas.filter { self.endpoint(of: $0) == nil }
+    }
+
+    /// The error code for a partition's leader in responses.
+    ///
+    /// - Parameter missingListener: the error code for a live leader without this listener, which depends on the
+    ///   request version.
+    package func leaderError(of partition: PartitionState, missingListener: ErrorCode) -> ErrorCode {
+        guard partition.hasLeader, self.isAlive(partition.leader),
+            !self.suspected.contains(partition.leader)
+        else { return .leaderNotAvailable }
+        return self.endpoint(of: partition.leader) == nil ? missingListener : .noError
+    }
+
+    /// The broker that clients should use for controller requests, because they cannot connect to the controller. It is
+    /// a random reachable broker, or none.
+    package func brokerForController(random: inout some RandomNumberGenerator) -> NodeID {
+        self.reachableBrokers.randomElement(using: &random)?.broker.id ?? .none
+    }
+}

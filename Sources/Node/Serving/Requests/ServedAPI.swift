@@ -1,0 +1,55 @@
+package import KafkaProtocol
+
+/// An API of a listener: its supported versions and its handler.
+///
+/// The same table is used for routing requests and for ApiVersions, so ApiVersions contains exactly the supported APIs.
+package final class ServedAPI: Sendable {
+    package typealias Handler = @Sendable (Request) throws -> Void
+
+    package let key: APIKey
+    /// The supported versions.
+    package let versions: ClosedRange<Int16>
+    package let handle: Handler
+    /// Where large requests are handled; nil where the API has none, or its handler belongs to the connection's loop.
+    let largeRequests: LargeRequests?
+
+    /// - Parameter handle: handles the request, immediately or later. If it throws, the request is invalid and the
+    ///   connection is closed. With `largeRequests`, it may be called on any thread.
+    package init(
+        _ key: APIKey, _ versions: ClosedRange<Int16>, largeRequests: LargeRequests? = nil, _ handle: @escaping Handler
+    ) {
+        self.key = key
+        self.versions = versions
+        self.largeRequests = largeRequests
+        self.handle = handle
+    }
+
+    /// The same API for a node that has threads for large requests.
+    package func handling(_ largeRequests: LargeRequests) -> ServedAPI {
+        ServedAPI(self.key, self.versions, largeRequests: largeRequests, self.handle)
+    }
+}
+
+/// The APIs of a listener by API key.
+package struct ServedAPITable: Sendable {
+    /// In ascending order of API key.
+    package let apis: [ServedAPI]
+    /// The position in `apis` by API key; -1 if the API is not supported.
+    private let positions: [Int8]
+
+    package init(_ apis: [ServedAPI]) {
+        let sorted = apis.sorted { $0.key.rawValue < $1.key.rawValue }
+        var positions = [Int8](repeating: -1, count: 128)
+        for (index, api) in sorted.enumerated() {
+            precondition(positions[Int(api.key.rawValue)] == -1, "\(api.key) is in the table twice")
+            positions[Int(api.key.rawValue)] = Int8(index)
+        }
+        self.apis = sorted
+        self.positions = positions
+    }
+
+    package subscript(key: Int16) -> ServedAPI? {
+        guard key >= 0, Int(key) < self.positions.count, self.positions[Int(key)] >= 0 else { return nil }
+        return self.apis[Int(self.positions[Int(key)])]
+    }
+}

@@ -1,0 +1,44 @@
+package import ApusCore
+import Networking
+
+/// The broker's state for a client connection, stored in its `userState`.
+package final class ServedConnection: @unchecked Sendable {
+    // Unchecked: mutable state is accessed on the connection's loop only.
+
+    let times = RequestTimes()
+    /// On a controller's listener, the broker that uses the connection.
+    package var broker: NodeID?
+    /// The identity of the peer at the last request, with its cached authorization results.
+    private var identity: CallerIdentity?
+    /// Whether the current request comes from a follower, whose request time is not counted.
+    package var isServingFollower = false
+    /// When the last produce request was received.
+    package var producedAt: Instant?
+    /// The latest fetch that had to wait.
+    var fetch: ConnectionFetch?
+
+    /// The identity of the peer of `connection`, which owns this object. It may change when the client
+    /// re-authenticates.
+    func caller(of connection: Connection, access: AccessControl) -> CallerIdentity {
+        if let identity = self.identity, identity.isOf(connection) { return identity }
+        let identity = CallerIdentity(connection, access: access)
+        self.identity = identity
+        return identity
+    }
+
+    // MARK: - Quotas
+
+    /// Adds the execution time of a handler.
+    func worked(for time: Interval, until now: Instant, on request: Request) {
+        defer { self.isServingFollower = false }
+        if !self.isServingFollower { request.worked(for: time, until: now) }
+    }
+}
+
+extension Connection {
+    /// The broker's state for the connection; nil until it is authenticated. Only on the loop.
+    package var served: ServedConnection? {
+        // Only `RequestDispatcher` sets the state. A checked cast would cost as much as decoding a small request.
+        self.userState.map { unsafeDowncast($0, to: ServedConnection.self) }
+    }
+}
