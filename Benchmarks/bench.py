@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Compares a cluster of Apus with one of Apache Kafka in one run, and prints a table.
 
-usage: bench.py [--apus PROGRAM] [--kafka FOLDER | --no-kafka] [--quick] [--only NAME[,NAME]] [--alone NAME[,NAME]]
+usage: bench.py [--apus PROGRAM] [--no-kafka] [--short | --quick] [--only NAME[,NAME]] [--alone NAME[,NAME]]
                 [--output FILE]
+
+KAFKA_HOME is the installation of Kafka.
 """
 
 import argparse
@@ -15,64 +17,54 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 from pathlib import Path
 
 import confluent_kafka
 
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
-from harness import security, traffic, transactions  # noqa: E402
+from harness import page, security, traffic, transactions  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
+from harness.plan import Plan  # noqa: E402
 
 ROOT = Path(__file__).resolve().parent.parent
+KAFKA = ROOT / "scripts/kafka/bin/kafka"
 
-#: The basic measurements. Without `--only`, these and those of `SCALE` run.
-USUAL = ["start", "idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency", "neighbour", "failover",
-         "cold-read", "changes"]
 #: Those with many partitions or many clients: `--only scale`.
 SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "gzip"]
 #: What `--only` accepts instead of several names.
 GROUPS = {"scale": SCALE, "transactions": sorted(transactions.NAMES), "security": ["security"],
           "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS)}
-#: Measurements that take Kafka half an hour. It has its figures in `figures.py`, or none.
+#: Measurements that take Kafka half an hour.
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", "changes"]
-
-
-class Plan:
-    """The size of each load. `quick` has small loads to test the harness."""
-
-    def __init__(self, quick):
-        self.is_quick = quick
-        self.starts = {"apus": 3, "kafka": 1}
-        self.warm_up = {"apus": 1 if quick else 4, "kafka": 1 if quick else 4}
-        self.volume, self.slices = (0.5, 2) if quick else (2.0, 5)
-        # On a shared machine, a single run of two or three seconds is not reliable.
-        self.reads = 1 if quick else 3
-        self.idle_seconds = 5 if quick else 15
-        self.latency_seconds = 5 if quick else 15
-        self.neighbour_seconds = 20 if quick else 60
-        self.kills = {"apus": 4 if quick else 20, "kafka": 0 if quick else 2}
-        # GB in responses of 1 MiB, and the number of handshakes and of logins.
-        self.encrypted, self.handshakes = (1, 500) if quick else (8, 5000)
-        self.observe = {"apus": 1.5, "kafka": 15}
-        self.transactions = transactions.Plan(quick)
-        self.partitions = {"partitions": 1000 if quick else 10_000, "more-partitions": 3000 if quick else 50_000}
-        self.partition_seconds = 10 if quick else 30
-        self.partition_kills = {"apus": 1 if quick else 3, "kafka": 1}
-        self.small_producers, self.idle_consumers = (30, 1000) if quick else (300, 10_000)
-        self.client_seconds = 5 if quick else 30
-        self.compressed = 0.2 if quick else 2.0
+#: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
+#: while after so many files were deleted.
+STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},
+         {"security"}, {"failover"}, {"commit", "transaction-cpu", "read-committed"}, {"transaction-pause"},
+         {"transaction-load"}, {"small-producers", "idle-consumers", "gzip"},
+         *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", "changes", *SLOW])]
 
 
 def say(text):
     print(f"[{datetime.datetime.now():%H:%M:%S}] {text}", file=sys.stderr, flush=True)
 
 
-def measure(kind, make, plan, wanted):
-    """All results for one cluster by name."""
+def measure_all(kind, make, plan, wanted, failures):
+    """All results for one cluster by name. A step that fails is added to `failures`, and the others still run."""
     found = {}
+    for step in STEPS:
+        try:
+            measure(kind, make, plan, wanted & step, found)
+        except Exception:
+            traceback.print_exc()
+            failures.append(f"{kind}: {', '.join(sorted(wanted & step))}")
+    return found
+
+
+def measure(kind, make, plan, wanted, found):
     if "start" in wanted:
         times = []
         for _ in range(plan.starts[kind]):
@@ -118,7 +110,7 @@ def measure(kind, make, plan, wanted):
             found["acknowledged"] = acknowledged
             say(f"{kind}: of {acknowledged} acknowledged: lost, duplicated, reordered, failed {violations}")
     if wanted & transactions.NAMES:
-        transactions.measure(kind, make, plan.transactions, wanted, found, lambda text: say(f"{kind}: {text}"))
+        transactions.measure(kind, make, plan, wanted, found, lambda text: say(f"{kind}: {text}"))
     if wanted & {"small-producers", "idle-consumers", "gzip"}:
         with make() as cluster:
             cluster.format()
@@ -126,9 +118,8 @@ def measure(kind, make, plan, wanted):
             measure_clients(kind, cluster, plan, wanted, found)
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS).items():
         if name in wanted:
-            found |= run(make, kind, plan.is_quick, say)
-    # Last, because the system is busy for a while after so many files were deleted.
-    for name in sorted(wanted & set(SLOW), reverse=True):
+            found |= run(make, kind, plan, say)
+    for name in wanted & set(SLOW):
         with make() as cluster:
             cluster.format()
             cluster.start()
@@ -136,14 +127,15 @@ def measure(kind, make, plan, wanted):
                 cluster, plan.partitions[name], plan.partition_seconds, plan.latency_seconds, plan.partition_kills[kind],
                 plan.observe[kind] * 2, lambda text: say(f"{kind}: {text}"))
             found.update({f"{name}-{key}": value for key, value in each.items()})
-    return found
 
 
 def measure_clients(kind, cluster, plan, wanted, found):
     if "small-producers" in wanted:
-        busy = connections.small_producers(cluster, plan.small_producers, plan.client_seconds)
+        busy, rate = connections.small_producers(
+            cluster, plan.small_producers, plan.client_warm_up[kind], plan.client_seconds)
         found["small-producers"] = busy
-        say(f"{kind}: {plan.small_producers} small producers: {busy:.1f} % of a core")
+        found["small-producers-behind"] = max(0, 1 - rate / (plan.small_producers * 10)) * 100
+        say(f"{kind}: {plan.small_producers} small producers: {busy:.0f} us for each of {rate:.0f} records a second")
     if "gzip" in wanted:
         found["gzip"], ratio = connections.compressed_batches(cluster, plan.compressed)
         say(f"{kind}: gzip batches: {found['gzip']:.2f} CPU s/GB, compressed to {ratio * 100:.0f} %")
@@ -172,8 +164,8 @@ def measure_running(kind, cluster, plan, wanted, found):
 def measure_volume(kind, cluster, plan, found):
     traffic.create_topic(cluster, "warm-up", 6)
     begin = time.monotonic()
-    traffic.produce_volume(cluster, "warm-up", plan.warm_up[kind], 6)
-    say(f"{kind}: warm-up at {plan.warm_up[kind] * 1000 / (time.monotonic() - begin):.0f} MB/s")
+    traffic.produce_volume(cluster, "warm-up", plan.warm_up, 6)
+    say(f"{kind}: warm-up at {plan.warm_up * 1000 / (time.monotonic() - begin):.0f} MB/s")
     traffic.consume_volume(cluster, "warm-up", 1, 6)
     client = traffic.admin(cluster)
     client.delete_topics(["warm-up"])["warm-up"].result()
@@ -215,45 +207,73 @@ def processor():
     return platform.processor()
 
 
+def kafka_version(parser):
+    """The version of the Kafka in KAFKA_HOME; None if that is not set."""
+    home = os.environ.get("KAFKA_HOME")
+    if not home:
+        return None
+    for jar in Path(home).glob("libs/kafka-tools-[0-9]*.jar"):
+        return jar.stem.removeprefix("kafka-tools-")
+    parser.error(f"KAFKA_HOME is {home}, which has no libs/kafka-tools-*.jar; correct it or use --no-kafka")
+
+
+def command(parser, options):
+    """The command line that repeats the run, without the paths of this machine."""
+    words = ["Benchmarks/bench.py", *([f"--{options.size}"] if options.size != "full" else [])]
+    words += ["--no-kafka"] if options.no_kafka else []
+    for name in ("only", "alone"):
+        if getattr(options, name) != parser.get_default(name):
+            words += [f"--{name}", getattr(options, name) or "''"]
+    return " ".join(words)
+
+
 def main():
+    everything = set().union(*STEPS)
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--apus", default=ROOT / ".build/release/apus", help="the program to measure")
-    parser.add_argument("--kafka", default=ROOT.parent / "shared/kafka", help="a folder with bin/kafka")
-    parser.add_argument("--no-kafka", action="store_true")
-    parser.add_argument("--quick", action="store_true", help="use small loads to test the harness")
-    parser.add_argument("--only", default=",".join(USUAL + SCALE), help=f"measurements, or groups of them: {', '.join(GROUPS)}")
+    parser.add_argument("--no-kafka", action="store_true", help="measure only Apus, even if KAFKA_HOME is set")
+    sizes = parser.add_mutually_exclusive_group()
+    sizes.add_argument("--short", dest="size", action="store_const", const="short", help="use less data and time")
+    sizes.add_argument("--quick", dest="size", action="store_const", const="quick", help="use small loads to test the harness")
+    parser.set_defaults(size="full")
+    parser.add_argument(
+        "--only", default=",".join(sorted(everything)), help=f"measurements, or groups of them: {', '.join(GROUPS)}")
     parser.add_argument("--alone", default=",".join(ALONE), help="measurements that are not repeated with Kafka")
-    parser.add_argument("--output", help="also write the table to this file")
+    parser.add_argument("--output", help="also write the results and their method, without the targets, to this file")
     options = parser.parse_args()
-    plan, wanted = Plan(options.quick), {name for word in options.only.split(",") for name in GROUPS.get(word, [word])}
-    if unknown := wanted.difference(USUAL, *GROUPS.values()):
+    plan = Plan(options.size)
+    wanted, alone = ({name for word in words.split(",") if word for name in GROUPS.get(word, [word])}
+                     for words in (options.only, options.alone))
+    if unknown := (wanted | alone) - everything:
         parser.error(f"unknown measurements: {', '.join(sorted(unknown))}")
+    if options.output and not Path(options.output).parent.is_dir():
+        parser.error(f"the directory of {options.output} does not exist")
     if wanted & transactions.NAMES and not transactions.PROGRAM.exists():
         sys.exit(f"{transactions.PROGRAM} does not exist; `make bench` builds it")
-    folder = Path(tempfile.mkdtemp(prefix="apus-bench-"))
+    apus = Path(options.apus).resolve()
+    if not apus.exists():
+        sys.exit(f"{apus} does not exist; run 'make release' first")
+    release = None if options.no_kafka else kafka_version(parser)
+    if not release and not options.no_kafka:
+        say("KAFKA_HOME is not set, so only Apus is measured")
+    java = {"KAFKA_HEAP_OPTS": os.environ.get("KAFKA_HEAP_OPTS", "-Xmx512m"), "KAFKA_LOG_LEVEL": "WARN"}
+    folder, kafka, failures = Path(tempfile.mkdtemp(prefix="apus-bench-")), {}, []
     try:
-        apus = Path(options.apus).resolve()
-        if not apus.exists():
-            sys.exit(f"{apus} does not exist; run 'make release' first")
-        ours = measure("apus", lambda **options: Cluster("apus", [apus], folder / "apus", **options), plan, wanted)
-        kafka, program = {}, Path(options.kafka) / "bin/kafka"
-        beside = wanted - set(options.alone.split(","))
-        if not options.no_kafka and program.exists() and beside:
-            heap = {"KAFKA_HEAP_OPTS": os.environ.get("KAFKA_HEAP_OPTS", "-Xmx512m"), "KAFKA_LOG_LEVEL": "WARN"}
-            kafka = measure("kafka", lambda **options: Cluster(
-                "kafka", [program.resolve()], folder / "kafka", heap, **options), plan, beside)
-        load = os.getloadavg()
-        header = [
-            f"{datetime.datetime.now():%Y-%m-%d}, {os.cpu_count()} x {processor()}, Linux {platform.release()}, "
-            f"load {load[0]:.1f}", f"{version(apus, '--version')}; clients: librdkafka {confluent_kafka.libversion()[0]}"]
-        if not kafka:
-            header.append("The real Kafka is not here: the bars beside it are not judged.")
-        text = "\n".join(header) + "\n\n" + figures.table(ours, kafka)
-        print(text)
-        if options.output:
-            Path(options.output).write_text("# The last measured table\n\n" + text + "\n")
+        ours = measure_all("apus", lambda **options: Cluster("apus", [apus], folder / "apus", **options), plan, wanted, failures)
+        if release:
+            kafka = measure_all("kafka", lambda **options: Cluster(
+                "kafka", [KAFKA], folder / "kafka", java, **options), plan, wanted - alone, failures)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
+    setting = f"{os.cpu_count()} cores ({processor()}, Linux {platform.release().split('-')[0]}) with {version(apus, '--version')}"
+    if kafka:
+        setting += f", Apache Kafka {release} (`{java['KAFKA_HEAP_OPTS']}`)"
+    setting += f" and librdkafka {confluent_kafka.libversion()[0]}"
+    print(f"{setting}\n\n{figures.table(plan, ours, kafka, with_targets=True)}")
+    if options.output:
+        Path(options.output).write_text(page.text(command(parser, options), setting, plan, ours, kafka))
+    if failures:
+        sys.exit(f"These measurements failed, so their figures are missing: {'; '.join(failures)}")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from . import wire
 from .cluster import PLAIN, Cluster
+from .plan import Plan
 from .swarm import commit_body, commit_error
 from .wire import text
 
@@ -234,9 +235,9 @@ def peak_megabytes(cluster: Cluster) -> float:
 NODES = [["acls"], ["quotas"], ["groups"], ["users"], ["tokens"], ["producers"], ["topics", "configs"]]
 
 
-def changes(make: Callable[[], Cluster], kind: str, quick: bool, say: Callable[[str], None]) -> dict[str, float]:
+def changes(make: Callable[[], Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
     """For each kind, the CPU of all entries divided by that of the first tenth; and the highest memory of any node."""
-    count = 1000 if quick else 30_000
+    count = plan.changes
     found = {"changes-memory": 0.0}
     for names in NODES:
         cluster = make()

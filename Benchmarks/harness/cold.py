@@ -2,6 +2,7 @@
 
 import multiprocessing
 import os
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -9,6 +10,7 @@ from . import traffic
 from .cluster import Cluster
 from .compaction import percentile
 from .groups import started
+from .plan import Plan
 
 TOPIC = "cold"
 PARTITIONS = 6
@@ -28,31 +30,66 @@ def gigabytes_from_disk(cluster: Cluster) -> float:
     return sum(int(each.split("read_bytes:")[1].split()[0]) for each in counters) / 1e9
 
 
-def cold_read(make: Callable[..., Cluster], kind: str, quick: bool, say: Callable[[str], None]) -> dict[str, float]:
-    """The p99 of a producer of 1 MB/s while another process reads a topic from the disk, divided by the p99 before."""
-    gigabytes, seconds = (0.1, 2) if quick else (4.0, 15)
+def evicted(cluster: Cluster, seconds: float) -> float:
+    """Removes the topic from the page cache. Returns the p99 of a producer of 1 MB/s in the seconds after that."""
+    evict(cluster)
+    return percentile(traffic.latencies(cluster, "latency", PARTITIONS, seconds, rate=1000, warm_up=3))
+
+
+def read_files(paths: list[Path], seconds: float) -> None:
+    """Reads the files at an even rate that takes so many seconds for all of them."""
+    total, done = sum(path.stat().st_size for path in paths), 0
+    room, begin = bytearray(1 << 20), time.monotonic()
+    for path in paths:
+        with path.open("rb", buffering=0) as file:
+            while count := file.readinto(room):
+                done += count
+                time.sleep(max(0, begin + seconds * done / total - time.monotonic()))
+
+
+def beside(cluster: Cluster, read: Callable[..., object], *arguments: object) -> float:
+    """The p99 of a producer of 1 MB/s while another process runs `read`."""
+    # A forked process would inherit the locks of librdkafka's threads.
+    reader = multiprocessing.get_context("spawn").Process(target=read, args=arguments)
+    reader.start()
+    taken: list[float] = []
+    while reader.is_alive():
+        taken += traffic.latencies(cluster, "latency", PARTITIONS, 1, rate=1000, warm_up=0.2)
+    if reader.exitcode:
+        raise RuntimeError(f"{cluster.name}: the reader failed")
+    return percentile(sorted(taken))
+
+
+def cold_read(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
+    """The p99 of a producer while a consumer reads a topic from the disk, divided by the p99 before.
+
+    Two controls show the share of the machine: the consumer without the disk, and the disk without the consumer."""
     with started(make) as cluster:
         traffic.create_topic(cluster, "latency", PARTITIONS)
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
-        traffic.produce_volume(cluster, TOPIC, gigabytes, PARTITIONS)
-        evict(cluster)
-        calm = percentile(traffic.latencies(cluster, "latency", PARTITIONS, seconds, rate=1000, warm_up=3))
-        before = gigabytes_from_disk(cluster)
-        # The reader needs only the addresses. A forked process would inherit the locks of librdkafka's threads.
+        traffic.produce_volume(cluster, TOPIC, plan.cold, PARTITIONS)
+        calm = evicted(cluster, plan.latency_seconds)
+        # The consumer needs only the addresses.
         addresses = Cluster(cluster.name, [], cluster.directory)
         addresses.ports = cluster.ports
-        reader = multiprocessing.get_context("spawn").Process(
-            target=traffic.consume_volume, args=(addresses, TOPIC, gigabytes, PARTITIONS))
-        reader.start()
-        taken: list[float] = []
-        while reader.is_alive():
-            taken += traffic.latencies(cluster, "latency", PARTITIONS, 1, rate=1000, warm_up=0.2)
-        read = gigabytes_from_disk(cluster) - before
-    if reader.exitcode or read < gigabytes / 2:
-        raise RuntimeError(f"{kind}: the consumer failed, or only {read:.2f} GB came from a disk; see TMPDIR")
-    busy = percentile(sorted(taken))
-    say(f"{kind}: p99 {calm:.1f} ms before, {busy:.1f} ms while {read:.1f} GB are read from the disk")
-    return {"cold-read": busy / calm}
+        before, begin = gigabytes_from_disk(cluster), time.monotonic()
+        cold = beside(cluster, traffic.consume_volume, addresses, TOPIC, plan.cold, PARTITIONS)
+        read, seconds = gigabytes_from_disk(cluster) - before, time.monotonic() - begin
+        if read < plan.cold / 2:
+            raise RuntimeError(f"{kind}: only {read:.2f} GB came from a disk; set TMPDIR to a directory on one")
+        cached = beside(cluster, traffic.consume_volume, addresses, TOPIC, plan.cold, PARTITIONS)
+        again = gigabytes_from_disk(cluster) - before - read
+        # The same wait, in which the host of a virtual machine may take the freed memory back.
+        calm_again = evicted(cluster, plan.latency_seconds)
+        plain = beside(cluster, read_files, sorted(cluster.directory.glob(f"0/data/{TOPIC}-*/*.log")), seconds)
+    say(f"{kind}: p99 {calm:.1f} ms before, {cold:.1f} ms while {read:.1f} GB are read from the disk, {cached:.1f} ms while "
+        f"they are read again ({again:.1f} GB from the disk), {calm_again:.1f} ms before and {plain:.1f} ms while "
+        "another program reads the files")
+    found = {"cold-read": cold / calm, "plain-read": plain / calm_again}
+    # With little memory, the second read is not a control.
+    if again < plan.cold / 20:
+        found["cached-read"] = cached / calm
+    return found
 
 
 MEASUREMENTS = {"cold-read": cold_read}

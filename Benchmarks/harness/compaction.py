@@ -69,10 +69,10 @@ def percentile(times):
     return times[int(len(times) * 0.99)]
 
 
-def compaction(make, kind, quick, say):
+def compaction(make, kind, plan, say):
     """Compacts a partition on its three replicas at the same time, while producers write 1 MB/s to another topic."""
-    gigabytes, keys = (0.2, 250_000) if quick else (4, 5_000_000)
-    seconds = 5 if quick else 15
+    gigabytes, keys = plan.compacted, plan.keys
+    seconds = plan.latency_seconds
     with started(make, "log.cleaner.backoff.ms=1000\n") as cluster:
         traffic.create_topic(cluster, "latency", 6)
         # The active segment, which is not compacted, is a small part of the log.

@@ -56,32 +56,42 @@ def first_response(address):
     return time.monotonic() - begin
 
 
-def small_producers(cluster, count, seconds, interval=0.1):
-    """The CPU of the cluster in % of a core while so many producers write one record at each interval, acks=all."""
+def small_producers(cluster, count, warm_up, seconds, interval=0.1):
+    """The CPU of the cluster in microseconds for each acknowledged record, and the records acknowledged each second,
+    while so many producers write one record at each interval, acks=all."""
     traffic.create_topic(cluster, "small", PARTITIONS)
     leaders = wire.leaders(cluster, "small")
     batch = wire.record_batch([bytes(100)])
     requests = [wire.produce("small", index, batch) for index in range(PARTITIONS)]
     with wire.Connections(spread(leaders, count)) as connections:
-        warm_up, sent, answered = 10, 0, 0
-        begin = time.monotonic()
-        before = started = None
-        while (elapsed := time.monotonic() - begin) < warm_up + seconds:
-            if before is None and elapsed > warm_up:
-                before, started, answered = cluster.cpu_seconds(), time.monotonic(), 0
-            while sent < elapsed / interval * count:
-                connection = connections.all[sent % count]
-                connection.send(requests[connection.index % PARTITIONS])
-                sent += 1
-            for connection, response in connections.responses(interval / count):
-                error = wire.produce_error(response, "small")
-                if error:
-                    raise RuntimeError(f"{cluster.name}: a produce request failed with error {error}")
-                answered += 1
-        busy, taken = cluster.cpu_seconds() - before, time.monotonic() - started
-        if answered < 0.98 * taken / interval * count:
-            raise RuntimeError(f"{cluster.name}: only {answered / taken:.0f} records were acknowledged each second")
-        return busy / taken * 100
+        def acknowledged(timeout):
+            errors = [wire.produce_error(response, "small") for _, response in connections.responses(timeout)]
+            if any(errors):
+                raise RuntimeError(f"{cluster.name}: a produce request failed with error {max(errors, key=abs)}")
+            return len(errors)
+
+        def run(duration):
+            begin, sent, answered = time.monotonic(), 0, 0
+            while (elapsed := time.monotonic() - begin) < duration:
+                while sent < elapsed / interval * count:
+                    connection = connections.all[sent % count]
+                    connection.send(requests[connection.index % PARTITIONS])
+                    sent += 1
+                answered += acknowledged(interval / count)
+            return sent, answered
+
+        sent, answered = run(warm_up)
+        # Requests that are left from the warm-up would be handled in larger groups, which costs less for each.
+        end = time.monotonic() + 120
+        while answered < sent:
+            answered += acknowledged(1)
+            if time.monotonic() > end:
+                raise RuntimeError(f"{cluster.name}: {sent - answered} records of the warm-up are not acknowledged")
+        before = cluster.cpu_seconds()
+        _, answered = run(seconds)
+        if not answered:
+            raise RuntimeError(f"{cluster.name}: no record was acknowledged")
+        return (cluster.cpu_seconds() - before) / answered * 1e6, answered / seconds
 
 
 def compressed_batches(cluster, gigabytes):

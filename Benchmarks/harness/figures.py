@@ -6,6 +6,7 @@ from dataclasses import dataclass
 @dataclass
 class Figure:
     key: str
+    #: May name the loads of the plan, as `{p.cold}`.
     name: str
     unit: str
     digits: int
@@ -15,8 +16,6 @@ class Figure:
     share: float | None = None
     #: Whether a result equal to the target meets it.
     inclusive: bool = True
-    #: Kafka's figure of an earlier run on this kind of machine, for measurements that are not repeated with Kafka.
-    earlier: float | None = None
 
     def bar(self):
         sign = "<=" if self.inclusive else "<"
@@ -31,8 +30,8 @@ class Figure:
 
 
 FIGURES = [
-    Figure("pause-median", "kill -9 of a node: longest pause of any producer, median", "ms", 0, 400, inclusive=False),
-    Figure("pause-max", "the same, longest of all kills", "ms", 0, 1000, inclusive=False),
+    Figure("pause-median", "kill -9 of a node: longest pause of any producer, median of all kills", "ms", 0, 400, inclusive=False),
+    Figure("pause-max", "the same, longest of {p.kills[apus]} kills (Kafka: {p.kills[kafka]})", "ms", 0, 1000, inclusive=False),
     Figure("violations", "acknowledged and lost, duplicated or reordered", "", 0, 0),
     Figure("produce-cpu", "produce, RF 3, acks=all: CPU of all brokers", "s/GB", 2, 2.5, 0.4),
     Figure("fetch-cpu", "fetch: CPU of all brokers", "s/GB", 2, 0.33, 0.8),
@@ -40,13 +39,15 @@ FIGURES = [
     Figure("neighbour", "p99 at 1 MB/s beside a producer at full speed", "ms", 0, 5000, 1, inclusive=False),
     Figure("neighbour-shrinks", "the same: checks that found a fenced broker or a shrunk ISR", "", 0, 0),
     Figure("neighbour-time", "the same: the time that the producer at full speed needs", "s/GB", 1, None, 1 / 1.5),
-    Figure("cold-read", "produce p99 while 4 GB are read from the disk, compared with the time before", "x", 2, 1.5),
-    Figure("changes-acls", "create 30,000 ACLs: CPU compared with 3,000", "x", 1, 15),
+    Figure("cold-read", "produce p99 while {p.cold} GB are read from the disk, compared with the time before", "x", 2, 1.5),
+    Figure("cached-read", "control: the same while they are read from the page cache", "x", 2, None),
+    Figure("plain-read", "control: the same while another program reads the files from the disk", "x", 2, None),
+    Figure("changes-acls", "create {p.changes:,} ACLs: CPU compared with the first tenth", "x", 1, 15),
     *(Figure(f"changes-{kind}", f"the same for {kind}", "x", 1, 15)
       for kind in ("quotas", "groups", "users", "tokens", "producers", "topics", "configs")),
     Figure("changes-memory", "the same: highest resident memory of the node", "MB", 0, 300, inclusive=False),
     Figure("idle-memory", "resident memory of a node, idle", "MB", 0, 40),
-    Figure("loaded-memory", "resident memory of a node, after 6 GB", "MB", 0, 120),
+    Figure("loaded-memory", "resident memory of a node, after {p.warm_up} + {p.volume} GB", "MB", 0, 120),
     Figure("start", "start to the first acknowledged record", "s", 2, 0.6, inclusive=False),
     Figure("idle-cpu", "CPU of the idle cluster", "% of a core", 2, 1, inclusive=False),
     Figure("secured-produce", "produce with TLS and SASL everywhere, RF 3, acks=all: CPU of all brokers", "s/GB", 2, None, 0.4),
@@ -64,49 +65,51 @@ FIGURES = [
     Figure("transaction-cpu", "100 producers with small transactions: CPU of all brokers", "ms/transaction", 3, None, 1 / 3),
     Figure("transaction-pause", "kill -9 of a node: longest pause of a transactional producer", "ms", 0, 500),
     Figure("read-committed", "read_committed: CPU per GB relative to read_uncommitted", "", 2, 1.05),
-    Figure("transaction-load", "loading 1,000,000 transactional ids", "s", 2, 3),
-    Figure("partitions-create", "30,000 replicas: create them all", "s", 1, 12, earlier=67),
-    Figure("partitions-memory", "resident memory of a node", "MB", 0, 80, earlier=749),
-    Figure("partitions-idle-cpu", "CPU of the idle cluster", "% of a core", 2, 2, earlier=69),
-    Figure("partitions-latency", "produce p99, acks=all, 2 MB/s to 6 other partitions", "ms", 1, 8, earlier=1360),
-    Figure("partitions-pause", "kill -9 of a node: longest pause there", "ms", 0, 400, earlier=20_000),
-    Figure("partitions-restart", "restart of the node until all replicas are in sync", "s", 1, 4, earlier=59),
-    Figure("more-partitions-create", "150,000 replicas: create them all", "s", 1, 120),
-    Figure("more-partitions-memory", "resident memory of a node", "MB", 0, 400),
-    Figure("more-partitions-idle-cpu", "CPU of the idle cluster", "% of a core", 2, 5),
-    Figure("more-partitions-latency", "produce p99, acks=all, 2 MB/s to 6 other partitions", "ms", 1, 15),
-    Figure("more-partitions-pause", "kill -9 of a node: longest pause there", "ms", 0, 2000),
-    Figure("more-partitions-restart", "restart of the node until all replicas are in sync", "s", 1, 30),
-    Figure("small-producers", "300 clients, a record each every 100 ms: CPU", "% of a core", 1, 100, 0.3),
-    Figure("idle-consumers", "10,000 consumers that wait for records: CPU", "% of a core", 1, 5),
+    Figure("transaction-load", "loading {p.transactional_ids:,} transactional ids", "s", 2, 3),
+    Figure("partitions-create", "{p.replicas[partitions]:,} replicas: create them all", "s", 1, 12),
+    Figure("partitions-memory", "the same: resident memory of a node", "MB", 0, 80),
+    Figure("partitions-idle-cpu", "the same: CPU of the idle cluster", "% of a core", 2, 2),
+    Figure("partitions-latency", "the same: produce p99, acks=all, 2 MB/s to 6 other partitions", "ms", 1, 8),
+    Figure("partitions-pause", "the same: longest pause there after kill -9 of a node", "ms", 0, 400),
+    Figure("partitions-restart", "the same: restart of the node until all replicas are in sync", "s", 1, 4),
+    Figure("more-partitions-create", "{p.replicas[more-partitions]:,} replicas: create them all", "s", 1, 120),
+    Figure("more-partitions-memory", "the same: resident memory of a node", "MB", 0, 400),
+    Figure("more-partitions-idle-cpu", "the same: CPU of the idle cluster", "% of a core", 2, 5),
+    Figure("more-partitions-latency", "the same: produce p99, acks=all, 2 MB/s to 6 other partitions", "ms", 1, 15),
+    Figure("more-partitions-pause", "the same: longest pause there after kill -9 of a node", "ms", 0, 2000),
+    Figure("more-partitions-restart", "the same: restart of the node until all replicas are in sync", "s", 1, 30),
+    Figure("small-producers", "{p.small_producers} clients, a record each every 100 ms: CPU for a record", "us", 0, 333, 0.3),
+    Figure("small-producers-behind", "the same: records that the cluster fell behind", "%", 1, 2),
+    Figure("idle-consumers", "{p.idle_consumers:,} consumers that wait for records: CPU", "% of a core", 1, 5),
     Figure("first-response", "the first response to a new client beside them", "ms", 1, 50),
     Figure("gzip", "produce gzip batches: CPU for the records before compression", "s/GB", 2, 10, 0.4),
     Figure("commit-cpu", "offset commits of 100 groups: CPU of all brokers for a commit", "us", 1, None, 0.25),
-    Figure("groups-idle", "1,000 idle groups of 10 members: CPU of all brokers", "% of a core", 1, None),
+    Figure("groups-idle", "{p.idle_groups:,} idle groups of 10 members: CPU of all brokers", "% of a core", 1, None),
     Figure("groups-floor", "the same, a C program that sends constant responses", "% of a core", 1, None),
     Figure("groups-idle-ratio", "the brokers against the C program", "x", 2, 2),
     Figure("group-pause", "kill -9 of a coordinator: longest pause of its group", "ms", 0, 500),
     Figure("group-rebalances", "the same: rebalances", "", 0, 0),
     Figure("join", "100 members join at once: until all have their assignment", "s", 2, 1),
-    Figure("offsets-load", "a new coordinator loads 1,000,000 offsets", "s", 2, 2),
-    Figure("compaction-cpu", "compaction of 4 GB with 5,000,000 keys: CPU of a node's cleaner threads", "s", 1, None, 1 / 3),
+    Figure("offsets-load", "a new coordinator loads 100 offsets of each of {p.loaded_groups:,} groups", "s", 2, 2),
+    Figure("compaction-cpu", "compaction of {p.compacted} GB with {p.keys:,} keys: CPU of a node's cleaner threads",
+           "s", 1, None, 1 / 3),
     Figure("compaction-memory", "the same: additional memory of a node", "MB", 0, 135),
     Figure("compaction-latency", "the same: produce p99, compared with the time before", "x", 2, 1.5),
 ]
 
 
-def table(ours, kafka):
-    lines = ["| Figure | ours | Kafka | ratio | bar | met |", "|---|---|---|---|---|---|"]
+def table(plan, ours, kafka, with_targets):
+    rows = [["Figure", "Apus", "Kafka", "Ratio", "Target", "Met"]]
     for figure in FIGURES:
-        mine, theirs = ours.get(figure.key), kafka.get(figure.key, figure.earlier)
+        mine, theirs = ours.get(figure.key), kafka.get(figure.key)
         if mine is None:
             continue
         shown = f"{mine:.{figure.digits}f} {figure.unit}".rstrip()
         other = "-" if theirs is None else f"{theirs:.{figure.digits}f} {figure.unit}".rstrip()
-        if theirs is not None and figure.key not in kafka:
-            other += " (earlier)"
-        ratio = f"{mine / theirs:.2f}" if theirs else "-"
+        ratio = "-" if not theirs else "< 0.01" if 0 < mine / theirs < 0.01 else f"{mine / theirs:.2f}"
         is_judged = figure.most is not None or None not in (theirs, figure.share)
         met = "-" if not is_judged else "yes" if figure.is_met(mine, theirs) else "NO"
-        lines.append(f"| {figure.name} | {shown} | {other} | {ratio} | {figure.bar()} | {met} |")
-    return "\n".join(lines)
+        rows.append([figure.name.format(p=plan), shown, other, ratio, figure.bar(), met])
+    columns = 6 if with_targets else 4
+    lines = [f"| {' | '.join(row[:columns])} |" for row in rows]
+    return "\n".join([lines[0], "|---" * columns + "|", *lines[1:]])

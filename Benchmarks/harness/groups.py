@@ -20,9 +20,9 @@ def started(make, extra=""):
     return cluster
 
 
-def commits(make, kind, quick, say):
+def commits(make, kind, plan, say):
     """Each of 100 clients commits one offset for its own group, again and again."""
-    clients, warm_up, count = 100, (20, 200)[not quick], (50, 2000)[not quick]
+    clients, warm_up, count = 100, plan.commit_warm_up, plan.commits
     with started(make) as cluster:
         traffic.create_topic(cluster, "commits", 1)
         swarm = Swarm()
@@ -47,9 +47,9 @@ def commits(make, kind, quick, say):
     return {"commit-cpu": cost}
 
 
-def idle_groups(make, kind, quick, say):
+def idle_groups(make, kind, plan, say):
     """1,000 groups of 10 members that only send heartbeats, every 3 seconds, each on its own connection."""
-    groups, seconds = (50, 1000)[not quick], (6, 30)[not quick]
+    groups, seconds = plan.idle_groups, plan.group_seconds
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     with started(make) as cluster:
@@ -88,11 +88,11 @@ def idle_share(swarm, servers, seconds):
     return share
 
 
-def join(make, kind, quick, say):
+def join(make, kind, plan, say):
     """100 members join a new group. Measured from the end of the join phase to the last assignment."""
     times = []
     with started(make) as cluster:
-        for attempt in range((1, 5)[not quick]):
+        for attempt in range(plan.joins):
             swarm = Swarm()
             port = swarm.await_coordinator(cluster.ports, f"join-{attempt}")
             members = [Member(swarm, port, f"join-{attempt}") for _ in range(100)]
@@ -105,10 +105,10 @@ def join(make, kind, quick, say):
     return {"join": max(times)}
 
 
-def offsets_load(make, kind, quick, say):
+def offsets_load(make, kind, plan, say):
     """The coordinator of 10,000 groups with 100 offsets each is killed. Measured from the moment when another broker leads
     its partition to the first response with an offset."""
-    groups = (200, 10_000)[not quick]
+    groups = plan.loaded_groups
     with started(make, "offsets.topic.num.partitions=1\n") as cluster:
         traffic.create_topic(cluster, "loaded", 100)
         swarm = Swarm()
@@ -161,9 +161,9 @@ class ReadingMember(threading.Thread):
         self.consumer.close()
 
 
-def coordinator(make, kind, quick, say):
+def coordinator(make, kind, plan, say):
     """The coordinator of a group with three members is killed while they read what three producers write."""
-    kills, observe = ((1, 4), (1, 2))[kind == "kafka"][not quick], {"apus": 2, "kafka": 20}[kind]
+    kills, observe = plan.coordinator_kills[kind], {"apus": 2, "kafka": 20}[kind]
     with started(make) as cluster:
         traffic.create_topic(cluster, failover.TOPIC, failover.PARTITIONS)
         producer = failover.SteadyProducer(cluster, 0)

@@ -20,36 +20,24 @@ NAMES = {"commit", "transaction-cpu", "transaction-pause", "read-committed", "tr
 PARTITIONS = 5
 
 
-class Plan:
-    """How much of each load."""
-
-    def __init__(self, quick):
-        self.seconds = 5 if quick else 20
-        # Kafka compiles its code while it runs.
-        self.warm_up = {"apus": 5, "kafka": 5 if quick else 40}
-        self.kills = {"apus": 3 if quick else 9, "kafka": 0 if quick else 2}
-        self.observe = {"apus": 2, "kafka": 15}
-        self.gigabytes, self.reads = (0.2, 2) if quick else (1.0, 5)
-        self.ids = 20_000 if quick else 1_000_000
-
-
 def measure(kind, make, plan, wanted, found, say):
     """Adds the wanted figures to `found`."""
     if wanted & {"commit", "transaction-cpu", "read-committed"}:
         with started(make()) as cluster:
             if "commit" in wanted:
-                found["commit-median"], found["commit-p99"], count = commits(cluster, plan.warm_up[kind], plan.seconds)
+                found["commit-median"], found["commit-p99"], count = commits(
+                    cluster, plan.transaction_warm_up[kind], plan.transaction_seconds)
                 say(f"{count} commits over {PARTITIONS} partitions: p50 {found['commit-median']:.2f} ms, "
                     f"p99 {found['commit-p99']:.2f} ms")
             if "transaction-cpu" in wanted:
-                found["transaction-cpu"], rate = cpu(cluster, plan.warm_up[kind], plan.seconds)
+                found["transaction-cpu"], rate = cpu(cluster, plan.transaction_warm_up[kind], plan.transaction_seconds)
                 say(f"{found['transaction-cpu']:.3f} CPU ms per transaction at {rate:.0f} transactions per second")
             if "read-committed" in wanted:
-                found["read-committed"] = read_committed(cluster, plan.gigabytes, plan.reads)
+                found["read-committed"] = read_committed(cluster, plan.committed, plan.committed_reads)
                 say(f"read_committed needs {found['read-committed']:.2f} times the CPU time of read_uncommitted")
-    if "transaction-pause" in wanted and plan.kills[kind]:
+    if "transaction-pause" in wanted and plan.transaction_kills[kind]:
         with started(make()) as cluster:
-            pauses = failover(cluster, plan.kills[kind], plan.observe[kind])
+            pauses = failover(cluster, plan.transaction_kills[kind], plan.transaction_observe[kind])
             found["transaction-pause"] = max(pauses) * 1000
             say("longest pause of a transactional producer for each kill: "
                 + " ".join(f"{pause * 1000:.0f}" for pause in pauses) + " ms")
@@ -59,8 +47,8 @@ def measure(kind, make, plan, wanted, found, say):
         # A million ids do not fit into Kafka's usual heap here.
         cluster.environment["KAFKA_HEAP_OPTS"] = "-Xmx2g"
         with started(cluster):
-            found["transaction-load"] = loading(cluster, plan.ids)
-            say(f"{plan.ids} transactional ids are loaded in {found['transaction-load']:.2f} s")
+            found["transaction-load"] = loading(cluster, plan.transactional_ids)
+            say(f"{plan.transactional_ids} transactional ids are loaded in {found['transaction-load']:.2f} s")
 
 
 def started(cluster):

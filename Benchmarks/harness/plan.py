@@ -1,0 +1,51 @@
+"""The size of each load."""
+
+from typing import TypeVar
+
+Value = TypeVar("Value")
+
+#: `quick` tests the harness. `short` has the clients, partitions and warm-ups of `full`, but less data and time.
+SIZES = ["quick", "short", "full"]
+
+
+class Plan:
+    """The loads of one size. Dictionaries have a value for each kind of cluster."""
+
+    def __init__(self, size: str) -> None:
+        def pick(quick: Value, short: Value, full: Value) -> Value:
+            return (quick, short, full)[SIZES.index(size)]
+
+        self.size = size
+        self.starts = {"apus": 3, "kafka": 1}
+        self.idle_seconds = self.latency_seconds = pick(5, 10, 15)
+        # In GB.
+        self.warm_up, self.volume, self.compressed, self.cold = pick((1, 0.5, 0.2, 0.1), (4, 1.2, 0.5, 2), (4, 2, 2, 4))
+        self.slices = pick(2, 3, 5)
+        # On a shared machine, a single run of two or three seconds is not reliable.
+        self.reads = pick(1, 3, 3)
+        self.neighbour_seconds = pick(20, 20, 60)
+        self.kills = {"apus": pick(4, 6, 20), "kafka": pick(0, 1, 2)}
+        self.observe = {"apus": 1.5, "kafka": 15}
+        # GB in responses of 1 MiB, and the number of handshakes and of logins.
+        self.encrypted, self.handshakes = pick((1, 500), (4, 5000), (8, 5000))
+        self.partitions = {"partitions": pick(1000, 10_000, 10_000), "more-partitions": pick(3000, 50_000, 50_000)}
+        self.replicas = {name: 3 * count for name, count in self.partitions.items()}
+        self.partition_seconds = pick(10, 10, 30)
+        self.partition_kills = {"apus": pick(1, 1, 3), "kafka": 1}
+        self.small_producers, self.idle_consumers = pick(30, 300, 300), pick(1000, 10_000, 10_000)
+        # Kafka compiles its code while it runs.
+        self.client_warm_up = {"apus": 5, "kafka": pick(5, 60, 60)}
+        self.client_seconds = pick(5, 10, 30)
+        self.changes = pick(1000, 30_000, 30_000)
+        self.compacted, self.keys = pick((0.2, 250_000), (1, 1_250_000), (4, 5_000_000))
+        self.commit_warm_up, self.commits = pick((20, 50), (200, 1000), (200, 2000))
+        self.idle_groups, self.group_seconds = pick((50, 6), (1000, 12), (1000, 30))
+        self.joins = pick(1, 3, 5)
+        self.loaded_groups = pick(200, 10_000, 10_000)
+        self.coordinator_kills = {"apus": pick(1, 2, 4), "kafka": pick(1, 1, 2)}
+        self.transaction_seconds = pick(5, 10, 20)
+        self.transaction_warm_up = {"apus": 5, "kafka": pick(5, 40, 40)}
+        self.transaction_kills = {"apus": pick(3, 3, 9), "kafka": pick(0, 1, 2)}
+        self.transaction_observe = {"apus": 2, "kafka": 15}
+        self.committed, self.committed_reads = pick((0.2, 2), (0.5, 4), (1, 5))
+        self.transactional_ids = pick(20_000, 200_000, 1_000_000)
