@@ -109,6 +109,8 @@ def table(plan, ours, kafka, with_targets):
         ratio = "-" if not theirs else "< 0.01" if 0 < mine / theirs < 0.01 else f"{mine / theirs:.2f}"
         is_judged = figure.most is not None or None not in (theirs, figure.share)
         met = "-" if not is_judged else "yes" if figure.is_met(mine, theirs) else "NO"
+        if met == "yes" and figure.share is not None and theirs is None:
+            met = "ratio unknown"
         rows.append([figure.name.format(p=plan), shown, other, ratio, figure.bar(), met])
     columns = 6 if with_targets else 4
     lines = [f"| {' | '.join(row[:columns])} |" for row in rows]
