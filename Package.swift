@@ -272,7 +272,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration", "EventLoop", "FileSystem",
                     "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization", "ClusterMetadata",
                     "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat", "KafkaClient", "Monitoring",
-                    "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
+                    "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly", "Logins",
                 ]),
             program("apus", ["Commands"]),
         ])

@@ -54,7 +54,7 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
 
     package let loop: EventLoop
     package let peer: NodeID
-    let configuration: OutgoingConfiguration
+    package let configuration: OutgoingConfiguration
     let network: Network
     private let clientID: String
     private weak var observer: (any RequestChannelObserver)?

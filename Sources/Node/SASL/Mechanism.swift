@@ -8,8 +8,6 @@ package enum Mechanism: String, Hashable, Sendable, CaseIterable {
     /// Tokens of an identity provider.
     case oauthBearer = "OAUTHBEARER"
 
-    /// The mechanisms with which the commands of Apus can authenticate.
-    package static let ofClients: [Mechanism] = Self.withPassword + [.gssapi]
     /// The mechanisms with user name and password.
     package static let withPassword: [Mechanism] = [.plain, .scramSHA256, .scramSHA512]
 

@@ -29,6 +29,12 @@ final class AnyBrokerChannel: RequestChannelObserver {
     private var expiry: TimerID?
     private var lastReason: CloseReason?
     private var isClosed = false
+    /// Whether a broker has ever answered a request.
+    private var hasResponse = false
+    /// Whether the current connection was opened, which takes only ApiVersions.
+    private var wasOpened = false
+    /// Whether a listener closed the connection at the first request, as one with SASL does without a login.
+    private var suspectsLogin = false
 
     /// The maximum number of requests that wait for a connection.
     private static let waitingMax = 1000
@@ -53,7 +59,9 @@ final class AnyBrokerChannel: RequestChannelObserver {
             let began = channel.loop.now
             channel.send(message, newest: newest, timeout: attemptTimeout) { result in
                 switch result {
-                case .success(let response): completion(.success(response))
+                case .success(let response):
+                    self?.answered()
+                    completion(.success(response))
                 case .failure(.disconnected):
                     guard let self else { return completion(.failure(ClientError(.closed, "the client was closed"))) }
                     let isLate = channel.loop.now - began >= attemptTimeout
@@ -70,6 +78,7 @@ final class AnyBrokerChannel: RequestChannelObserver {
 
     func close() {
         self.isClosed = true
+        self.cluster.notices.resolved(self.servers)
         for timer in [self.retry, self.expiry].compactMap(\.self) { self.cluster.loop.cancel(timer) }
         self.channel?.close()
         self.channel = nil
@@ -89,10 +98,18 @@ final class AnyBrokerChannel: RequestChannelObserver {
         self.scheduleExpiry()
     }
 
+    private var servers: String {
+        self.cluster.configuration.bootstrapServers.map(\.description).joined(separator: ", ")
+    }
+
+    private func answered() {
+        if !self.hasResponse { self.cluster.notices.resolved(self.servers) }
+        self.hasResponse = true
+    }
+
     private var timedOut: ClientError {
-        let servers = self.cluster.configuration.bootstrapServers.map(\.description).joined(separator: ", ")
         let reason = self.lastReason.map { ": \($0)" } ?? ""
-        return ClientError(.timedOut, "no broker of \(servers) responds\(reason)")
+        return ClientError(.timedOut, "no broker of \(self.servers) responds\(reason)")
     }
 
     private func scheduleExpiry() {
@@ -166,7 +183,7 @@ final class AnyBrokerChannel: RequestChannelObserver {
     }
 
     /// All brokers refused this client, so retries would only repeat the logins.
-    private func refuseWaiting(_ reason: CloseReason) {
+    private func refuseWaiting(_ reason: some CustomStringConvertible) {
         self.scheduleRetry(after: Self.refusalPause)
         let waiting = self.waiting
         self.waiting = []
@@ -178,6 +195,24 @@ final class AnyBrokerChannel: RequestChannelObserver {
         self.candidates = []
         self.nextCandidate = 0
         self.round = ConnectionRound()
+        self.wasOpened = true
+        if self.suspectsLogin { self.askForMechanisms(channel) } else { self.sendWaiting() }
+    }
+
+    /// A listener with SASL names its mechanisms when it refuses one. Others answer ILLEGAL_SASL_STATE.
+    private func askForMechanisms(_ channel: RequestChannel) {
+        self.suspectsLogin = false
+        channel.send(SaslHandshakeRequest(), timeout: self.cluster.configuration.requestTimeout) { [weak self] result in
+            switch result {
+            case .success(let response) where response.errorCode == .unsupportedSASLMechanism:
+                self?.refuseWaiting(ConnectionTrouble(requiredLogin: response.mechanisms))
+            case .failure(.disconnected): break
+            default: self?.sendWaiting()
+            }
+        }
+    }
+
+    private func sendWaiting() {
         let waiting = self.waiting
         self.waiting = []
         for job in waiting { self.begin(job) }
@@ -188,12 +223,26 @@ final class AnyBrokerChannel: RequestChannelObserver {
         self.lastReason = reason
         self.channel = nil
         channel.close()
+        let trouble = self.diagnose(reason)
         // There are no candidates if an open connection was lost.
         if !self.candidates.isEmpty {
-            self.round.failed(isRefusal: reason.isRefusal)
-            if self.nextCandidate >= self.candidates.count, self.round.end() { return self.refuseWaiting(reason) }
+            self.round.failed(isRefusal: reason.isRefusal || trouble?.isFinal == true)
+            if self.nextCandidate >= self.candidates.count, self.round.end() {
+                return self.refuseWaiting(trouble?.description ?? reason.description)
+            }
         }
         if !self.waiting.isEmpty { self.scheduleRetry() }
+    }
+
+    /// What is wrong, if the client reports it and no broker has answered yet.
+    private func diagnose(_ reason: CloseReason) -> ConnectionTrouble? {
+        defer { self.wasOpened = false }
+        let configuration = self.cluster.configuration
+        guard configuration.notice != nil, !self.hasResponse else { return nil }
+        self.suspectsLogin = self.wasOpened && configuration.login == nil
+        let trouble = ConnectionTrouble(reason, usesTLS: configuration.tls != nil)
+        self.cluster.notices.failed(self.servers, self.wasOpened ? reason.description : trouble.description)
+        return trouble
     }
 }
 

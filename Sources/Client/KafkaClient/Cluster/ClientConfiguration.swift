@@ -20,6 +20,9 @@ package struct ClientConfiguration: Sendable {
     package var metadataMaxAge = Interval.seconds(300)
     /// The delays before reconnecting.
     package var reconnectBackoff = ReconnectBackoff(initial: .milliseconds(20), maximum: .milliseconds(250))
+    /// Receives the cause and the remedy when connections keep failing, for a person who waits. Called on the loop. With
+    /// it, requests also fail at once if the listener requires TLS or a login that the client lacks.
+    package var notice: (@Sendable (String) -> Void)?
 
     package init(bootstrapServers: [BootstrapServer]) {
         self.bootstrapServers = bootstrapServers
@@ -38,13 +41,17 @@ package struct BootstrapServer: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { "\(self.host):\(self.port)" }
 
-    /// Parses `host:port,host:port`. IPv6 addresses have brackets.
+    /// Parses `host:port,host:port`. IPv6 addresses have brackets. As in Kafka, a listener name before an entry
+    /// (`PLAINTEXT://`) is ignored.
     ///
     /// - Throws: `invalidArgument` if there is no entry or an invalid one.
     package static func list(_ text: String) throws(ClientError) -> [BootstrapServer] {
         var servers: [BootstrapServer] = []
         for entry in text.split(separator: ",") {
-            let trimmed = entry.drop { $0 == " " }
+            var trimmed = entry.drop(while: \.isWhitespace)
+            while trimmed.last?.isWhitespace == true { trimmed.removeLast() }
+            if trimmed.isEmpty { continue }
+            if let scheme = trimmed.firstRange(of: "://") { trimmed = trimmed[scheme.upperBound...] }
             guard let colon = trimmed.lastIndex(of: ":"), let port = UInt16(trimmed[trimmed.index(after: colon)...]),
                 port > 0
             else { throw ClientError(.invalidArgument, "'\(entry)' is not in the format host:port") }

@@ -18,6 +18,7 @@ package final class ClusterClient: @unchecked Sendable {
     package let configuration: ClientConfiguration
     package let loop: EventLoop
     private let network: Network
+    let notices: TroubleNotices
     package internal(set) var metadata = ClientMetadata()
     private var tracked: [String] = []
     private weak var observer: (any ClusterObserver)?
@@ -51,6 +52,7 @@ package final class ClusterClient: @unchecked Sendable {
         self.configuration = configuration
         self.network = runtime.network
         self.loop = runtime.loop
+        self.notices = TroubleNotices(configuration.notice, loop: runtime.loop)
         self.seed = runtime.nextSeed()
     }
 
@@ -126,6 +128,7 @@ package final class ClusterClient: @unchecked Sendable {
             if hasMoved ?? !entry.channel.isOpen {
                 self.channels[node] = nil
                 entry.channel.close()
+                self.notices.resolved(self.name(of: entry.channel))
             }
         }
     }
@@ -216,12 +219,22 @@ package final class ClusterClient: @unchecked Sendable {
 
 extension ClusterClient: RequestChannelObserver {
     package func channelOpened(_ channel: RequestChannel) {
+        self.notices.resolved(self.name(of: channel))
         self.observer?.clusterChanged()
     }
 
     package func channelClosed(_ channel: RequestChannel, reason: CloseReason) {
         guard !self.isClosed else { return }
+        if self.channels[channel.peer]?.channel === channel {
+            self.notices.failed(
+                self.name(of: channel),
+                "\(reason); check that the broker runs, and that this address in its advertised.listeners is right")
+        }
         self.requestRefresh()
         self.observer?.clusterChanged()
+    }
+
+    private func name(of channel: RequestChannel) -> String {
+        "broker \(channel.peer) at \(channel.configuration.host):\(channel.configuration.port)"
     }
 }

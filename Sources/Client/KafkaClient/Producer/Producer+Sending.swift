@@ -88,7 +88,9 @@ extension Producer {
             return .later(due)
         }
         if self.configuration.isIdempotent, partition.identity == nil {
-            guard let id = self.producerID else { return .waiting(wantsLeaders: false) }
+            guard let id = self.producerID else {
+                return self.idDenial.map { .expired(.refused($0)) } ?? .waiting(wantsLeaders: false)
+            }
             partition.identity = ProducerIdentity(id: id, epoch: self.producerEpoch)
         }
         guard let known = self.cluster.metadata.partition(partition.topic, partition.index), known.leader >= 0 else {

@@ -38,6 +38,8 @@ package final class Producer: ClusterObserver, IterationEndHandler, @unchecked S
     var producerID: ProducerID?
     var producerEpoch: ProducerEpoch = 0
     private var isAskingForID = false
+    /// The denial of the last request for a producer id.
+    private(set) var idDenial: ErrorCode?
     private var flushes: [() -> Void] = []
     /// Since when flushes wait only for the sockets, which have not written all bytes yet.
     private var unsentSince: Instant?
@@ -215,7 +217,12 @@ package final class Producer: ClusterObserver, IterationEndHandler, @unchecked S
             if case .success(let response) = result, response.errorCode == .noError {
                 self.producerID = response.producerId
                 self.producerEpoch = response.producerEpoch
+                self.idDenial = nil
                 self.scheduleDrain()
+            } else if case .success(let response) = result, response.errorCode == .clusterAuthorizationFailed {
+                self.idDenial = response.errorCode
+                self.scheduleDrain()
+                _ = self.loop.schedule(after: .seconds(1)) { [weak self] in self?.askForID() }
             } else {
                 // The controller may be changing. If the error persists, batches time out.
                 _ = self.loop.schedule(after: .milliseconds(50)) { [weak self] in self?.askForID() }

@@ -96,12 +96,12 @@ extension ListenerSecurity {
     }
 
     /// The options that Java would get in the environment of this process.
-    static var javaOptions: String { JavaOption.options { getenv($0).map { String(cString: $0) } } }
+    package static var javaOptions: String { JavaOption.options { getenv($0).map { String(cString: $0) } } }
 
     private static let loginFileBytesMax = 1 << 20
 
     /// The JAAS file specified in KAFKA_OPTS; empty if there is none.
-    private static func loginFile() throws(StartError) -> LoginFile {
+    package static func loginFile() throws(StartError) -> LoginFile {
         guard let path = JavaOption.value(of: "java.security.auth.login.config", in: self.javaOptions) else {
             return LoginFile()
         }

@@ -1,14 +1,14 @@
 import ApusCore
 import Configuration
 import EventLoop
-import SASL
-import Serving
+package import SASL
+package import Serving
 import Telemetry
 
 /// How this node gets its token for a listener on other nodes, from the listener's JAAS entry and Kafka's
 /// `sasl.oauthbearer.*` settings (KIP-255, KIP-768).
-struct BearerLoginConfiguration {
-    let configuration: BrokerConfiguration
+package struct BearerLoginConfiguration {
+    private let value: (_ name: String) -> String?
     let listener: ListenerEndpoint
     /// The options of the JAAS entry.
     let options: [String: String]
@@ -21,8 +21,30 @@ struct BearerLoginConfiguration {
 
     private static let urlKey = "sasl.oauthbearer.token.endpoint.url"
 
+    init(
+        configuration: BrokerConfiguration, listener: ListenerEndpoint, options: [String: String], javaOptions: String,
+        clock: NodeClock, log: Logger
+    ) {
+        self.value = { configuration.value($0, listener: listener, mechanism: Mechanism.oauthBearer.rawValue) }
+        self.listener = listener
+        self.options = options
+        self.javaOptions = javaOptions
+        self.clock = clock
+        self.log = log
+    }
+
+    /// The same for a command, from Kafka's client configs. It reports failures itself, so they are not logged.
+    package init(client configs: [String: String], options: [String: String], javaOptions: String) {
+        self.value = { configs[$0] }
+        self.listener = ListenerEndpoint(name: "", host: "", port: 0, securityProtocol: .saslPlaintext)
+        self.options = options
+        self.javaOptions = javaOptions
+        self.clock = .system
+        self.log = LogSink(levels: LogLevels(.error)).logger("client")
+    }
+
     /// Does not contact the issuer, which may be unavailable while a node starts.
-    func login() throws(StartError) -> BearerLogin {
+    package func login() throws(StartError) -> BearerLogin {
         let source = try self[LoginCallback.key] == LoginCallback.issued.rawValue ? self.issued() : self.unsigned()
         let (clock, log, name) = (self.clock, self.log, self.listener.name)
         return BearerLogin(clock: { (clock.wall, clock.monotonic) }) { () throws(LoginFailure) in
@@ -36,11 +58,11 @@ struct BearerLoginConfiguration {
     }
 
     private func error(_ reason: String) -> StartError {
-        StartError(.listener, "listener \(self.listener.name): \(reason)")
+        StartError(.listener, "\(self.listener.errorPrefix)\(reason)")
     }
 
     private subscript(name: String) -> String? {
-        let text = self.configuration.value(name, listener: self.listener, mechanism: Mechanism.oauthBearer.rawValue)
+        let text = self.value(name)
         return text?.isEmpty == true ? nil : text
     }
 
@@ -48,7 +70,7 @@ struct BearerLoginConfiguration {
 
     private func issued() throws(StartError) -> Source {
         guard let url = self[Self.urlKey] else {
-            throw self.error("\(Self.urlKey) is missing: it is the URL from which this node gets its token")
+            throw self.error("\(Self.urlKey) is missing: it is the URL that issues the token")
         }
         let endpoint = try IssuerEndpoint(
             url, key: Self.urlKey, of: self.listener, options: self.options, javaOptions: self.javaOptions,
@@ -96,7 +118,7 @@ struct BearerLoginConfiguration {
         let subject = "unsecuredLoginStringClaim_\(self.options["unsecuredLoginPrincipalClaimName"] ?? "sub")"
         guard self.options[subject]?.isEmpty == false else {
             throw self.error(
-                "this node needs a token: set \(LoginCallback.key)=\(LoginCallback.issued.rawValue), or for an "
+                "a token is needed: set \(LoginCallback.key)=\(LoginCallback.issued.rawValue), or for an "
                     + "unsigned token the JAAS option \(subject)")
         }
         let name = "unsecuredLoginLifetimeSeconds"
@@ -132,4 +154,9 @@ struct BearerLoginConfiguration {
         }
         return claims
     }
+}
+
+extension ListenerEndpoint {
+    /// What an error about the listener's settings begins with; nothing for the settings of a command.
+    var errorPrefix: String { self.name.isEmpty ? "" : "listener \(self.name): " }
 }

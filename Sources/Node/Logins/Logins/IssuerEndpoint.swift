@@ -43,12 +43,12 @@ struct IssuerEndpoint: Sendable {
         guard allowed.split(separator: ",").contains(Substring(url)) else {
             throw StartError(
                 .listener,
-                "listener \(listener.name): \(key)=\(url): the URL is not allowed; add it to "
+                "\(listener.errorPrefix)\(key)=\(url): the URL is not allowed; add it to "
                     + "-D\(Self.allowedProperty)= in KAFKA_OPTS")
         }
         let tls = try TLSSettings(options: options, listener: listener).tls()
         guard tls.identity == nil else {
-            throw StartError(.listener, "listener \(listener.name): a key store for \(url) is not supported")
+            throw StartError(.listener, "\(listener.errorPrefix)a key store for \(url) is not supported")
         }
         self.url = url
         self.javaOptions = javaOptions
@@ -56,7 +56,7 @@ struct IssuerEndpoint: Sendable {
             self.authorities =
                 try tls.trust == .system ? Self.authorities(of: javaOptions, log: log) : tls.trust.pemText()
         } catch {
-            throw StartError(.listener, "listener \(listener.name): the trust store for \(url): \(error)")
+            throw StartError(.listener, "\(listener.errorPrefix)the trust store for \(url): \(error)")
         }
     }
 

@@ -58,7 +58,7 @@ struct TLSSettings {
     private func list(_ name: String) -> [String] { ConfigValue.entries(self[name]) }
 
     private func error(_ reason: String) -> StartError {
-        StartError(.listener, "listener \(self.listener.name): \(reason)")
+        StartError(.listener, "\(self.listener.errorPrefix)\(reason)")
     }
 
     // MARK: Stores

@@ -1,17 +1,24 @@
 import ApusCore
 import Configuration
+import Logins
 import Networking
 import SASL
 
-/// Connection settings from a file with Kafka's client configs (`--command-config`): the security protocol, keys and
-/// certificates in PEM or PKCS12, and the SASL login. Other configs are ignored.
+/// Kafka's client configs, from a file (`--command-config`) and from options.
 struct ClientProperties {
-    private let properties: Properties
+    private var properties = Properties()
+    /// Where they come from, for errors.
     private let file: String
+    /// Whether they were given as the configs of a producer or consumer. Otherwise only those of connections apply.
+    var isForRole = false
 
-    init(file: String) throws {
-        self.file = file
-        self.properties = try Properties(file: file)
+    var ofRole: ClientProperties? { self.isForRole ? self : nil }
+
+    /// - Parameter assignments: `key=value` pairs that replace those of the file.
+    init(file: String?, assignments: [String] = []) throws {
+        self.file = file ?? "client configs"
+        if let file { self.properties = try Properties(file: file) }
+        for assignment in assignments { try self.properties.override(assignment) }
     }
 
     /// The TLS configuration, or nil without TLS.
@@ -29,15 +36,12 @@ struct ClientProperties {
     func login() throws -> ClientLogin? {
         guard try self.security().usesSASL else { return nil }
         let text = self["sasl.mechanism"] ?? "GSSAPI"
-        guard let mechanism = Mechanism.ofClients.first(where: { $0.rawValue == text }) else {
-            let served = Mechanism.ofClients.map(\.rawValue).joined(separator: ", ")
-            throw CommandFailure("\(self.file): sasl.mechanism is \(text); expected one of \(served)")
+        guard let mechanism = Mechanism(rawValue: text) else {
+            throw self.invalid("sasl.mechanism", "one of \(Mechanism.allCases.map(\.rawValue).joined(separator: ", "))")
         }
-        guard let entry = self["sasl.jaas.config"] else {
-            throw CommandFailure("\(self.file): sasl.jaas.config is required")
-        }
+        let (module, source) = try self.loginModule()
         do {
-            let module = try LoginModule(entry)
+            if mechanism == .oauthBearer { return try self.bearerLogin(module) }
             if mechanism == .gssapi {
                 let service = try module.kerberosServiceName(configured: self["sasl.kerberos.service.name"])
                 return ClientLogin(KerberosLogin(try KerberosKeys(options: module.options), serviceName: service))
@@ -48,8 +52,58 @@ struct ClientProperties {
             let isToken = module.options["tokenauth"]?.lowercased() == "true"
             return ClientLogin(mechanism, user: user, password: password, isToken: isToken)
         } catch {
-            throw CommandFailure("\(self.file): sasl.jaas.config: \(error)")
+            throw CommandFailure("\(source): \(error)")
         }
+    }
+
+    /// As in Kafka, `sasl.jaas.config` takes precedence over the JAAS file of `KAFKA_OPTS`.
+    private func loginModule() throws -> (LoginModule, source: String) {
+        if let entry = self["sasl.jaas.config"] {
+            let source = "\(self.file): sasl.jaas.config"
+            do {
+                return (try LoginModule(entry), source)
+            } catch {
+                throw CommandFailure("\(source): \(error)")
+            }
+        }
+        guard let module = try ListenerSecurity.loginFile().sections["KafkaClient"]?.first else {
+            throw CommandFailure(
+                "\(self.file): sasl.jaas.config is required, or a JAAS file with a KafkaClient section in "
+                    + "KAFKA_OPTS=-Djava.security.auth.login.config=FILE")
+        }
+        return (module, "the KafkaClient section of the JAAS file")
+    }
+
+    private func bearerLogin(_ module: LoginModule) throws -> ClientLogin {
+        var configs = self.properties.values
+        // Before Kafka 4, the handler was also in this package.
+        configs[LoginCallback.key] = self[LoginCallback.key]?.replacing(".oauthbearer.secured.", with: ".oauthbearer.")
+        if let handler = configs[LoginCallback.key], LoginCallback(rawValue: handler) == nil {
+            throw CommandFailure(
+                "\(LoginCallback.key) is \(handler), which is Java code; use \(LoginCallback.issued.rawValue)")
+        }
+        let bearer = BearerLoginConfiguration(
+            client: configs, options: module.options, javaOptions: ListenerSecurity.javaOptions)
+        return ClientLogin(try bearer.login())
+    }
+
+    /// The value of a config that is one of `choices`, in lower case.
+    func choice(_ key: String, of choices: [String]) throws(CommandFailure) -> String? {
+        guard let text = self[key]?.lowercased() else { return nil }
+        guard choices.contains(text) else { throw self.invalid(key, "one of \(choices.joined(separator: ", "))") }
+        return text
+    }
+
+    func integer(_ key: String, in range: ClosedRange<Int>) throws(CommandFailure) -> Int? {
+        guard let text = self[key] else { return nil }
+        guard let number = Int(text), range.contains(number) else {
+            throw self.invalid(key, "an integer from \(range.lowerBound) to \(range.upperBound)")
+        }
+        return number
+    }
+
+    private func invalid(_ key: String, _ expected: String) -> CommandFailure {
+        CommandFailure("\(self.file): \(key) is \(self[key] ?? ""); expected \(expected)")
     }
 
     private func security() throws -> SecurityProtocol {
@@ -61,7 +115,12 @@ struct ClientProperties {
         return security
     }
 
-    private subscript(key: String) -> String? { self.properties[key]?.value }
+    /// As in Kafka, white space around a value does not count.
+    subscript(key: String) -> String? {
+        guard var value = self.properties[key]?.value.drop(while: \.isWhitespace) else { return nil }
+        while value.last?.isWhitespace == true { value.removeLast() }
+        return String(value)
+    }
 
     private func trust() throws -> TLSConfiguration.Trust {
         if let certificates = self["ssl.truststore.certificates"] { return .pem(certificates) }

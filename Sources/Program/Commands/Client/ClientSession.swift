@@ -16,7 +16,10 @@ struct ClientSession: Sendable {
         OptionDeclaration("--client-id", value: "NAME", "The client id, for logs and quotas of the brokers."),
         OptionDeclaration(
             "--command-config", value: "FILE", completion: .files,
-            "A file with Kafka's client configs security.protocol, ssl.* and sasl.*. Options take precedence."),
+            "A file with Kafka's client configs bootstrap.servers, client.id, security.protocol, ssl.* and sasl.*. "
+                + "Options take precedence."),
+        OptionDeclaration(
+            "--command-property", value: "NAME=VALUE", repeated: true, "A client config that replaces the file's."),
         .flag("--tls", "Use TLS, and trust the certificate authorities of the system."),
         OptionDeclaration(
             "--tls-ca", value: "FILE", completion: .files, "Use TLS, and trust the certificates in this PEM file."),
@@ -25,16 +28,40 @@ struct ClientSession: Sendable {
             "Use TLS with the client certificate and key in this PEM file."),
     ]
 
+    /// The options of Kafka's console tools for the configs of a `role`: "producer" or "consumer".
+    static func options(of role: String, configs: String) -> [OptionDeclaration] {
+        [
+            OptionDeclaration(
+                "--\(role).config", value: "FILE", completion: .files, "Like --command-config, and also for \(configs)."
+            ),
+            OptionDeclaration(
+                "--\(role)-property", value: "NAME=VALUE", repeated: true, "A config that replaces that file's."),
+        ]
+    }
+
+    /// Reads the client configs. The file may be a pipe, so a command does it once.
+    static func properties(_ parsed: ParsedCommand, role: String? = nil) throws -> ClientProperties {
+        let file = role.flatMap { parsed.value("--\($0).config") }
+        let assignments = role.map { parsed.values("--\($0)-property") } ?? []
+        var properties = try ClientProperties(
+            file: file ?? parsed.value("--command-config"),
+            assignments: parsed.values("--command-property") + assignments)
+        properties.isForRole = file != nil || !assignments.isEmpty
+        return properties
+    }
+
     /// Parses the options and starts the client's thread.
-    init(_ parsed: ParsedCommand, bootstrapServers: String? = nil) throws {
-        let text = bootstrapServers ?? parsed.value("--bootstrap-server") ?? "localhost:9092"
-        var configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(text))
-        configuration.clientID = parsed.value("--client-id") ?? "apus"
+    init(_ parsed: ParsedCommand, _ properties: ClientProperties? = nil, bootstrapServers: String? = nil) throws {
+        let properties = try properties ?? Self.properties(parsed)
+        let text = bootstrapServers ?? parsed.value("--bootstrap-server") ?? properties["bootstrap.servers"]
+        var configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(text ?? "localhost:9092"))
+        configuration.clientID = parsed.value("--client-id") ?? properties["client.id"] ?? "apus"
+        // The demos kill the nodes of their own clusters.
+        if bootstrapServers == nil { configuration.notice = { Terminal.standard.complain($0) } }
         let authority = parsed.value("--tls-ca")
         let identity = parsed.value("--tls-identity")
-        let properties = try parsed.value("--command-config").map { try ClientProperties(file: $0) }
-        let told = try properties?.tls()
-        configuration.login = try properties?.login()
+        let told = try properties.tls()
+        configuration.login = try properties.login()
         if told != nil || parsed.has("--tls") || authority != nil || identity != nil {
             var tls = told ?? TLSConfiguration()
             if let authority { tls.trust = .pemFile(path: authority) }

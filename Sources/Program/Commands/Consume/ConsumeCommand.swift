@@ -34,8 +34,15 @@ enum ConsumeCommand {
             OptionDeclaration(
                 "--isolation-level", value: "LEVEL", completion: .choices(["read_uncommitted", "read_committed"]),
                 "Whether to print records of uncommitted transactions; default: read_uncommitted."),
-        ] + ClientSession.options,
-        exclusive: [["--from-beginning", "--offset"], ["--group", "--partition"], ["--group", "--offset"]],
+            OptionDeclaration("--formatter-property", value: "NAME=VALUE", repeated: true, "The same as --property."),
+        ]
+            + ClientSession.options(
+                of: "consumer", configs: "group.id, auto.offset.reset, isolation.level and client.rack")
+            + ClientSession.options,
+        exclusive: [
+            ["--command-config", "--consumer.config"], ["--from-beginning", "--offset"], ["--group", "--partition"],
+            ["--group", "--offset"],
+        ],
         examples: [
             "apus consume --topic greetings --from-beginning --max-messages 10",
             "apus consume -t users -p 0 -o 42 --property print.key=true",
@@ -43,18 +50,24 @@ enum ConsumeCommand {
         ])
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let start = try self.start(parsed)
-        let format = try RecordFormat(properties: parsed.values("--property"))
+        let format = try RecordFormat(properties: parsed.values("--property") + parsed.values("--formatter-property"))
         let limit = try parsed.integer("--max-messages", least: 1)
         let quiet = try parsed.integer("--timeout-ms", least: 1)
-        let group = parsed.value("--group")
+        let properties = try ClientSession.properties(parsed, role: "consumer")
+        let configs = properties.ofRole
+        let start = try self.start(parsed, configs)
+        let isAssigned = parsed.value("--partition") != nil || parsed.value("--offset") != nil
+        let group = parsed.value("--group") ?? (isAssigned ? nil : configs?["group.id"])
         // Signals must be blocked before threads are started. A member leaves its group when it is interrupted.
         if group != nil { try ProcessSignal.takeOver() }
-        let session = try ClientSession(parsed)
+        let session = try ClientSession(parsed, properties)
         defer { session.close() }
         var configuration = ConsumerConfiguration()
-        configuration.rack = parsed.value("--client-rack") ?? ""
-        configuration.readsCommitted = parsed.value("--isolation-level") == "read_committed"
+        configuration.rack = parsed.value("--client-rack") ?? configs?["client.rack"] ?? ""
+        let isolation =
+            try parsed.value("--isolation-level")
+            ?? configs?.choice("isolation.level", of: ["read_uncommitted", "read_committed"])
+        configuration.readsCommitted = isolation == "read_committed"
         configuration.endsAtStableOffset = configuration.readsCommitted
         // As in Kafka's console consumer, an offset that does not exist means the end.
         configuration.reset = start == .earliest ? .earliest : .latest
@@ -105,9 +118,9 @@ enum ConsumeCommand {
             })
     }
 
-    private static func start(_ parsed: ParsedCommand) throws -> StartPosition {
+    private static func start(_ parsed: ParsedCommand, _ configs: ClientProperties?) throws -> StartPosition {
         if parsed.has("--from-beginning") { return .earliest }
-        switch parsed.value("--offset") {
+        switch try parsed.value("--offset") ?? configs?.choice("auto.offset.reset", of: ["earliest", "latest"]) {
         case nil, "latest": return .latest
         case "earliest": return .earliest
         case .some:

@@ -12,6 +12,10 @@ struct LineFormat: Equatable, Sendable {
     var headerKeySeparator = Array(":".utf8)
     /// The text that represents null; nil if there is none.
     var nullMarker: [UInt8]?
+    /// Whether a line without the key separator is a value.
+    var isKeyOptional = false
+    /// Whether a line without the headers delimiter has no headers, and a header without its separator no value.
+    private var ignoresErrors = false
 
     /// The parts of a line. Key and value are slices of it.
     struct Parts {
@@ -32,9 +36,11 @@ struct LineFormat: Equatable, Sendable {
                 throw CommandFailure("--property \(property) is not in the format NAME=VALUE")
             }
             let bytes = Array(parts[1].utf8)
+            let isTrue = parts[1].lowercased() == "true"
             switch parts[0] {
-            case "parse.key": self.parsesKey = parts[1] == "true"
-            case "parse.headers": self.parsesHeaders = parts[1] == "true"
+            case "parse.key": self.parsesKey = isTrue
+            case "parse.headers": self.parsesHeaders = isTrue
+            case "ignore.error": (self.ignoresErrors, self.isKeyOptional) = (isTrue, isTrue)
             case "null.marker": self.nullMarker = bytes
             case "key.separator": self.keySeparator = try Self.separator(bytes, parts[0])
             case "headers.delimiter": self.headersDelimiter = try Self.separator(bytes, parts[0])
@@ -50,21 +56,23 @@ struct LineFormat: Equatable, Sendable {
         return bytes
     }
 
-    /// Parses a line. Without the key separator the line is a value. Without the headers delimiter it is invalid.
+    /// Parses a line without its line break.
     func parse(_ line: UnsafeRawBufferPointer) throws(LineError) -> Parts {
         var parts = Parts()
         var rest = line
-        if self.parsesHeaders {
-            guard let (headers, others) = Self.split(rest, at: self.headersDelimiter) else {
-                throw LineError(message: "headers.delimiter is missing in '\(Self.text(line))'")
-            }
+        if self.parsesHeaders, let (headers, others) = Self.split(rest, at: self.headersDelimiter) {
             parts.headers = try self.headers(headers)
             rest = others
+        } else if self.parsesHeaders, !self.ignoresErrors {
+            throw LineError(message: "headers.delimiter is missing in '\(Self.text(line))'")
         }
         parts.value = self.orNull(rest)
         if self.parsesKey, let (key, value) = Self.split(rest, at: self.keySeparator) {
             parts.key = self.orNull(key)
             parts.value = self.orNull(value)
+        } else if self.parsesKey, !self.isKeyOptional {
+            throw LineError(
+                message: "key.separator is missing in '\(Self.text(line))'; set ignore.error=true to write no key")
         }
         return parts
     }
@@ -78,6 +86,10 @@ struct LineFormat: Equatable, Sendable {
             let pair = cut?.0 ?? left
             rest = cut?.1
             guard let (key, value) = Self.split(pair, at: self.headerKeySeparator) else {
+                if self.ignoresErrors {
+                    headers.append(RecordHeader(key: ByteSlice(copying: pair), value: nil))
+                    continue
+                }
                 throw LineError(message: "headers.key.separator is missing in '\(Self.text(pair))'")
             }
             guard let key = self.orNull(key) else {
@@ -108,5 +120,7 @@ struct LineFormat: Equatable, Sendable {
         return nil
     }
 
-    private static func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
+    private static func text(_ bytes: UnsafeRawBufferPointer) -> String {
+        String(decoding: bytes.prefix(200), as: UTF8.self) + (bytes.count > 200 ? "..." : "")
+    }
 }

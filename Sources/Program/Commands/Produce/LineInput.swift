@@ -16,8 +16,13 @@ struct LineInput {
     }
 
     /// The next lines with their newlines, or nil at the end. The last line may have no newline.
-    mutating func next() throws(CommandFailure) -> ByteSlice? {
+    ///
+    /// - Parameter isWanted: asked while there is no input. The input ends when it returns false.
+    mutating func next(while isWanted: () -> Bool = { true }) throws(CommandFailure) -> ByteSlice? {
         while !self.isAtEnd {
+            guard isWanted() else { return nil }
+            var input = pollfd(fd: self.descriptor, events: Int16(POLLIN), revents: 0)
+            if poll(&input, 1, 200) == 0 { continue }
             var buffer = [UInt8](repeating: 0, count: Self.chunkBytes)
             let count = buffer.withUnsafeMutableBytes { read(self.descriptor, $0.baseAddress, $0.count) }
             if count < 0, errno == EINTR { continue }

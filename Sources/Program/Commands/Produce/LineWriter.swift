@@ -3,6 +3,7 @@ import Dispatch
 import EventLoop
 import KafkaClient
 import KafkaPrimitives
+import Synchronization
 
 /// Converts lines to records on the producer's loop. The reading thread waits while too many records are in flight.
 final class LineWriter: ProducerHandler, @unchecked Sendable {
@@ -17,7 +18,10 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
     /// The number of bytes of the first chunk that were converted.
     private var consumed = 0
     private var turn = 0
-    private var failures: [String] = []
+    private var lineNumber = 0
+    private var failureCount = 0
+    private let report: @Sendable (String) -> Void
+    private let stopped = Atomic(false)
     private var completion: (() -> Void)?
     private let slots = DispatchSemaphore(value: LineWriter.chunksMax)
 
@@ -25,11 +29,13 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
     private static let chunksMax = 16
     /// The number of consecutive records for one partition.
     private static let recordsPerTurn = 100
+    private static let reportsMax = 20
 
     init(
         topic: String, partitionCount: Int, only: PartitionIndex?, format: LineFormat,
-        configuration: ProducerConfiguration, cluster: ClusterClient
+        configuration: ProducerConfiguration, cluster: ClusterClient, report: @escaping @Sendable (String) -> Void
     ) throws {
+        self.report = report
         self.topic = topic
         self.partitionCount = partitionCount
         self.only = only
@@ -40,6 +46,9 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
         self.loop.execute { producer.start() }
     }
 
+    /// Whether an invalid line or a denial has ended the input. Thread-safe.
+    var isStopped: Bool { self.stopped.load(ordering: .relaxed) }
+
     /// Adds complete lines. Blocks while there is no space. Do not call it on the loop.
     func write(_ lines: ByteSlice) {
         self.slots.wait()
@@ -49,16 +58,16 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
         }
     }
 
-    /// Waits until all records were sent, and returns the failures. Do not call it on the loop.
-    func finish() -> [String] {
-        let result = OneShot<[String]>()
+    /// Waits until all records were sent, and returns whether all lines are stored. Do not call it on the loop.
+    func finish() -> Bool {
+        let result = OneShot<Bool>()
         self.loop.execute {
-            self.completion = { [weak self] in result.give(self?.failures ?? []) }
+            self.completion = { [weak self] in result.give(self?.failureCount == 0) }
             self.pump()
         }
-        let failures = result.wait()
+        let isStored = result.wait()
         self.loop.execute { self.producer = nil }
-        return failures
+        return isStored
     }
 
     func producerHasRoom() { self.pump() }
@@ -66,11 +75,20 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
     func delivered(_ delivery: Delivery) {
         switch delivery.outcome {
         case .stored: break
+        case .refused(let code) where code == .topicAuthorizationFailed || code == .clusterAuthorizationFailed:
+            guard !self.isStopped else { return }
+            self.stopped.store(true, ordering: .relaxed)
+            self.fail("this user may not write to topic '\(self.topic)' (\(code)); allow WRITE with 'apus acls add'")
         case .refused(let code):
-            self.failures.append("\(delivery.recordCount) records were not stored: \(code)")
+            self.fail("\(delivery.recordCount) records were not stored: \(code)")
         case .unknown(let code):
-            self.failures.append("\(delivery.recordCount) records may not be stored: \(code)")
+            self.fail("\(delivery.recordCount) records may not be stored: \(code)")
         }
+    }
+
+    private func fail(_ message: String) {
+        self.failureCount += 1
+        if self.failureCount <= Self.reportsMax { self.report(message) }
     }
 
     private func pump() {
@@ -90,10 +108,11 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
 
     /// Returns false if there is no space for the remaining bytes.
     private func append(_ bytes: UnsafeRawBufferPointer, to producer: Producer, now: Timestamp) -> Bool {
-        while self.consumed < bytes.count {
+        while self.consumed < bytes.count, !self.isStopped {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[self.consumed...])
             let length = rest.firstIndex(of: 10) ?? rest.count
-            let line = UnsafeRawBufferPointer(rebasing: rest[..<length])
+            let hasReturn = length > 0 && length < rest.count && rest[length - 1] == 13
+            let line = UnsafeRawBufferPointer(rebasing: rest[..<(hasReturn ? length - 1 : length)])
             do throws(LineFormat.LineError) {
                 let parts = try self.format.parse(line)
                 let partition = producer.partition(self.topic, self.partition(for: parts.key))
@@ -103,9 +122,11 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
                 else { return false }
                 self.turn += 1
             } catch {
-                self.failures.append("invalid line: \(error.message)")
+                self.stopped.store(true, ordering: .relaxed)
+                self.fail("line \(self.lineNumber + 1) and the following ones were not written: \(error.message)")
             }
             self.consumed += length + 1
+            self.lineNumber += 1
         }
         return true
     }

@@ -1,0 +1,118 @@
+"""The commands take what Kafka's tools take, and name the cause when they cannot connect or are denied."""
+
+import os
+import select
+import subprocess
+
+import pytest
+from cluster import free_port, wait_until
+from secured import PLAIN, SECRETS, SecuredCluster, jaas
+
+OAUTH = "org.apache.kafka.common.security.oauthbearer"
+BEARER = f"{OAUTH}.OAuthBearerLoginModule"
+VALIDATOR = f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+
+
+@pytest.fixture(scope="module")
+def secured(apus, tmp_path_factory):
+    prefix = "listener.name.sasl_plaintext"
+    cluster = SecuredCluster(apus, tmp_path_factory.mktemp("inputs") / "cluster", free_port(), extra=[
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
+        f"{prefix}.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", f"{prefix}.oauthbearer.sasl.jaas.config={jaas(BEARER)}",
+        f"{prefix}.oauthbearer.sasl.server.callback.handler.class={VALIDATOR}"])
+    cluster.start()
+    yield cluster
+    cluster.stop()
+
+
+def run(cluster, *arguments, lines="", code=0, user="admin", env=None):
+    login = ["-b", cluster.plain, "--command-config", cluster.client_file(user)] if user else []
+    done = subprocess.run([cluster.program, *arguments, *login], input=lines.encode(), capture_output=True, timeout=25,
+                          env=os.environ | (env or {}), check=False)
+    assert done.returncode == code, done
+    return (done.stdout if code == 0 else done.stderr).decode()
+
+
+def read(cluster, topic):
+    return run(cluster, "consume", "-t", topic, "--from-beginning", "-e", "--property", "print.key=true")
+
+
+def first_complaint(*command):
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            # A command that says nothing until it gives up takes 30 seconds.
+            assert select.select([process.stderr], [], [], 20)[0]
+            return process.stderr.readline()
+        finally:
+            process.kill()
+
+
+def test_a_bootstrap_server_may_have_a_listener_name(secured):
+    run(secured, "topics", "list", "-b", f" SASL_PLAINTEXT://{secured.plain.split(',')[0]} ,",
+        "--command-config", secured.client_file(), user=None)
+
+
+def test_the_login_comes_from_a_jaas_file(secured, tmp_path):
+    login = jaas(PLAIN, username="admin", password=SECRETS["admin"])
+    (tmp_path / "jaas.conf").write_text(f"// for tools\nKafkaClient {{\n  {login}\n}};\n")
+    arguments = ["topics", "list", "--command-property", f"bootstrap.servers={secured.plain}",
+                 "--command-property", "security.protocol=SASL_PLAINTEXT ",
+                 "--command-property", "sasl.mechanism=PLAIN"]
+    assert "KafkaClient section" in run(secured, *arguments, user=None, code=1, env={"KAFKA_OPTS": ""})
+    run(secured, *arguments, user=None, env={"KAFKA_OPTS": f"-Djava.security.auth.login.config={tmp_path}/jaas.conf"})
+
+
+def test_a_command_logs_in_with_a_token(secured, tmp_path):
+    def create(subject, code):
+        (tmp_path / "client").write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
+                                         f"sasl.jaas.config={jaas(BEARER, unsecuredLoginStringClaim_sub=subject)}\n")
+        return run(secured, "topics", "create", "--topic", "bearer", "-b", secured.plain,
+                   "--command-config", tmp_path / "client", user=None, code=code)
+
+    assert "TOPIC_AUTHORIZATION_FAILED" in create("alice", 1)
+    create("admin", 0)
+
+
+def test_producer_and_consumer_take_their_config_files(secured):
+    both = ["-t", "configured", "-b", secured.plain]
+    run(secured, "produce", *both, "--producer.config", secured.client_file(),
+        "--producer-property", "compression.type=gzip", lines="x" * 100_000 + "\n", user=None)
+    stored = [log.stat().st_size for log in secured.folder.rglob("configured-0/*.log")]
+    assert 0 < max(stored) < 1000
+    assert run(secured, "consume", *both, "-n", "1", "--consumer.config", secured.client_file(),
+               "--consumer-property", "group.id=from-file", "--consumer-property", "auto.offset.reset=earliest",
+               user=None) == "x" * 100_000 + "\n"
+    assert "from-file" in run(secured, "groups", "list")
+
+
+def test_a_line_without_its_key_ends_the_input(secured):
+    keyed = ["produce", "-t", "keyed", "--property", "parse.key=true"]
+    assert "line 2 and the following" in run(secured, *keyed, lines="a\t1\r\nnone\nb\t2\n", code=1)
+    run(secured, *keyed, "--property", "ignore.error=true", lines="tolerated\n")
+    run(secured, "produce", "-t", "keyed", "-K", ":", lines="short\n")
+    assert read(secured, "keyed") == "a\t1\nnull\ttolerated\nnull\tshort\n"
+
+
+def test_a_denied_producer_ends_although_its_input_does_not(secured):
+    run(secured, "topics", "create", "--topic", "denied")
+    run(secured, "acls", "add", "--allow-principal", "User:alice", "--operation", "Describe", "--topic", "denied")
+    wait_until(lambda: "denied" in run(secured, "topics", "list", user="alice"), 10, "the ACL")
+    command = [secured.program, "produce", "-t", "denied", "-b", secured.plain,
+               "--command-config", secured.client_file("alice")]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        process.stdin.write("record\n")
+        process.stdin.flush()
+        assert process.wait(25) == 1
+        assert "may not write to topic 'denied'" in process.stderr.read()
+
+
+def test_a_missing_login_is_named(secured):
+    assert "requires a SASL login with " in run(secured, "topics", "list", "-b", secured.plain, user=None, code=1)
+
+
+def test_missing_tls_is_named(secured):
+    assert "pass --tls" in first_complaint(secured.program, "topics", "list", "-b", secured.tls)
+
+
+def test_a_refused_connection_is_named_while_the_command_waits(apus):
+    assert "connection refused; check" in first_complaint(apus, "topics", "list", "-b", f"127.0.0.1:{free_port()}")
