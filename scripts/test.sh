@@ -39,13 +39,13 @@ row "" seconds processor "" >"$scratch/table"
 trap finish EXIT
 
 part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts
-part "build" "$swift" build --build-tests
-part "tests of targets" "$swift" test --disable-xctest --skip-build
+part "build of the programs" "$swift" build
 
 # Job control gives the background a process group, which `finish` can stop as a whole.
 set -m
 (
     set +m
+    part "build of the tests" nice "$swift" build --build-tests
     part "static checks" nice scripts/soundness.sh
     # It gets only a share of the processors, so it has more time than on its own.
     SIMULATE_SECONDS=${SIMULATE_SECONDS:-240} part "whole clusters in virtual time" nice scripts/simulate.sh
@@ -59,3 +59,4 @@ seed=$((16#$(git rev-parse HEAD 2>/dev/null | cut -c1-8 || echo 1)))
 part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --seconds 60 --seed "$seed"
 
 wait "$background"
+part "tests of targets" "$swift" test --disable-xctest --skip-build
