@@ -12,12 +12,12 @@ struct ChaosCommand {
                 "chaos", "Inject faults into a cluster while clients use it, and check the results.",
                 discussion: """
                     A scenario is a file with the cluster, the faults and the expected results; see \
-                    chaos/README.md. Each run has its own cluster on the loopback interface.
+                    the README.md beside the shipped scenarios. Each run has its own cluster on the loopback interface.
                     """,
                 examples: [
-                    "apus chaos list", "apus chaos run chaos/rolling-kills.yaml --report .local/report",
-                    "KAFKA_HOME=/opt/kafka apus chaos run chaos/zone-killed.yaml --cluster kafka",
-                    "apus chaos run chaos/rolling-kills.yaml --repeat 100",
+                    "apus chaos list", "apus chaos run rolling-kills --report report",
+                    "KAFKA_HOME=/opt/kafka apus chaos run zone-killed --cluster kafka",
+                    "apus chaos run my-scenario.yaml --repeat 100",
                 ]),
             subcommands: [
                 Command(self.runDeclaration) { try ChaosCommand(parsed: $0, terminal: $1).run() },
@@ -37,7 +37,7 @@ struct ChaosCommand {
                 "ours or kafka (Apache Kafka); default: ours."),
             OptionDeclaration(
                 "--kafka", value: "DIR", completion: .directories,
-                "The directory of bin/kafka; default: scripts/kafka, which runs the Kafka in KAFKA_HOME."),
+                "The directory of a script bin/kafka; default: the shipped one, which runs the Kafka in KAFKA_HOME."),
             OptionDeclaration(
                 "--report", value: "DIR", completion: .directories,
                 "Write SCENARIO-CLUSTER.json and SCENARIO.html to this directory."),
@@ -48,26 +48,22 @@ struct ChaosCommand {
                 "Keep the files of the nodes in this directory."),
             ClientSession.jsonOption, ClusterCommand.programOption,
         ],
-        operands: [OperandDeclaration("SCENARIO", "The scenario file.")])
+        operands: [OperandDeclaration("SCENARIO", "A scenario file, or a name that 'apus chaos list' shows.")])
 
     private static let listDeclaration = CommandDeclaration(
-        "list", "List the scenarios in a directory.",
-        operands: [OperandDeclaration("DIR", required: false, "The directory; default: chaos.")])
-
-    /// The default of `--kafka`. Without KAFKA_HOME it is the default of version 0.1, on which scripts may rely.
-    private static var kafkaFolder: String { getenv("KAFKA_HOME") == nil ? "../shared/kafka" : "scripts/kafka" }
+        "list", "List scenarios.",
+        operands: [
+            OperandDeclaration(
+                "DIR", required: false, "A directory; default: the shipped scenarios and those in ./chaos.")
+        ])
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let folder = parsed.operands.first ?? "chaos"
-        let names: [String]
-        do {
-            names = try FileManager.default.contentsOfDirectory(atPath: folder)
-        } catch {
-            throw CommandFailure("the directory \(folder) does not exist")
-        }
+        let paths =
+            try parsed.operands.first.map { try ScenarioFiles.paths(in: $0) }
+            ?? ScenarioFiles(installation: Installation()).named().map(\.path)
         var table = TextTable([.init("Scenario"), .init("Seconds", .right), .init("What happens")])
-        for name in names.sorted() where name.hasSuffix(".yaml") {
-            let scenario = try ScenarioReader.read(path: "\(folder)/\(name)")
+        for path in paths {
+            let scenario = try ScenarioReader.read(path: path)
             let seconds = scenario.workload.warmUp + scenario.workload.duration
             table.add([scenario.name, "\(seconds.milliseconds / 1000)", scenario.summary])
         }
@@ -78,10 +74,12 @@ struct ChaosCommand {
     // MARK: Running
 
     private func run() throws -> Int32 {
-        var scenario = try ScenarioReader.read(path: self.parsed.operands[0])
+        let installation = try Installation()
+        let path = try ScenarioFiles(installation: installation).path(of: self.parsed.operands[0])
+        var scenario = try ScenarioReader.read(path: path)
         // The reports of both kinds of clusters can be in the same directory.
         if self.parsed.has("--secured") { scenario.name += "-secured" }
-        let program = try self.program()
+        let program = try self.program(installation)
         let count = try self.parsed.integer("--repeat", least: 1)
         let interruption = try Interruption()
         defer { interruption.stop() }
@@ -161,41 +159,35 @@ struct ChaosCommand {
         }
     }
 
-    private func program() throws -> ClusterProgram {
-        let own = try ClusterCommand.program(self.parsed)
-        let folder = URL(fileURLWithPath: try Self.executable()).deletingLastPathComponent().path
-        let addresses = "\(folder)/libapus-source-address.so"
-        guard let preloaded = Self.existing(addresses) else {
-            throw CommandFailure("\(addresses) does not exist; build it with 'make release'")
+    private func program(_ installation: Installation) throws -> ClusterProgram {
+        let addresses = "libapus-source-address.so"
+        guard let preloaded = installation.library(addresses) else { throw installation.missingLibrary(addresses) }
+        guard !preloaded.contains(" "), !preloaded.contains(":") else {
+            throw CommandFailure(
+                "cannot preload \(preloaded), because its path has a space or a colon; install Apus in another directory"
+            )
         }
-        var program = ClusterProgram(
-            kind: ClusterKind(rawValue: self.parsed.value("--cluster") ?? "ours") ?? .ours, path: own,
-            preloaded: [preloaded], diskFaults: Self.existing("\(folder)/libapus-fault-disk.so"),
-            clockFaults: Self.existing("\(folder)/libapus-fault-clock.so"))
-        if program.kind == .kafka {
-            let folder = ClusterCommand.absolute(self.parsed.value("--kafka") ?? Self.kafkaFolder)
-            program.path = "\(folder)/bin/kafka"
-            guard FileManager.default.isExecutableFile(atPath: program.path) else {
-                let given = self.parsed.value("--kafka")
-                throw CommandFailure(
-                    (given == nil ? "Apache Kafka was not found" : "\(program.path) does not exist")
-                        + "; set KAFKA_HOME to its installation, and run this command in the repository of Apus "
-                        + "or with --kafka REPOSITORY/scripts/kafka")
+        let kind = ClusterKind(rawValue: self.parsed.value("--cluster") ?? "ours") ?? .ours
+        return ClusterProgram(
+            kind: kind, path: try kind == .kafka ? self.kafka(installation) : ClusterCommand.program(self.parsed),
+            preloaded: [preloaded], diskFaults: installation.library("libapus-fault-disk.so"),
+            clockFaults: installation.library("libapus-fault-clock.so"))
+    }
+
+    /// The script that runs Apache Kafka.
+    private func kafka(_ installation: Installation) throws(CommandFailure) -> String {
+        let advice = "set KAFKA_HOME to an installation of Apache Kafka"
+        if let folder = self.parsed.value("--kafka") {
+            let path = "\(ClusterCommand.absolute(folder))/bin/kafka"
+            guard FileManager.default.isExecutableFile(atPath: path) else {
+                throw CommandFailure("\(path) does not exist; omit --kafka, and \(advice)")
             }
+            return path
         }
-        return program
-    }
-
-    private static func existing(_ path: String) -> String? {
-        FileManager.default.fileExists(atPath: path) ? path : nil
-    }
-
-    private static func executable() throws -> String {
-        do {
-            return try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        } catch {
-            throw CommandFailure("cannot determine the path of this program: \(error)")
-        }
+        guard getenv("KAFKA_HOME") != nil else { throw CommandFailure("Apache Kafka was not found; \(advice)") }
+        let script = "scripts/kafka/bin/kafka"
+        guard let path = installation.file(script) else { throw installation.missingFile(script) }
+        return path
     }
 
     // MARK: Files

@@ -21,11 +21,11 @@ struct DemoCommand {
             acknowledged record was stored once and in order, and that the group has read it once. Exits with 1 if not, if \
             a record was not acknowledged, or if all records were written before a node was killed.
 
-            The cluster keeps running. Stop it with 'apus cluster down --dir .local/demo'.
+            The cluster keeps running. Stop it with 'apus cluster down --dir DIR'.
             """,
         options: DemoStage.options(folder: DemoCommand.directory))
 
-    private static let directory = ".local/demo"
+    private static let directory = "demo"
     private static let nodeCount = 3
 
     private func run() throws -> Int32 {

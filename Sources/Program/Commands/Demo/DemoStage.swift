@@ -14,7 +14,7 @@ struct DemoStage {
 
     private let parsed: ParsedCommand
     private let terminal: Terminal
-    /// The default directory of the cluster.
+    /// The name of the default directory of the cluster.
     private let folder: String
 
     init(_ parsed: ParsedCommand, _ terminal: Terminal, folder: String) {
@@ -29,7 +29,7 @@ struct DemoStage {
             OptionDeclaration("--rate", value: "COUNT", "Records per second; default: 25000."),
             OptionDeclaration(
                 "--dir", short: "-d", value: "DIR", completion: .directories,
-                "The directory of the cluster; default: \(folder)."),
+                "The directory of the cluster; default: \(DemoFolder.description(folder))."),
             OptionDeclaration(
                 "--port", value: "PORT", "The first port of a new cluster; default: 19092."),
             .flag("--stop", "Stop the cluster at the end."), ClusterCommand.programOption,
@@ -38,7 +38,7 @@ struct DemoStage {
 
     /// - Parameter zoneCount: nil for one zone per node.
     func startCluster(nodeCount: Int, zoneCount: Int? = nil) throws -> LocalCluster {
-        let folder = ClusterCommand.absolute(self.parsed.value("--dir") ?? self.folder)
+        let folder = try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
         let program = try ClusterCommand.program(self.parsed)
         self.terminal.line("starting \(nodeCount) nodes in \(folder)")
         let cluster: LocalCluster

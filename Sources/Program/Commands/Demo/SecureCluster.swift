@@ -34,6 +34,11 @@ final class SecureCluster {
         self.configs = configs
         self.folder = folder
         self.program = program
+        for name in ["prepare.sh", "clients/java.properties", "clients/librdkafka.conf"]
+        where !FileManager.default.isReadableFile(atPath: "\(configs)/\(name)") {
+            throw CommandFailure(
+                "cannot read \(configs)/\(name); --configs needs a directory like the shipped three-zone-secure")
+        }
         let names = try FileManager.default.contentsOfDirectory(atPath: configs)
             .filter { $0.hasSuffix(".properties") }.map { String($0.dropLast(".properties".count)) }.sorted()
         guard !names.isEmpty else { throw CommandFailure("\(configs): no node-*.properties found") }

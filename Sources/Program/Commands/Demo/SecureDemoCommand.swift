@@ -11,7 +11,7 @@ struct SecureDemoCommand {
         Command(self.declaration) { try SecureDemoCommand(parsed: $0, terminal: $1).run() }
     }
 
-    private static let folder = ".local/demo-secure"
+    private static let folder = "demo-secure"
     private static let configs = "cluster-configs/three-zone-secure"
     private static let topic = "greetings"
     /// A user with access to the topic and one without.
@@ -24,12 +24,13 @@ struct SecureDemoCommand {
             starts the nodes of \(Self.configs) and prints commands that you can copy, for a user with access to a \
             topic and for a user without.
 
-            Ctrl-C stops the nodes and deletes \(Self.folder). The exit code is 1 if a port is in use or a node exits.
+            The files are in \(DemoFolder.description(Self.folder)). Ctrl-C stops the nodes and deletes the files. The \
+            exit code is 1 if a port is in use or a node exits.
             """,
         options: [
             OptionDeclaration(
                 "--configs", value: "DIR", completion: .directories,
-                "The directory with the configurations of the nodes. Default: \(Self.configs)."),
+                "The directory with the configurations of the nodes. Default: the shipped \(Self.configs)."),
             ClusterCommand.programOption,
         ])
 
@@ -41,8 +42,8 @@ struct SecureDemoCommand {
         try ProcessSignal.takeOver()
         let program = try ClusterCommand.program(self.parsed)
         let cluster = try SecureCluster(
-            configs: ClusterCommand.absolute(self.parsed.value("--configs") ?? Self.configs),
-            folder: ClusterCommand.absolute(Self.folder), program: program, terminal: self.terminal)
+            configs: try self.configsFolder(), folder: try DemoFolder.path(Self.folder), program: program,
+            terminal: self.terminal)
         do {
             try cluster.start(users: [Self.allowed, Self.denied])
             self.terminal.line("started \(cluster.nodeCount) nodes with TLS, SASL and ACLs in \(cluster.folder)")
@@ -61,6 +62,13 @@ struct SecureDemoCommand {
         self.terminal.line("stopping the nodes")
         try cluster.stop()
         return 0
+    }
+
+    private func configsFolder() throws(CommandFailure) -> String {
+        if let folder = self.parsed.value("--configs") { return ClusterCommand.absolute(folder) }
+        let installation = try Installation()
+        guard let folder = installation.file(Self.configs) else { throw installation.missingFile(Self.configs) }
+        return folder
     }
 
     /// Returns false if Ctrl-C was pressed before.
@@ -117,10 +125,14 @@ struct SecureDemoCommand {
         func access(_ user: String) -> String {
             "-b \(cluster.bootstrapServers) --command-config \(Self.quoted(cluster.propertiesFile(of: user)))"
         }
+        let searchPath = getenv("PATH").map { String(cString: $0) } ?? ""
+        let hasKcat = searchPath.split(separator: ":").contains { Glibc.access("\($0)/kcat", X_OK) == 0 }
         func commands(_ user: String) -> [String] {
             [
                 "echo hello | \(apus) produce --topic \(Self.topic) \(access(user))",
-                "kcat -F \(Self.quoted(cluster.librdkafkaFile(of: user))) -C -t \(Self.topic) -o beginning -e",
+                hasKcat
+                    ? "kcat -F \(Self.quoted(cluster.librdkafkaFile(of: user))) -C -t \(Self.topic) -o beginning -e"
+                    : "\(apus) consume --topic \(Self.topic) --from-beginning --exit-at-end \(access(user))",
             ]
         }
         let sections = [

@@ -10,7 +10,7 @@ struct ZoneDemoCommand {
         Command(self.declaration) { try ZoneDemoCommand(parsed: $0, terminal: $1).run() }
     }
 
-    private static let folder = ".local/demo-zones"
+    private static let folder = "demo-zones"
     private static let nodeCount = 6
     private static let zoneCount = 3
 
@@ -23,7 +23,7 @@ struct ZoneDemoCommand {
             again and until every replica is in sync, then reads all records. Exits with 1 if an acknowledged record \
             is missing, duplicated or out of order, or if a partition did not recover.
 
-            The cluster keeps running. Stop it with 'apus cluster down --dir .local/demo-zones'.
+            The cluster keeps running. Stop it with 'apus cluster down --dir DIR'.
             """,
         options: DemoStage.options(folder: ZoneDemoCommand.folder))
 
