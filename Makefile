@@ -4,25 +4,56 @@ SWIFT ?= swift
 
 BENCH_PYTHON = .local/bench/bin/python
 
+# The targets that package a program build it first, unless PROGRAM names one. Root often has no Swift, so
+# `sudo make install` takes the result of `make release`.
+PROGRAM = $(if $(SUDO_USER),$(wildcard .build/release/apus))
+PACKAGED = $(or $(PROGRAM),.build/release/apus)
+PACKAGED_BUILD = $(if $(PROGRAM),,release)
+
 .PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
+.PHONY: setup-build install uninstall deb image test-packaging
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
 
 ## make setup    install missing packages, the clients for the compatibility tests, and the linters
-setup:
+setup: setup-build
 	scripts/setup.sh
+
+setup-build:
+	scripts/setup.sh --build
 
 ## make build    build everything for development
 build:
 	$(SWIFT) build --build-tests
 
 ## make release  build .build/release/apus, which needs only packages of the distribution and no Swift
-release:
-	$(SWIFT) build -c release --static-swift-stdlib -Xlinker --strip-all --product apus
+release: setup-build
+	packaging/link_re2.sh .build/pkgconfig
+	$(SWIFT) build -c release --static-swift-stdlib --pkg-config-path .build/pkgconfig -Xlinker --strip-all --product apus
 	$(SWIFT) build -c release --product apus-fault-clock
 	$(SWIFT) build -c release --product apus-fault-disk
 	$(SWIFT) build -c release --product apus-source-address
+
+## make install  install the program, its scenarios and manual pages in DESTDIR and PREFIX (/usr/local)
+install: $(PACKAGED_BUILD)
+	packaging/install.sh "$(PACKAGED)"
+
+## make uninstall  remove what `make install` has installed in DESTDIR and PREFIX
+uninstall:
+	packaging/install.sh --remove
+
+## make deb      build the Debian package in .build/packages
+deb: $(PACKAGED_BUILD)
+	packaging/debian/build.sh "$(PACKAGED)" .build/packages
+
+## make image    build the container image IMAGE (apus) with BUILDER (buildah, podman or docker)
+image: $(PACKAGED_BUILD)
+	packaging/image/build.sh "$(PACKAGED)" $(IMAGE)
+
+## make test-packaging  test the package on Debian 12 and 13, the image, the Compose files and the chart; needs root
+test-packaging: $(PACKAGED_BUILD)
+	packaging/check.sh "$(PACKAGED)"
 
 ## make quick    run the static checks and the unit tests of what changed; BASE=main compares with another commit
 quick: setup
@@ -57,6 +88,8 @@ fuzz-inputs:
 compatibility:
 	$(SWIFT) build --product apus
 	$(SWIFT) build --product apus-source-address
+	$(SWIFT) build --product apus-fault-clock
+	$(SWIFT) build --product apus-fault-disk
 	scripts/compatibility.sh -n 3
 
 ## make demo     start three nodes on this machine, kill one, and check every record

@@ -1,23 +1,36 @@
 #!/usr/bin/env bash
 # Installs missing dependencies for building and testing: the C libraries in Package.swift, a few tools, and the Kafka
 # clients of the compatibility tests and the linters in .local/venv.
+# With --build, it installs only what the program needs; with --packaging, also the tools of Tests/Packaging.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 fail() { echo "setup: $*" >&2; exit 1; }
 
-command -v swift >/dev/null || fail "swift is not on the PATH; install Swift 6.2 or later from https://www.swift.org/install"
-version=$(swift --version 2>/dev/null | sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' | head -n 1)
-case $version in
-[0-5].* | 6.[01]) fail "Swift $version is too old; 6.2 or later is required" ;;
-esac
+swift=${SWIFT:-swift}
+if [ "${1:-}" != --packaging ]; then
+    command -v "$swift" >/dev/null || fail "swift is not on the PATH; install Swift 6.2 or later from https://www.swift.org/install"
+    version=$("$swift" --version 2>/dev/null | sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' | head -n 1)
+    case $version in
+    [0-5].* | 6.[01]) fail "Swift $version is too old; 6.2 or later is required" ;;
+    esac
+fi
 
 # The C libraries are listed in the manifest: library("CZlib", pkgConfig: "zlib", package: "zlib1g-dev").
 libraries=$(sed -n 's/^ *library(.*package: "\([^"]*\)".*/\1/p' Package.swift)
 # A KDC for the tests, and what kcat and the Python clients need to log in with Kerberos.
 kerberos="krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi"
+tools="python3-venv shellcheck kcat groff-base $kerberos"
+case ${1:-} in
+"") ;;
+--build) tools= ;;
+--packaging) tools+=" buildah debian-archive-keyring dpkg-dev iproute2 lintian mmdebstrap python3-yaml strace systemd umoci" ;;
+*) fail "usage: setup.sh [--build | --packaging]" ;;
+esac
+# Other distributions have other names for the packages. The build names a library that is missing.
+[ -n "$tools" ] || command -v dpkg-query >/dev/null || exit 0
 missing=()
-for package in pkg-config python3-venv shellcheck kcat libsasl2-modules $kerberos $libraries; do
+for package in pkg-config ca-certificates libsasl2-modules openssl $libraries $tools; do
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then
@@ -27,6 +40,7 @@ if [ ${#missing[@]} -gt 0 ]; then
     $as_root apt-get update -q
     $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}"
 fi
+[ -n "$tools" ] || exit 0
 
 # The copy of the requirements shows whether an existing environment is up to date.
 requirements=$(cat scripts/clients.txt scripts/linters.txt)

@@ -1,0 +1,141 @@
+"""Hosts with their own root directory, network and processes, in place of machines and containers. They need root."""
+
+import contextlib
+import os
+import pathlib
+import shlex
+import shutil
+import signal
+import subprocess
+
+from cluster import ROOT, wait_until
+
+
+def succeed(*words, **options):
+    """Runs a command on this machine, and returns its output."""
+    done = subprocess.run(words, capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, f"{words}: {done.stdout[-4000:]}{done.stderr[-4000:]}"
+    return done.stdout
+
+
+def make(*words, **options):
+    return succeed("make", "--silent", "-C", ROOT, *words, **options)
+
+
+class Namespace:
+    """A network namespace without a route to this machine. It ends with the test process."""
+
+    def __init__(self):
+        self.holder = subprocess.Popen(["unshare", "--net", "--uts", "sh", "-c", "echo; exec cat"],
+                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        assert self.holder.stdout.readline(), "cannot create a network namespace"
+        self.enter = ["nsenter", "--target", str(self.holder.pid), "--net", "--uts"]
+        self.ip("link set lo up")
+
+    def ip(self, *commands):
+        succeed(*self.enter, "ip", "-batch", "-", input="\n".join(commands) + "\n")
+
+    def close(self):
+        self.holder.communicate()
+
+
+class Process:
+    """The first process of a PID namespace. The others end with it."""
+
+    def __init__(self, words, log):
+        self.log = log
+        with log.open("wb") as file:
+            self.parent = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+
+    @property
+    def output(self):
+        return self.log.read_text()
+
+    @property
+    def is_running(self):
+        return self.parent.poll() is None
+
+    def send(self, number):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            children = pathlib.Path(f"/proc/{self.parent.pid}/task/{self.parent.pid}/children").read_text()
+            for child in children.split():
+                os.kill(int(child), number)
+
+    def stop(self, number=signal.SIGTERM):
+        """Returns the exit status."""
+        if self.is_running:
+            self.send(number)
+        return self.parent.wait(180)
+
+    def wait_for(self, condition, what):
+        wait_until(lambda: not self.is_running or condition(), 30, f"{what}; see {self.log}", 0.2)
+        assert self.is_running, self.output
+
+
+class Host(Namespace):
+    """`mounts` maps paths in `root` to files and directories of this machine."""
+
+    def __init__(self, root, folder, name="localhost", mounts=None, is_read_only=False):
+        super().__init__()
+        self.root, self.folder, self.name, self.processes = root, folder, name, []
+        devices = {f"/dev/{device}": f"/dev/{device}" for device in ("null", "urandom")}
+        self.preparation = [["mount", "--bind", *(["-o", "ro"] if is_read_only else []), root, root]]
+        for path, source in (devices | (mounts or {})).items():
+            target = root / path[1:]
+            if not target.exists():
+                target.parent.mkdir(parents=True, exist_ok=True)
+                target.mkdir() if os.path.isdir(source) else target.touch()
+            self.preparation.append(["mount", "--bind", source, target])
+        (root / "proc").mkdir(exist_ok=True)
+        self.preparation += [["mount", "-t", "proc", "proc", root / "proc"], ["hostname", name]]
+
+    def start(self, words, user="0:0", environment=None):
+        variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"} | (environment or {})
+        command = ["exec", "env", "-i", *(f"{name}={value}" for name, value in variables.items()),
+                   shutil.which("chroot"), f"--userspec={user}", self.root, *words]
+        script = " && ".join(shlex.join(map(str, step)) for step in [*self.preparation, command])
+        log = self.folder / f"{self.name}-{len(self.processes)}.log"
+        self.processes.append(Process([*self.enter, "unshare", "--mount", "--pid", "--fork", "sh", "-c", script], log))
+        return self.processes[-1]
+
+    def attempt(self, words, **options):
+        """Returns the exit status, and the output together with the errors."""
+        process = self.start(words, **options)
+        return process.parent.wait(600), process.output
+
+    def run(self, words, **options):
+        status, output = self.attempt(words, **options)
+        assert status == 0, f"{words}: {output}"
+        return output
+
+    def shell(self, script, **options):
+        return self.run(["sh", "-ec", script], **options)
+
+    def close(self):
+        for process in self.processes:
+            process.stop(signal.SIGKILL)
+        super().close()
+
+
+class Network(Namespace):
+    """A bridge between hosts, whose names are in the file `names`."""
+
+    def __init__(self, folder):
+        super().__init__()
+        self.names, self.hosts = folder / "hosts", []
+        self.names.write_text("127.0.0.1 localhost\n")
+        self.ip("link add switch type bridge", "link set switch up")
+
+    def connect(self, host, *aliases):
+        self.hosts.append(host)
+        number = len(self.hosts)
+        self.ip(f"link add port{number} type veth peer name eth0 netns {host.holder.pid}",
+                f"link set port{number} master switch up")
+        host.ip(f"address add 192.0.2.{number}/24 dev eth0", "link set eth0 up")
+        with self.names.open("a") as file:
+            print(f"192.0.2.{number}", *aliases, host.name, file=file)
+
+    def close(self):
+        for host in self.hosts:
+            host.close()
+        super().close()

@@ -1,0 +1,167 @@
+"""The chart, on the control plane of Kubernetes on the loopback interface. The tests play the part of the kubelet."""
+
+import json
+import secrets
+import subprocess
+
+import pytest
+import yaml
+from cluster import ROOT, free_port, wait_until
+from hosts import succeed
+
+PODS = ["kafka-broker-zone-a-100", "kafka-broker-zone-b-200", "kafka-broker-zone-c-300",
+        "kafka-controller-0", "kafka-controller-1", "kafka-controller-2"]
+
+
+def attempt(*words, **options):
+    return subprocess.run(words, capture_output=True, text=True, check=False, **options)
+
+
+def zones(*entries):
+    return ["--set-json", "zones=" + json.dumps([dict(zip(["name", "firstId", "replicas"], entry)) for entry in entries])]
+
+
+@pytest.fixture(scope="module")
+def control_plane(tools, tmp_path_factory):
+    """The kubeconfig of an API server with the controllers of StatefulSets."""
+    folder, port, token = tmp_path_factory.mktemp("kubernetes"), free_port(), secrets.token_hex()
+    store, peers, server = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}", f"https://127.0.0.1:{port + 2}"
+    config = folder / "kubeconfig"
+    config.write_text(json.dumps({
+        "apiVersion": "v1", "kind": "Config", "current-context": "test",
+        "clusters": [{"name": "test", "cluster": {"server": server, "certificate-authority": "certs/apiserver.crt"}}],
+        "users": [{"name": "test", "user": {"token": token}}],
+        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
+    config.chmod(0o600)
+    (folder / "tokens.csv").write_text(f"{token},test,test,system:masters\n")
+    succeed("openssl", "genrsa", "-out", folder / "accounts.key")
+    processes = []
+
+    def start(name, options):
+        with (folder / f"{name}.log").open("wb") as log:
+            processes.append(subprocess.Popen([tools / name, *options.split()], cwd=folder, stdout=log, stderr=log, env={}))
+
+    try:
+        start("etcd", f"""--listen-client-urls {store} --advertise-client-urls {store} --listen-peer-urls {peers}
+            --initial-advertise-peer-urls {peers} --initial-cluster default={peers}""")
+        start("kube-apiserver", f"""--etcd-servers={store} --bind-address=127.0.0.1 --advertise-address=127.0.0.1
+            --secure-port={port + 2} --endpoint-reconciler-type=none --cert-dir=certs --token-auth-file=tokens.csv
+            --authorization-mode=RBAC --service-account-issuer={server} --service-account-key-file=accounts.key
+            --service-account-signing-key-file=accounts.key --service-cluster-ip-range=192.0.2.0/24""")
+        ready = [tools / "kubectl", "--kubeconfig", config, "get", "--raw", "/readyz"]
+        wait_until(lambda: attempt(*ready, env={}, cwd=folder).returncode == 0, 60, f"it is ready; see {folder}", 1)
+        start("kube-controller-manager", """--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false
+            --controllers=statefulset,serviceaccount""")
+        yield config
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
+
+
+@pytest.fixture
+def kubernetes(control_plane, environment):
+    """The environment for a new namespace, which admits only pods of the strictest security standard."""
+    config, name = json.loads(control_plane.read_text()), f"test-{secrets.token_hex(4)}"
+    config["contexts"][0]["context"]["namespace"] = name
+    config["clusters"][0]["cluster"]["certificate-authority"] = str(control_plane.parent / "certs" / "apiserver.crt")
+    with open(environment["KUBECONFIG"], "w") as file:
+        json.dump(config, file)
+    succeed("kubectl", "create", "namespace", name, env=environment)
+    succeed("kubectl", "label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted", env=environment)
+    return environment
+
+
+def pods(kubernetes):
+    items = json.loads(succeed("kubectl", "get", "pods", "--output", "json", env=kubernetes))["items"]
+    return {item["metadata"]["name"]: item for item in items}
+
+
+def test_helm_accepts_it(chart, environment):
+    succeed("helm", "lint", "--strict", *chart, env=environment)
+
+
+@pytest.mark.parametrize("values", [
+    "clusterDomain=cluster.local",
+    ("zoneLabel=,controllers.replicas=1,filesSecret=files,environmentSecret=passwords,image.pullSecrets={login},"
+     "brokers.storage.className=fast,podAnnotations.a=b,nodeSelector.a=b,tolerations[0].operator=Exists")])
+def test_the_api_server_accepts_it(chart, kubernetes, values):
+    manifests = succeed("helm", "template", "kafka", *chart, "--set", values, env=kubernetes)
+    done = attempt("kubectl", "apply", "--dry-run=server", "--filename", "-", input=manifests, env=kubernetes)
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_configs_become_variables(chart, environment):
+    config = {"log.retention.ms": 604800000, "a.b_c-d": "$(HOME) $$", "auto.create.topics.enable": False,
+              "min.insync.replicas": 3}
+    manifests = succeed("helm", "template", "kafka", *chart, "--set-json", f"config={json.dumps(config)}", env=environment)
+    items = list(yaml.safe_load_all(manifests))
+    expected = {"KAFKA_LOG_RETENTION_MS": "604800000", "KAFKA_A_B__C___D": "$$(HOME) $$$$",
+                "KAFKA_AUTO_CREATE_TOPICS_ENABLE": "false", "KAFKA_MIN_INSYNC_REPLICAS": "3"}
+    for item in items:
+        if item["kind"] == "StatefulSet":
+            [container] = item["spec"]["template"]["spec"]["containers"]
+            assert {entry["name"]: entry["value"] for entry in container["env"] if entry["name"] in expected} == expected
+    [headless] = [item["spec"] for item in items if item["metadata"]["name"] == "kafka-nodes"]
+    assert headless["publishNotReadyAddresses"]
+
+
+@pytest.mark.parametrize("values, problem", [
+    (["--set", "clusterId="], "apus storage random-uuid"),
+    (["--set", "image.repository="], "set image.repository"),
+    (["--set", "broker.replicas=3"], "broker"),
+    (["--set", "controllers.replicas=2"], "replicas"),
+    (["--set", r"config.node\.id=1"], "which the chart sets"),
+    (zones(("a", 100, 2), ("b", 101, 1)), "the node id 101 of the zone b is used twice"),
+    (zones(("a", 2, 1)), "the node id 2 of the zone a is used twice"),
+    (zones(("a", 100, 1), ("a", 200, 1)), "listed twice"),
+    (zones(("a", 100, 0)), "no zone has a broker"),
+    (zones(("a" * 40, 100, 1)), "more than 52 characters")])
+def test_wrong_values_are_refused(chart, environment, values, problem):
+    done = attempt("helm", "template", "kafka", *chart, *values, env=environment)
+    assert done.returncode == 1
+    assert problem in done.stderr
+
+
+def test_an_upgrade_keeps_the_identity_and_the_brokers(chart, kubernetes):
+    succeed("helm", "install", "kafka", *chart, env=kubernetes)
+    smaller = zones(("zone-a", 100, 1), ("zone-b", 200, 1))
+    for values, problem in [
+        (["--set", "clusterId=" + "B" * 21 + "A"], "clusterId cannot change"),
+        (["--set", "controllers.replicas=5"], "controllers.replicas cannot change"),
+        (["--set", "brokers.storage.size=1Ti"], "brokers.storage cannot change"),
+        (zones(("zone-a", 100, 1), ("zone-b", 200, 1), ("renamed", 300, 1)), "remove broker 300"),
+        (smaller, "apus brokers decommission 300"),
+    ]:
+        assert problem in attempt("helm", "upgrade", "kafka", *chart, *values, env=kubernetes).stderr
+    succeed("helm", "upgrade", "kafka", *chart, *zones(("zone-a", 100, 2), ("zone-b", 200, 1), ("zone-c", 300, 1)),
+            "--set", "image.tag=next", env=kubernetes)
+    succeed("helm", "upgrade", "kafka", *chart, *smaller, "--set", "decommissioned={101,300}", env=kubernetes)
+
+
+def test_a_roll_restarts_one_node_at_a_time(chart, kubernetes):
+    def waiting():
+        return [name for name, pod in pods(kubernetes).items() if pod["status"]["phase"] != "Running"]
+
+    def start(name):
+        status = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
+        succeed("kubectl", "patch", "pod", name, "--subresource=status", "--patch", json.dumps(status), env=kubernetes)
+
+    succeed("helm", "install", "kafka", *chart, env=kubernetes)
+    # No pod waits for another one.
+    wait_until(lambda: waiting() == PODS, 30, "all pods are created", 0.5)
+    for name, pod in pods(kubernetes).items():
+        assert pod["metadata"]["labels"]["apps.kubernetes.io/pod-index"] == name.rsplit("-", 1)[1]
+        assert pod["spec"]["enableServiceLinks"] is False
+        start(name)
+
+    succeed("helm", "upgrade", "kafka", *chart, "--set", "image.tag=next", env=kubernetes)
+    roll = subprocess.Popen([ROOT / "packaging" / "helm" / "roll.sh", "kafka"], env=kubernetes)
+    try:
+        for name in [*reversed(PODS[3:]), *PODS[:3]]:
+            assert wait_until(waiting, 30, f"{name} is replaced", 0.5) == [name]
+            start(name)
+        assert roll.wait(120) == 0
+    finally:
+        roll.kill()
+    assert {pod["spec"]["containers"][0]["image"] for pod in pods(kubernetes).values()} == {"apus:next"}

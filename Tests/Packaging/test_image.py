@@ -1,0 +1,147 @@
+"""The image, alone and with the settings of the Compose files and the chart."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+import yaml
+from cluster import ROOT
+from hosts import Host, Network, make, succeed
+
+VOLUME = "/var/lib/kafka/data"
+
+
+@pytest.fixture(scope="module")
+def bundle(apus, tmp_path_factory):
+    """The unpacked image."""
+    folder = tmp_path_factory.mktemp("image")
+    buildah = f"buildah --root {folder}/store --runroot {folder}/run --storage-driver vfs"
+    make("image", f"PROGRAM={apus}", f"BUILDER={buildah}", env=os.environ | {"BUILDAH_ISOLATION": "chroot"})
+    succeed(*buildah.split(), "push", "localhost/apus:latest", f"oci:{folder}/oci:apus")
+    succeed("umoci", "unpack", "--image", f"{folder}/oci:apus", folder / "bundle")
+    yield folder / "bundle"
+    shutil.rmtree(folder)
+
+
+class Container(Host):
+    """The image with a read-only root and a new volume, as a runtime starts it."""
+
+    def __init__(self, bundle, network, name, variables, *aliases):
+        folder = network.names.parent
+        succeed("cp", "-a", bundle / "rootfs" / VOLUME[1:], folder / name)
+        super().__init__(bundle / "rootfs", folder, name, {VOLUME: folder / name, "/etc/hosts": network.names}, True)
+        network.connect(self, *aliases)
+        process = json.loads((bundle / "config.json").read_text())["process"]
+        self.arguments = process["args"]
+        self.options = {"user": "{uid}:{gid}".format(**process["user"]),
+                        "environment": dict(entry.split("=", 1) for entry in process["env"]) | variables}
+        self.node = None
+
+    def up(self):
+        self.node = self.start(self.arguments, **self.options)
+
+    def wait_until_it_passes(self, probe):
+        self.node.wait_for(lambda: self.attempt(probe, **self.options)[0] == 0, f"{self.name} passes {probe}")
+
+    def apus(self, words):
+        return self.run(["apus", *words.split()], **self.options)
+
+
+@pytest.fixture
+def network(tmp_path):
+    with contextlib.closing(Network(tmp_path)) as bridge:
+        yield bridge
+
+
+def exercise(apus, probes, client, access):
+    """Starts the containers in `probes` and writes a record. Then restarts one after the other, and reads it."""
+    for container in probes:
+        container.up()
+    for container, probe in probes.items():
+        container.wait_until_it_passes(probe)
+    client.apus(f"topics create --topic orders --partitions 3 {access}")
+    # The image has no shell for a pipe.
+    succeed(*client.enter, "unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/hosts; exec "$@"',
+            client.folder / "hosts", apus, "produce", "--topic", "orders", *access.split(), input="hello\n")
+    for container, probe in probes.items():
+        assert container.node.stop() == 0, container.node.output
+        assert "unknown config" not in container.node.output
+        container.up()
+        container.wait_until_it_passes(probe)
+    assert client.apus(f"consume --topic orders --from-beginning --group readers -n 1 {access}").startswith("hello\n")
+
+
+def test_without_variables_it_is_one_node(apus, bundle, network):
+    container = Container(bundle, network, "alone", {})
+    assert container.options["user"] == "1000:1000"
+    exercise(apus, {container: ["apus", "topics", "list", "--timeout", "1"]}, container, "")
+    assert (network.names.parent / "alone" / "meta.properties").exists()
+
+
+def test_it_has_what_is_loaded_at_run_time(bundle, network):
+    login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b";'
+    container = Container(bundle, network, "plain", {
+        "KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+        "KAFKA_LISTENERS": "PLAINTEXT://plain:9092,CONTROLLER://localhost:9093,SASL_PLAINTEXT://plain:9094",
+        "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN", "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_PLAIN_SASL_JAAS_CONFIG": login})
+    (container.folder / "plain" / "client").write_text(
+        f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={login}\n")
+    container.up()
+    container.wait_until_it_passes(f"apus topics list -b plain:9094 --timeout 1 --command-config {VOLUME}/client".split())
+    assert "zone-killed" in container.apus("chaos list")
+    assert (bundle / "rootfs/etc/ssl/certs/ca-certificates.crt").read_text().count("-----BEGIN CERTIFICATE-----\n") > 50
+    assert (bundle / "rootfs/usr/share/doc/libc6/copyright").exists()
+
+
+@pytest.mark.parametrize("file", sorted((ROOT / "packaging" / "compose").iterdir()), ids=lambda path: path.stem)
+def test_the_services_of_a_compose_file_form_a_cluster(apus, bundle, network, environment, file):
+    done = subprocess.run(["docker-compose", "--file", file, "config", "--format", "json"], env=environment,
+                          capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    probes = {}
+    for name, service in json.loads(done.stdout)["services"].items():
+        variables, [port] = service["environment"], service["ports"]
+        assert f"HOST://:{port['target']}," in variables["KAFKA_LISTENERS"]
+        assert f"HOST://localhost:{port['published']}," in variables["KAFKA_ADVERTISED_LISTENERS"]
+        assert [(volume["type"], volume["target"]) for volume in service["volumes"]] == [("volume", VOLUME)]
+        probes[Container(bundle, network, name, variables)] = service["healthcheck"]["test"][1:]
+    exercise(apus, probes, Container(bundle, network, "client", {}), f"-b {name}:19092")
+
+
+def pod_variables(container, name, index):
+    """The variables as the kubelet sets them."""
+    fields = {"metadata.name": name, "metadata.labels['apps.kubernetes.io/pod-index']": str(index)}
+    variables = {}
+    for entry in container["env"]:
+        if "valueFrom" in entry:
+            variables[entry["name"]] = fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
+        else:
+            variables[entry["name"]] = re.sub(r"\$\$|\$\((\w+)\)", lambda match: variables[match[1]] if match[1] else "$",
+                                              entry["value"])
+    return variables
+
+
+def test_the_pods_of_the_chart_form_a_cluster(apus, bundle, network, environment, chart):
+    probes = {}
+    for item in yaml.safe_load_all(succeed("helm", "template", "kafka", *chart, "--namespace", "shop", env=environment)):
+        if item["kind"] != "StatefulSet":
+            continue
+        spec = item["spec"]
+        [template] = spec["template"]["spec"]["containers"]
+        assert template["readinessProbe"]["httpGet"] == {"port": "http", "path": "/ready"}
+        [port] = [port["containerPort"] for port in template["ports"] if port["name"] == "http"]
+        first = spec.get("ordinals", {"start": 0})["start"]
+        for index in range(first, first + spec["replicas"]):
+            name = f"{item['metadata']['name']}-{index}"
+            domain = f"{name}.{spec['serviceName']}.shop.svc.cluster.local"
+            container = Container(bundle, network, name, pod_variables(template, name, index), domain)
+            container.arguments[1:] = template["args"]
+            probes[container] = ["apus", "health", "--ready", f"http://{name}:{port}"]
+    client = Container(bundle, network, "client", {})
+    exercise(apus, probes, client, f"-b {domain}:9092")
+    assert re.findall(r"^zone-\w", client.apus(f"zones list -b {domain}:9092"), re.MULTILINE) == ["zone-a", "zone-b", "zone-c"]

@@ -1,0 +1,139 @@
+{{/* The StatefulSet of the controllers, or of the brokers of a zone. The argument has root, role and, for brokers, zone. */}}
+{{- define "apus.statefulSet" -}}
+{{- $values := .root.Values }}
+{{- $group := .zone | empty | ternary $values.controllers $values.brokers }}
+{{- $name := printf "%s-%s" .root.Release.Name .role }}
+{{- $labels := include "apus.labels" .root | fromYaml }}
+{{- $_ := set $labels "app.kubernetes.io/component" .role }}
+{{- $peers := deepCopy $labels }}
+{{- with .zone }}
+{{- $name = printf "%s-%s" $name .name }}
+{{- $_ := set $labels "apus/zone" .name }}
+{{- end }}
+{{- if gt (len $name) 52 }}
+{{- fail (printf "Kubernetes cannot create the pods of %s, which has more than 52 characters; use a shorter release name" $name) }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{ toJson $labels }}
+spec:
+  serviceName: {{ .root.Release.Name }}-nodes
+  # No pod becomes ready before a majority of the controllers runs.
+  podManagementPolicy: Parallel
+  {{- with .zone }}
+  replicas: {{ int .replicas }}
+  ordinals: {start: {{ int .firstId }}}
+  # Kubernetes would update all zones at once, because rolling updates ignore disruption budgets.
+  updateStrategy: {type: OnDelete}
+  {{- else }}
+  replicas: {{ int $group.replicas }}
+  {{- end }}
+  selector:
+    matchLabels: {{ toJson $labels }}
+  template:
+    metadata:
+      labels: {{ toJson $labels }}
+      annotations: {{ toJson $values.podAnnotations }}
+    spec:
+      # A service named kafka would set KAFKA_PORT, which becomes a config.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 180
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      {{- with $values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
+      nodeSelector: {{ toJson $values.nodeSelector }}
+      tolerations: {{ toJson $values.tolerations }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: {matchLabels: {{ toJson $peers }}}
+        {{- if and .zone $values.zoneLabel }}
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - {key: {{ quote $values.zoneLabel }}, operator: In, values: [{{ quote .zone.name }}]}
+        {{- end }}
+      {{- if and (not .zone) $values.zoneLabel }}
+      topologySpreadConstraints:
+        - topologyKey: {{ quote $values.zoneLabel }}
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector: {matchLabels: {{ toJson $peers }}}
+      {{- end }}
+      containers:
+        - name: apus
+          image: {{ printf "%s:%s" $values.image.repository ($values.image.tag | default .root.Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ $values.image.pullPolicy }}
+          args: [server, --from-environment]
+          env:
+            {{- include "apus.environment" . | nindent 12 }}
+          {{- with $values.environmentSecret }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
+          ports:
+            {{- if .zone }}
+            - {name: clients, containerPort: 9092}
+            - {name: internal, containerPort: 9094}
+            {{- else }}
+            - {name: controller, containerPort: 9093}
+            {{- end }}
+            - {name: http, containerPort: 9404}
+          # A restart does not help a node that recovers its logs or waits for the quorum, so only the port is checked.
+          startupProbe:
+            tcpSocket: {port: http}
+            periodSeconds: 2
+            failureThreshold: 1800
+          livenessProbe:
+            tcpSocket: {port: http}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {port: http, path: /ready}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources: {{ toJson $group.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kafka/data}
+            {{- if $values.filesSecret }}
+            - {name: secrets, mountPath: /etc/kafka/secrets, readOnly: true}
+            {{- end }}
+      {{- with $values.filesSecret }}
+      volumes:
+        - name: secrets
+          secret: {secretName: {{ quote . }}, defaultMode: 288}
+      {{- end }}
+  # Kubernetes refuses any change here, so it has nothing that depends on the version of the chart.
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $group.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote $group.storage.size }}}
+{{- end }}

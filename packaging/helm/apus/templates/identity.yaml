@@ -1,0 +1,61 @@
+{{- /* Refuses values that would break the cluster, and records what the next upgrade is compared with. */}}
+{{- if not (regexMatch "^[A-Za-z0-9_-]{22}$" .Values.clusterId) }}
+{{- fail "set clusterId to the output of 'apus storage random-uuid', and keep it for all upgrades" }}
+{{- end }}
+{{- if not .Values.image.repository }}
+{{- fail "set image.repository to where you have pushed the image of 'make image'" }}
+{{- end }}
+
+{{- $brokers := include "apus.brokerIds" . | splitList " " | compact }}
+{{- if not $brokers }}
+{{- fail "no zone has a broker; raise the replicas of one" }}
+{{- end }}
+{{- $zoneOf := dict }}
+{{- $names := list }}
+{{- range $zone := .Values.zones }}
+{{- if has .name $names }}
+{{- fail (printf "the zone %s is listed twice" .name) }}
+{{- end }}
+{{- $names = append $names .name }}
+{{- range untilStep (int .firstId) (int (add .firstId .replicas)) 1 }}
+{{- if or (hasKey $zoneOf (toString .)) (lt . (int $.Values.controllers.replicas)) }}
+{{- fail (printf "the node id %d of the zone %s is used twice; give each zone its own range, above the controllers" . $zone.name) }}
+{{- end }}
+{{- $_ := set $zoneOf (toString .) $zone.name }}
+{{- end }}
+{{- end }}
+
+{{- $fixed := dict
+  "clusterId" .Values.clusterId
+  "clusterDomain" .Values.clusterDomain
+  "controllers.replicas" (toJson .Values.controllers.replicas)
+  "controllers.storage" (toJson .Values.controllers.storage)
+  "brokers.storage" (toJson .Values.brokers.storage) }}
+{{- $name := printf "%s-identity" .Release.Name }}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace $name }}
+{{- $before := .data }}
+{{- range $key, $value := $fixed }}
+{{- if ne (get $before $key) $value }}
+{{- fail (printf "%s cannot change; set it back to %s" $key (get $before $key)) }}
+{{- end }}
+{{- end }}
+{{- $emptied := list }}
+{{- range $.Values.decommissioned }}
+{{- $emptied = append $emptied (toJson .) }}
+{{- end }}
+{{- /* A broker in a renamed zone gets a new volume, so that also removes it. */}}
+{{- range $id, $zone := fromJson $before.brokers }}
+{{- if and (ne (get $zoneOf $id) $zone) (not (has $id $emptied)) }}
+{{- fail (printf "these values remove broker %s from %s; run 'apus brokers decommission %s', then add the id to decommissioned" $id $zone $id) }}
+{{- end }}
+{{- end }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "apus.labels" . | nindent 4 }}
+data:
+  {{- toYaml $fixed | nindent 2 }}
+  brokers: {{ toJson $zoneOf | quote }}

@@ -1,0 +1,28 @@
+# Gives every pod a name. Nodes must find each other before they can become ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-nodes
+  labels:
+    {{- include "apus.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "apus.labels" . | nindent 4 }}
+  ports:
+    - {name: http, port: 9404, targetPort: http}
+---
+# The bootstrap address of clients.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels:
+    {{- include "apus.labels" . | nindent 4 }}
+spec:
+  selector:
+    {{- include "apus.labels" . | nindent 4 }}
+    app.kubernetes.io/component: broker
+  ports:
+    - {name: clients, port: 9092, targetPort: clients}
