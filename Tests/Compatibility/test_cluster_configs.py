@@ -10,7 +10,9 @@ from confluent_kafka import Producer
 
 from cluster import ROOT, wait_until
 
-CONFIGS = sorted(path for path in (ROOT / "cluster-configs").iterdir() if path.is_dir())
+# test_connect.py tests the files of Kafka Connect and MirrorMaker 2.
+CONFIGS = sorted(path for path in (ROOT / "cluster-configs").iterdir()
+                 if path.is_dir() and path.name not in ("connect", "mirror-maker"))
 
 
 def client_settings(folder, started_in):

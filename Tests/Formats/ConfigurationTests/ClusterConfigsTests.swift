@@ -48,7 +48,8 @@ struct ClusterConfigsTests {
     @Test("every directory is tested")
     func complete() throws {
         let names = try FileManager.default.contentsOfDirectory(atPath: Self.folder.path).filter { !$0.contains(".") }
-        #expect(names.sorted() == ["single-node", "split-roles", "three-node", "three-zone", "three-zone-secure"])
+        // test_connect.py runs Kafka Connect and MirrorMaker 2 with their files.
+        #expect(Set(names) == Set(["connect", "mirror-maker", "single-node"] + Self.zonedClusters))
     }
 
     @Test("every node of the cluster with listeners by zone advertises itself to the clients of every zone")
