@@ -1,6 +1,7 @@
 """Hosts with their own root directory, network and processes, in place of machines and containers. They need root."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import shlex
@@ -123,17 +124,22 @@ class Network(Namespace):
     def __init__(self, folder):
         super().__init__()
         self.names, self.hosts = folder / "hosts", []
-        self.names.write_text("127.0.0.1 localhost\n")
+        self.numbers, self.addresses = itertools.count(1), {"localhost": "127.0.0.1"}
+        self.names.touch()
         self.ip("link add switch type bridge", "link set switch up")
 
-    def connect(self, host, *aliases):
+    def connect(self, host):
         self.hosts.append(host)
-        number = len(self.hosts)
-        self.ip(f"link add port{number} type veth peer name eth0 netns {host.holder.pid}",
-                f"link set port{number} master switch up")
-        host.ip(f"address add 192.0.2.{number}/24 dev eth0", "link set eth0 up")
-        with self.names.open("a") as file:
-            print(f"192.0.2.{number}", *aliases, host.name, file=file)
+        port = f"port{len(self.hosts)}"
+        self.ip(f"link add {port} type veth peer name eth0 netns {host.holder.pid}", f"link set {port} master switch up")
+        host.ip("link set eth0 up")
+
+    def assign(self, host, names):
+        """Gives the host an address that has not been used, as a new pod gets one, and points the names at it."""
+        address = f"192.0.2.{next(self.numbers)}"
+        host.ip("address flush dev eth0", f"address add {address}/24 dev eth0")
+        self.addresses[" ".join(names)] = address
+        self.names.write_text("".join(f"{address} {names}\n" for names, address in self.addresses.items()))
 
     def close(self):
         for host in self.hosts:

@@ -30,11 +30,14 @@ def bundle(apus, tmp_path_factory):
 class Container(Host):
     """The image with a read-only root and a new volume, as a runtime starts it."""
 
-    def __init__(self, bundle, network, name, variables, *aliases):
+    def __init__(self, bundle, network, name, variables, *aliases, is_client=False):
         folder = network.names.parent
         succeed("cp", "-a", bundle / "rootfs" / VOLUME[1:], folder / name)
         super().__init__(bundle / "rootfs", folder, name, {VOLUME: folder / name, "/etc/hosts": network.names}, True)
-        network.connect(self, *aliases)
+        self.network, self.names = network, [*aliases, name]
+        network.connect(self)
+        if is_client:
+            network.assign(self, self.names)
         process = json.loads((bundle / "config.json").read_text())["process"]
         self.arguments = process["args"]
         self.options = {"user": "{uid}:{gid}".format(**process["user"]),
@@ -42,6 +45,7 @@ class Container(Host):
         self.node = None
 
     def up(self):
+        self.network.assign(self, self.names)
         self.node = self.start(self.arguments, **self.options)
 
     def wait_until_it_passes(self, probe):
@@ -58,9 +62,11 @@ def network(tmp_path):
 
 
 def exercise(apus, probes, client, access):
-    """Starts the containers in `probes` and writes a record. Then restarts one after the other, and reads it."""
+    """Starts the containers in `probes` and writes a record. Restarts each with a new address, and reads it."""
     for container in probes:
         container.up()
+        # It has begun while the names of the later ones do not resolve.
+        container.node.wait_for(lambda node=container.node: node.output, f"{container.name} logs")
     for container, probe in probes.items():
         container.wait_until_it_passes(probe)
     client.apus(f"topics create --topic orders --partitions 3 {access}")
@@ -88,6 +94,7 @@ def test_it_has_what_is_loaded_at_run_time(bundle, network):
         "KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller",
         "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
         "KAFKA_LISTENERS": "PLAINTEXT://plain:9092,CONTROLLER://localhost:9093,SASL_PLAINTEXT://plain:9094",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
         "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN", "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_PLAIN_SASL_JAAS_CONFIG": login})
     (container.folder / "plain" / "client").write_text(
         f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={login}\n")
@@ -110,7 +117,7 @@ def test_the_services_of_a_compose_file_form_a_cluster(apus, bundle, network, en
         assert f"HOST://localhost:{port['published']}," in variables["KAFKA_ADVERTISED_LISTENERS"]
         assert [(volume["type"], volume["target"]) for volume in service["volumes"]] == [("volume", VOLUME)]
         probes[Container(bundle, network, name, variables)] = service["healthcheck"]["test"][1:]
-    exercise(apus, probes, Container(bundle, network, "client", {}), f"-b {name}:19092")
+    exercise(apus, probes, Container(bundle, network, "client", {}, is_client=True), f"-b {name}:19092")
 
 
 def pod_variables(container, name, index):
@@ -142,6 +149,6 @@ def test_the_pods_of_the_chart_form_a_cluster(apus, bundle, network, environment
             container = Container(bundle, network, name, pod_variables(template, name, index), domain)
             container.arguments[1:] = template["args"]
             probes[container] = ["apus", "health", "--ready", f"http://{name}:{port}"]
-    client = Container(bundle, network, "client", {})
+    client = Container(bundle, network, "client", {}, is_client=True)
     exercise(apus, probes, client, f"-b {domain}:9092")
     assert re.findall(r"^zone-\w", client.apus(f"zones list -b {domain}:9092"), re.MULTILINE) == ["zone-a", "zone-b", "zone-c"]

@@ -34,7 +34,7 @@ services:
       <<: *configs
       KAFKA_NODE_ID: 1
       KAFKA_BROKER_RACK: zone-1
-      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,CONTAINERS://apus-1:19092,INTERNAL://apus-1:19094
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,CONTAINERS://apus-1:19092,CONTROLLER://apus-1:19093,INTERNAL://apus-1:19094
     ports: ["127.0.0.1:9092:9092"]
     volumes: ["data-1:/var/lib/kafka/data"]
 
@@ -44,7 +44,7 @@ services:
       <<: *configs
       KAFKA_NODE_ID: 2
       KAFKA_BROKER_RACK: zone-2
-      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9192,CONTAINERS://apus-2:19092,INTERNAL://apus-2:19094
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9192,CONTAINERS://apus-2:19092,CONTROLLER://apus-2:19093,INTERNAL://apus-2:19094
     ports: ["127.0.0.1:9192:9092"]
     volumes: ["data-2:/var/lib/kafka/data"]
 
@@ -54,7 +54,7 @@ services:
       <<: *configs
       KAFKA_NODE_ID: 3
       KAFKA_BROKER_RACK: zone-3
-      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9292,CONTAINERS://apus-3:19092,INTERNAL://apus-3:19094
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9292,CONTAINERS://apus-3:19092,CONTROLLER://apus-3:19093,INTERNAL://apus-3:19094
     ports: ["127.0.0.1:9292:9092"]
     volumes: ["data-3:/var/lib/kafka/data"]
 

@@ -15,6 +15,7 @@
   "controller.listener.names" "CONTROLLER"
   "listener.security.protocol.map" "CLIENTS:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT"
   "listeners" "CONTROLLER://:9093"
+  "advertised.listeners" (printf "CONTROLLER://$(POD_NAME).%s:9093" $domain)
   "log.dirs" "/var/lib/kafka/data"
   "apus.http.listener" ":9404"
   "default.replication.factor" $replicas
