@@ -16,7 +16,7 @@ package enum ApusProgram {
             GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, ProduceCommand.command,
             ConsumeCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,
             ZoneDemoCommand.command, SecureDemoCommand.command,
-            ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
+            ChaosCommand.command, SimulateCommand.command, CompletionCommand.command, ManualCommand.command,
         ]
     }
 

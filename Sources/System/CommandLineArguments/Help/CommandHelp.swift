@@ -28,7 +28,7 @@ package enum CommandHelp {
         return sections.joined(separator: "\n\n") + "\n"
     }
 
-    private static func usage(of command: CommandDeclaration, path: [String]) -> String {
+    static func usage(of command: CommandDeclaration, path: [String]) -> String {
         var words = path
         if !command.commands.isEmpty { words.append("COMMAND") }
         for option in command.options where option.isRequired {
@@ -40,7 +40,7 @@ package enum CommandHelp {
         return "Usage: " + words.joined(separator: " ")
     }
 
-    private static func help(of option: OptionDeclaration) -> String {
+    static func help(of option: OptionDeclaration) -> String {
         var help = option.help
         if case .choices(let choices) = option.completion { help += " One of \(choices.joined(separator: ", "))." }
         if option.isRequired { help += " Required." }
