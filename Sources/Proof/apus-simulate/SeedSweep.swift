@@ -45,6 +45,7 @@ final class SeedSweep: Sendable {
     private static let patience: TimeInterval = 180
 
     init(_ parsed: ParsedCommand, _ terminal: Terminal) throws {
+        try SimulationOptions.checkWorkload(parsed)
         if parsed.has("--fresh") {
             let first = UInt64.random(in: 1 << 32...1 << 48)
             self.seeds = first...first + (1 << 32)
@@ -53,7 +54,7 @@ final class SeedSweep: Sendable {
             self.seeds = try SeedRange.parse(parsed)
         }
         self.narrowing = try SimulationOptions.narrowing(parsed)
-        self.arguments = self.narrowing.arguments + (parsed.has("--transactions") ? ["--transactions"] : [])
+        self.arguments = self.narrowing.arguments + (SimulationOptions.workload(parsed).map { ["--with", $0] } ?? [])
         self.jobs = try parsed.integer("--jobs", least: 1) ?? 2
         self.deadline = try parsed.integer("--seconds", least: 1).map { Date() + Double($0) }
         self.stateFile = parsed.value("--state")

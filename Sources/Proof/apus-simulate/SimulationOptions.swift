@@ -16,6 +16,7 @@ enum SimulationOptions {
             .flag("--fresh", "Run new seeds until --seconds have passed."),
             OptionDeclaration(
                 "--events", value: "M", "The number of events before faults end; default: \(SeedPlan.eventsDefault)."),
+            OptionDeclaration("--with", value: "WORKLOAD", "Skip seeds without this workload, such as retention."),
             OptionDeclaration("--jobs", value: "N", "The number of processes; default: 2."),
             OptionDeclaration("--seconds", value: "N", "Start no new seed after this time."),
             OptionDeclaration(
@@ -31,17 +32,36 @@ enum SimulationOptions {
             .flag("--no-administrator", "Do not change topics or zones."),
             .flag("--no-restarts", "Do not restart producers."),
             .flag("--no-dead", "Restart all nodes at the end."),
+            .flag("--no-retention", "Let no records expire, and delete none."),
+            .flag("--no-quotas", "Set no client quotas."),
             .flag("--no-groups", "Run no consumer groups."),
             .flag("--no-transactions", "Run no transactions."),
-            .flag("--transactions", "Skip seeds without transactions."),
+            .flag("--transactions", "The same as --with transactions."),
             .flag("--no-compaction", "Compact no topics."),
             .flag("--worker", "Print one line of JSON per seed; for internal use."),
         ],
-        exclusive: [["--seed", "--seeds", "--fresh"], ["--transactions", "--no-transactions"]],
+        exclusive: [
+            ["--seed", "--seeds", "--fresh"], ["--transactions", "--no-transactions"], ["--transactions", "--with"],
+        ],
         examples: [
             "apus-simulate --seed 1", "apus-simulate --seed 1 --trace",
             "apus-simulate --seeds 1..10000 --jobs 2 --state .local/simulation.json",
         ])
+
+    /// The workload that seeds must have; nil if all seeds run.
+    static func workload(_ parsed: ParsedCommand) -> String? {
+        parsed.has("--transactions") ? "transactions" : parsed.value("--with")
+    }
+
+    /// Throws if none of the first seeds has the workload, because all seeds would be skipped.
+    static func checkWorkload(_ parsed: ParsedCommand) throws {
+        guard let wanted = self.workload(parsed) else { return }
+        var names: Set<String> = []
+        for seed in UInt64(1)...200 where !names.contains(wanted) { names.formUnion(Simulator.workloads(seed: seed)) }
+        if !names.contains(wanted) {
+            throw parsed.invalid("--with", "one of " + names.sorted().joined(separator: ", "))
+        }
+    }
 
     /// The parts of the seed's scenario that the options remove.
     static func narrowing(_ parsed: ParsedCommand) throws -> Narrowing {
@@ -52,6 +72,8 @@ enum SimulationOptions {
         narrowing.withoutAdmin = parsed.has("--no-administrator")
         narrowing.withoutRestarts = parsed.has("--no-restarts")
         narrowing.withoutDead = parsed.has("--no-dead")
+        narrowing.withoutRetention = parsed.has("--no-retention")
+        narrowing.withoutQuotas = parsed.has("--no-quotas")
         narrowing.withoutGroups = parsed.has("--no-groups")
         narrowing.withoutTransactions = parsed.has("--no-transactions")
         narrowing.withoutCompaction = parsed.has("--no-compaction")

@@ -6,18 +6,18 @@ import Simulation
 struct SimulationWorker {
     private let seeds: ClosedRange<UInt64>
     private let narrowing: Narrowing
-    private let needsTransactions: Bool
+    private let workload: String?
 
     init(_ parsed: ParsedCommand) throws {
         self.narrowing = try SimulationOptions.narrowing(parsed)
         self.seeds = try SeedRange.parse(parsed)
-        self.needsTransactions = parsed.has("--transactions")
+        self.workload = SimulationOptions.workload(parsed)
     }
 
     func run(_ terminal: Terminal) throws -> Int32 {
         let clock = ContinuousClock()
         for seed in self.seeds {
-            if self.needsTransactions, SeedPlan(seed: seed).transactionalClients == 0 {
+            if let workload = self.workload, !Simulator.workloads(seed: seed).contains(workload) {
                 terminal.line("skip \(seed)")
                 continue
             }

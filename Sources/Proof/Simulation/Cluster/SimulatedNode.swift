@@ -53,6 +53,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     /// The average number of reads between two wrong ones; nil if all reads are correct.
     private var flipInterval: Int?
     private var readsToFlip = 0
+    /// The partition directory in which a single read will be wrong; nil if reads are wrong everywhere or nowhere.
+    private var singleFlipFolder: String?
 
     /// The maximum number of reads that are needed to read a batch again.
     private static let readsAgainMax = 8
@@ -321,7 +323,13 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     /// From now on, about one of `interval` reads of records returns a wrong bit. Nil ends this.
     package func flipReads(oneIn interval: Int?) {
         self.flipInterval = interval
+        self.singleFlipFolder = nil
         self.drawNextFlip()
+    }
+
+    /// One read of records in a partition directory returns a wrong bit, after `count` correct ones.
+    func flipOneRead(in folder: String, after count: Int) {
+        (self.flipInterval, self.readsToFlip, self.singleFlipFolder) = (1, count, folder)
     }
 
     private func drawNextFlip() {
@@ -365,12 +373,14 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
 
     package func diskReturns(_ bytes: UnsafeMutableRawBufferPointer, at offset: Int, of path: String) {
         guard self.flipInterval != nil, !self.world.isWatched, path.hasSuffix(".log") else { return }
+        if let folder = self.singleFlipFolder, !path.hasPrefix(folder + "/") { return }
         self.readsToFlip -= 1
         guard self.readsToFlip < 0, let content = self.disk.content(of: path),
             let bit = StoredBit.choose(in: content, within: offset..<offset + bytes.count, &self.flipRandom)
         else { return }
         bytes[bit.offset - offset] ^= bit.mask
         self.flippedReads += 1
+        if self.singleFlipFolder != nil { self.flipReads(oneIn: nil) }
         self.drawNextFlip()
         // The following reads are correct, so that reading the same batch again succeeds.
         self.readsToFlip += Self.readsAgainMax

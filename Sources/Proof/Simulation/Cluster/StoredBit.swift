@@ -33,7 +33,8 @@ package struct StoredBit: Hashable, Sendable {
             offset: Int.random(in: range, using: &random), mask: 1 << UInt8.random(in: 0...7, using: &random))
     }
 
-    private static func batches(of segment: [UInt8]) -> [Range<Int>] {
+    /// The positions of the complete batches.
+    static func batches(of segment: [UInt8]) -> [Range<Int>] {
         var batches: [Range<Int>] = []
         var position = 0
         while position + Self.unprotected < segment.count {

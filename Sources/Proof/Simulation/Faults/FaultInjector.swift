@@ -28,6 +28,7 @@ package final class FaultInjector {
 
     /// The interval at which the supervisor and the fault model check the nodes.
     private static let watchInterval = Interval.milliseconds(250)
+    static let watchLabel = "supervision"
 
     package init(_ plan: FaultSchedule, cluster: SimulatedCluster) {
         self.plan = plan
@@ -65,14 +66,20 @@ package final class FaultInjector {
     // MARK: - Striking
 
     private func strike(_ step: FaultStep) {
-        guard !self.isHealed, let undo = self.perform(step.fault, lasting: step.lasting) else { return }
-        self.counts[step.fault.name, default: 0] += 1
+        guard let undo = self.inflict(step.fault, lasting: step.lasting) else { return }
+        self.world.schedule(after: step.lasting, .fault, label: "end of \(step.fault)", undo)
+    }
+
+    /// Begins a fault now. Returns a function that ends it before the healing; nil if the fault is not allowed.
+    ///
+    /// - Parameter lasting: the delay of connections that break late or stall.
+    func inflict(_ fault: Fault, lasting: Interval = .seconds(1)) -> (() -> Void)? {
+        guard !self.isHealed, let undo = self.perform(fault, lasting: lasting) else { return nil }
+        self.counts[fault.name, default: 0] += 1
         self.nextNumber += 1
         let number = self.nextNumber
         self.undoing[number] = undo
-        self.world.schedule(after: step.lasting, .fault, label: "end of \(step.fault)") { [weak self] in
-            self?.undoing.removeValue(forKey: number)?()
-        }
+        return { [weak self] in self?.undoing.removeValue(forKey: number)?() }
     }
 
     /// Executes a fault and returns a function that undoes it; nil if the fault is not allowed now.
@@ -343,7 +350,7 @@ package final class FaultInjector {
     // MARK: - Supervision
 
     private func watch() {
-        self.world.schedule(after: Self.watchInterval, .check, label: "supervision") { [weak self] in
+        self.world.schedule(after: Self.watchInterval, .check, label: Self.watchLabel) { [weak self] in
             guard let self else { return }
             for id in self.model.damaged.sorted() where !self.losingDisk.contains(id) && self.cluster.hasCaughtUp(id) {
                 self.model.repaired(id)

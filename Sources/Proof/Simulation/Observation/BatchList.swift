@@ -61,6 +61,9 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
     package var epoch: LeaderEpoch
     /// A hash of all bytes including the header.
     package var bytes: UInt64
+    /// The size in bytes, and the time of the newest record.
+    var size = 0
+    var timestamp = Timestamp(0)
 
     package init(baseOffset: Offset, endOffset: Offset, epoch: LeaderEpoch, bytes: UInt64) {
         self.baseOffset = baseOffset
@@ -73,6 +76,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
         self.init(
             baseOffset: batch.header.baseOffset, endOffset: batch.header.nextOffset, epoch: batch.header.leaderEpoch,
             bytes: batch.bytes.withUnsafeBytes { UInt64.digest($0) })
+        (self.size, self.timestamp) = (batch.header.sizeInBytes, batch.header.maxTimestamp)
     }
 
     /// What compaction does not change.

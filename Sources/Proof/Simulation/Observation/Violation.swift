@@ -44,6 +44,12 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case completeLeader = "complete-leader"
     /// A compacted log has the newest record of each key.
     case keptNewest = "kept-newest"
+    /// A log loses only records that have expired or that a client has deleted.
+    case retainedRecords = "retained-records"
+    /// DeleteRecords is acknowledged only after all in-sync replicas have deleted the records.
+    case deletedRecords = "deleted-records"
+    /// A connection does not transfer more than the quota of its client allows.
+    case enforcedQuotas = "enforced-quotas"
     /// Clients fetch only committed records, and always the same ones at an offset.
     case servedCommitted = "served-committed"
     /// Records acknowledged with `acks=all` are committed at the returned offset.
@@ -56,8 +62,6 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case atomicTransactions = "atomic-transactions"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"
-    /// A node can start again after any fault.
-    case startsAgain = "starts-again"
     /// A node never touches foreign files, keeps records that it cannot explain, and refuses to start with two copies.
     case keptFiles = "kept-files"
     /// The cluster recovers in time after all faults have ended.

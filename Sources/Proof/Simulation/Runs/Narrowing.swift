@@ -11,6 +11,8 @@ package struct Narrowing: Hashable, Sendable {
     package var withoutAdmin = false
     package var withoutRestarts = false
     package var withoutDead = false
+    package var withoutRetention = false
+    package var withoutQuotas = false
     package var withoutGroups = false
     package var withoutTransactions = false
     package var withoutCompaction = false
@@ -36,6 +38,8 @@ package struct Narrowing: Hashable, Sendable {
         }
         if self.withoutRestarts { scenario.writerRestartPause = nil }
         if self.withoutDead { scenario.dead = [] }
+        if self.withoutRetention { scenario.expiringTopic = nil }
+        if self.withoutQuotas { scenario.hasQuotas = false }
         if self.withoutGroups { scenario.groupMembers = [] }
         if self.withoutTransactions { scenario.transactionalClients = 0 }
         if self.withoutCompaction { scenario.compactedTopics = [] }
@@ -54,6 +58,8 @@ package struct Narrowing: Hashable, Sendable {
         if self.withoutAdmin { words.append("--no-administrator") }
         if self.withoutRestarts { words.append("--no-restarts") }
         if self.withoutDead { words.append("--no-dead") }
+        if self.withoutRetention { words.append("--no-retention") }
+        if self.withoutQuotas { words.append("--no-quotas") }
         if self.withoutGroups { words.append("--no-groups") }
         if self.withoutTransactions { words.append("--no-transactions") }
         if self.withoutCompaction { words.append("--no-compaction") }

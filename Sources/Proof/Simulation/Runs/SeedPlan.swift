@@ -35,6 +35,9 @@ package struct SeedPlan: Sendable {
     package var transactionalClients = 0
     /// The topic whose clients use it as a table, and internal topics with small segments. Empty if nothing is compacted.
     package var compactedTopics: [WorkloadTopic] = []
+    /// The topic whose records expire and are deleted; nil if there is none.
+    package var expiringTopic: WorkloadTopic?
+    package var hasQuotas = false
     /// The faults while the clients run.
     package var plan: FaultSchedule
     /// Nodes that stay down when all faults end. They are never a majority of the controllers.
@@ -86,6 +89,8 @@ package struct SeedPlan: Sendable {
             self.reassignmentPause = .milliseconds(Int64.random(in: 20...500, using: &reassignments))
         }
         self.drawCompaction(RandomTree(seed: seed).branch("compaction"))
+        self.drawRetention(RandomTree(seed: seed).branch("retention"))
+        self.drawQuotas(RandomTree(seed: seed).branch("quotas"))
         self.plan.addRepairs(
             RandomTree(seed: seed).branch("repairs"), shape: &self.shape, duration: self.durationMax)
         self.plan.addTampering(
@@ -236,7 +241,7 @@ package struct SeedPlan: Sendable {
     }
 
     /// Sessions, timeouts and compactions need time, and fast producers would use up the events.
-    private mutating func takeTime() {
+    mutating func takeTime() {
         self.writers = 1
         self.writerPause = .milliseconds(100)
         self.readers = min(1, self.readers)

@@ -45,7 +45,7 @@ package struct Shrinker {
     private mutating func dropClients() {
         let changes: [(inout Narrowing) -> Void] = [
             { $0.withoutAdmin = true }, { $0.withoutGroups = true }, { $0.withoutTransactions = true },
-            { $0.withoutCompaction = true },
+            { $0.withoutCompaction = true }, { $0.withoutRetention = true }, { $0.withoutQuotas = true },
             { $0.readersMax = 0 }, { $0.withoutRestarts = true }, { $0.writersMax = 1 },
             { $0.withoutDead = true },
         ]

@@ -50,6 +50,8 @@ package final class SimulationRun {
         if scenario.nearbyReaders > 0 {
             self.workloads.append(ReadingWorkload(self.context, count: scenario.nearbyReaders, isNearby: true))
         }
+        if let topic = scenario.expiringTopic { self.workloads.append(RetentionWorkload(self.context, topic: topic)) }
+        if scenario.hasQuotas { self.workloads.append(QuotaWorkload(self.context)) }
         if !scenario.groupMembers.isEmpty {
             self.workloads.append(
                 GroupWorkload(
@@ -72,22 +74,37 @@ package final class SimulationRun {
         self.world.afterEvent = { [unowned self] in self.watch.lookAfterEvent() }
     }
 
+    /// The names of the workloads.
+    package var workloadNames: Set<String> { Set(self.workloads.map(\.name)) }
+
     /// Runs the simulation to its end.
-    package func run() -> Outcome {
-        let verdict = self.live()
+    package func run() -> Outcome { self.run(playing: nil) }
+
+    /// Runs the simulation with a script at the start of its faulty phase.
+    func run(script: (Scenario) -> Void) -> Outcome {
+        withoutActuallyEscaping(script) { self.run(playing: $0) }
+    }
+
+    private func run(playing script: ((Scenario) -> Void)?) -> Outcome {
+        let verdict = self.live(script)
         let outcome = Outcome(
             seed: self.scenario.seed, violation: self.watch.violation, phase: self.phase,
             events: self.world.eventCount, faultyEvents: self.faultyEvents,
             virtualTime: self.world.now - Instant(nanoseconds: 0), traceHash: self.world.trace.hash,
             lastEvents: self.world.trace.last.map(\.line), faults: self.injector.counts,
             nearbyReads: self.context.nearbyReads, verdict: verdict)
-        self.world.afterEvent = nil
-        self.context.close()
-        self.cluster.close()
+        self.close()
         return outcome
     }
 
-    private func live() -> Verdict? {
+    /// Ends all processes. `run` does this itself.
+    package func close() {
+        self.world.afterEvent = nil
+        self.context.close()
+        self.cluster.close()
+    }
+
+    private func live(_ script: ((Scenario) -> Void)?) -> Verdict? {
         self.cluster.start()
         guard self.expect(within: Self.startMax, "the nodes did not start", { self.cluster.isWhole }) else {
             return nil
@@ -96,6 +113,11 @@ package final class SimulationRun {
         self.phase = .faulty
         for workload in self.workloads { workload.begin() }
         self.injector.begin()
+        if let script {
+            let played = Scenario(self.context, injector: self.injector)
+            script(played)
+            self.workloads += played.workloads
+        }
         let first = self.world.eventCount
         let end = self.world.now + self.scenario.durationMax
         while self.world.eventCount - first < self.scenario.events, self.world.now < end, self.step() {}

@@ -16,6 +16,13 @@ package enum Simulator {
         SimulationRun(options.applied(to: SeedPlan(seed: seed, events: events)), sink: sink).run()
     }
 
+    /// The names of the workloads of a seed.
+    package static func workloads(seed: UInt64) -> Set<String> {
+        let run = SimulationRun(SeedPlan(seed: seed))
+        defer { run.close() }
+        return run.workloadNames
+    }
+
     /// The number of fault steps of a seed within the given time.
     package static func stepCount(seed: UInt64, within time: Interval) -> Int {
         SeedPlan(seed: seed).plan.steps.prefix { $0.time <= time }.count

@@ -1,3 +1,4 @@
+import ApusCore
 import History
 import Simulation
 import Testing
@@ -17,7 +18,10 @@ struct SimulatorTests {
         var options = Narrowing()
         options.steps = []
         options.events = 2000
-        let outcome = Simulator.run(seed: seed, options: options)
+        var plan = options.applied(to: SeedPlan(seed: seed))
+        // Other workloads could use up the events before a slow producer has written anything.
+        plan.writerPause = .microseconds(500)
+        let outcome = SimulationRun(plan).run()
         #expect(outcome.violation == nil, "seed \(seed)")
         #expect(outcome.verdict?.isValid ?? false, "seed \(seed)")
         #expect(outcome.verdict?.sentOK ?? 0 > 0, "seed \(seed)")

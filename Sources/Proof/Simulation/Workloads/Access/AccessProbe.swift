@@ -27,12 +27,8 @@ final class AccessProbe: RequestChannelObserver, @unchecked Sendable {
     }
 
     func begin() {
-        let address = self.client.context.cluster.node(self.broker).machine.address
         self.client.run {
-            self.channel = RequestChannel(
-                to: self.broker, OutgoingConfiguration(host: address, port: ClusterShape.clientPort),
-                network: self.client.runtime.network, loop: self.client.loop, clientID: self.client.machine.name,
-                backoff: ReconnectBackoff(maximum: Self.pause), seed: self.client.host.nextSeed(), observer: self)
+            self.channel = self.client.makeChannel(to: self.broker, observer: self)
             self.channel?.open()
         }
     }

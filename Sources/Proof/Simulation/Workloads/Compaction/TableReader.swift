@@ -59,6 +59,13 @@ final class TableReader: ConsumerHandler, @unchecked Sendable {
 
     func received(_ fetched: FetchedBatch) {
         guard !fetched.batch.header.isControl else { return }
+        if self.topic.settings["cleanup.policy"] == nil, let id = self.cluster?.metadata.topics[fetched.topic]?.id {
+            // Without compaction, the batch is exactly the committed one.
+            let served = ServedBatch(
+                partition: TopicIDPartition(topicID: id, partition: fetched.partition),
+                batch: BatchDigest(fetched.batch), highWatermark: fetched.highWatermark)
+            self.client.context.watch.tell(.served(served))
+        }
         do throws(RecordError) {
             self.found[fetched.partition, default: []] += try KeyedLog.records(of: fetched.batch)
         } catch {

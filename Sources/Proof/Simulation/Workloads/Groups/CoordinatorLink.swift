@@ -21,7 +21,7 @@ final class CoordinatorLink: @unchecked Sendable {
     static let requestTimeout = Interval.seconds(3)
     private static let retryPause = Interval.milliseconds(20)
     /// Later versions of OffsetCommit and OffsetFetch use topic ids.
-    private static let offsetsVersion: Int16 = 9
+    static let offsetsVersion: Int16 = 9
 
     init(_ client: SimulatedClient, of group: ConsumingGroup) {
         self.client = client
@@ -173,7 +173,7 @@ final class CoordinatorLink: @unchecked Sendable {
         }
     }
 
-    private static func outcome(of error: ErrorCode) -> GroupLedger.Outcome {
+    static func outcome(of error: ErrorCode) -> GroupLedger.Outcome {
         switch error {
         case .noError: .acknowledged
         case .illegalGeneration, .staleMemberEpoch, .unknownMemberID, .rebalanceInProgress, .coordinatorLoadInProgress:

@@ -1,0 +1,139 @@
+import ApusCore
+import ClusterMetadata
+import KafkaProtocol
+import NodeAssembly
+import Replicas
+
+/// Checks the log start offsets of one topic: only records that have expired or that a client has deleted are removed,
+/// and a deletion is acknowledged only after the in-sync replicas have made it. The topic's configs must not change.
+final class RetentionCheck: Check {
+    private unowned let watch: ClusterWatch
+    private let topic: String
+    private let bytes: Int?
+    private let milliseconds: Int64?
+    /// The offset of each partition below which records may be removed.
+    private var removable: [PartitionIndex: Offset] = [:]
+    /// The latest time that any node's wall clock has shown.
+    private var latestTime = Timestamp(0)
+    /// A log could not be observed, so what its retention may remove is unknown.
+    private var isBlind = false
+
+    /// How long the records of a replica may stay after they have expired, when there are no faults.
+    private static let graceMilliseconds: Int64 = 1000
+
+    /// Adds itself to the checks of `watch`.
+    init(_ topic: WorkloadTopic, watch: ClusterWatch) {
+        self.watch = watch
+        self.topic = topic.name
+        self.bytes = topic.settings["retention.bytes"].flatMap { Int($0) }
+        self.milliseconds = topic.settings["retention.ms"].flatMap { Int64($0) }
+        watch.add(self)
+    }
+
+    // MARK: - Retention
+
+    func check(_ observation: ClusterObservation, in memory: ClusterMemory) throws(Violation) {
+        if case .ended(let node) = observation { self.latestTime = max(self.latestTime, self.time(on: node)) }
+        guard case .replica(let node, _, let now) = observation, now.name.topic == self.topic,
+            let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id]
+        else { return }
+        self.latestTime = max(self.latestTime, self.time(on: node))
+        if log.isUnreadable || self.watch.cluster.faultModel.hasDamaged { self.isBlind = true }
+        var removable = max(self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches))
+        while let batch = committed.batch(at: removable), self.hasExpired(batch, at: self.latestTime) {
+            removable = batch.endOffset
+        }
+        self.removable[now.name.partition] = removable
+        guard now.logStartOffset > removable, !self.isBlind else { return }
+        throw Violation(
+            .retainedRecords,
+            "\(now.name) on node \(node) starts at \(now.logStartOffset), but the records from \(removable) on have "
+                + "neither expired nor been deleted")
+    }
+
+    private func time(on node: NodeID) -> Timestamp {
+        self.watch.cluster.node(node).machine.clock.wall(at: self.watch.cluster.world.now)
+    }
+
+    private func hasExpired(_ batch: BatchDigest, at time: Timestamp) -> Bool {
+        self.milliseconds.map { time - batch.timestamp > $0 } ?? false
+    }
+
+    /// The highest offset from which on a log still has `retention.bytes`.
+    private func surplusEnd(of log: BatchList) -> Offset {
+        guard var missing = self.bytes else { return 0 }
+        for batch in log.batches.reversed() {
+            missing -= batch.size
+            if missing <= 0 { return batch.baseOffset }
+        }
+        return 0
+    }
+
+    /// Describes a running replica that has records although even its newest one has long expired; nil if there is none.
+    var overdue: String? {
+        let memory = self.watch.memory
+        for node in self.watch.cluster.running {
+            for now in (node.node?.replicas ?? []).map(\.figures) where now.name.topic == self.topic {
+                guard now.logStartOffset < now.logEndOffset, now.highWatermark == now.logEndOffset,
+                    let newest = memory.committed[now.id]?.batch(at: now.logEndOffset - 1),
+                    self.hasExpired(newest, at: self.time(on: node.id) - Self.graceMilliseconds)
+                else { continue }
+                return "\(now.name) on node \(node.id) keeps its expired records from \(now.logStartOffset) on"
+            }
+        }
+        return nil
+    }
+
+    // MARK: - DeleteRecords
+
+    /// Asks the leader to delete the records of a partition before `offset`, and checks the response.
+    func delete(
+        _ partition: TopicPartition, before offset: Offset, from client: SimulatedClient,
+        completion: @escaping (ErrorCode) -> Void
+    ) {
+        let memory = self.watch.memory
+        guard let topic = memory.metadata.topic(named: partition.topic), let state = topic[partition.partition],
+            state.hasLeader
+        else { return completion(.leaderNotAvailable) }
+        let id = TopicIDPartition(topicID: topic.id, partition: partition.partition)
+        self.removable[partition.partition] = max(self.removable[partition.partition] ?? 0, offset)
+        var wanted = DeleteRecordsRequest.DeleteRecordsPartition()
+        (wanted.partitionIndex, wanted.offset) = (partition.partition, offset)
+        var entry = DeleteRecordsRequest.DeleteRecordsTopic()
+        (entry.name, entry.partitions) = (partition.topic, [wanted])
+        var request = DeleteRecordsRequest()
+        (request.topics, request.timeoutMs) = ([entry], 3000)
+        let before = self.membership(of: id)
+        let call = DirectCall(request, from: client) { response in
+            let error = response?.topics.first?.partitions.first?.errorCode ?? .networkException
+            // A crash may undo a deletion, and a leader does not wait for replicas that it considers fenced.
+            if error == .noError, before != nil, before == self.membership(of: id) {
+                self.checkDeleted(id, before: offset, on: state.isr)
+            }
+            completion(error)
+        }
+        call.send(to: state.leader)
+    }
+
+    /// The partition epoch and the processes of the ISR; nil unless all of them are registered and know that epoch.
+    private func membership(of id: TopicIDPartition) -> [Int]? {
+        let memory = self.watch.memory
+        guard let state = memory.metadata.partition(id),
+            state.isr.allSatisfy({
+                memory.isRegistered($0) && memory.replicas[$0]?[id]?.partitionEpoch == state.partitionEpoch
+            })
+        else { return nil }
+        return [Int(state.partitionEpoch.rawValue)] + state.isr.map { self.watch.cluster.node($0).starts }
+    }
+
+    private func checkDeleted(_ id: TopicIDPartition, before offset: Offset, on isr: [NodeID]) {
+        for node in isr {
+            guard let now = self.watch.memory.replicas[node]?[id], now.logStartOffset < offset else { continue }
+            self.watch.report(
+                Violation(
+                    .deletedRecords,
+                    "the deletion of \(now.name) before \(offset) was acknowledged, but node \(node) has the records "
+                        + "from \(now.logStartOffset) on"))
+        }
+    }
+}

@@ -1,0 +1,34 @@
+import ApusCore
+
+extension SeedPlan {
+    /// One seed of four has a topic whose records expire by age, by size or by both.
+    mutating func drawRetention(_ tree: RandomTree) {
+        var random = tree.generator
+        guard Int.random(in: 0..<4, using: &random) == 0 else { return }
+        self.takeTime()
+        self.shape.properties.merge(ClusterShape.promptRetention) { $1 }
+        var settings = [
+            "internal.segment.bytes": "\(Int.random(in: 1...4, using: &random) * 1000)", "file.delete.delay.ms": "100",
+        ]
+        let limits = Int.random(in: 0..<3, using: &random)
+        if limits != 0 { settings["retention.ms"] = "\(Int.random(in: 1...10, using: &random) * 200)" }
+        if limits != 1 { settings["retention.bytes"] = "\(Int.random(in: 1...8, using: &random) * 1000)" }
+        self.expiringTopic = WorkloadTopic(
+            name: "expiring", partitionCount: Int32.random(in: 1...2, using: &random),
+            replicationFactor: Int16(min(3, self.shape.brokers.count)), settings: settings, discipline: .idempotent)
+    }
+
+    /// One seed of six has client quotas.
+    mutating func drawQuotas(_ tree: RandomTree) {
+        var random = tree.generator
+        guard Int.random(in: 0..<6, using: &random) == 0 else { return }
+        self.takeTime()
+        self.hasQuotas = true
+        if Bool.random(using: &random) { self.shape.properties["quota.window.num"] = "2" }
+    }
+}
+
+extension ClusterShape {
+    /// Configs with which retention runs from the start, five times a second.
+    static let promptRetention = ["log.initial.task.delay.ms": "0", "log.retention.check.interval.ms": "200"]
+}

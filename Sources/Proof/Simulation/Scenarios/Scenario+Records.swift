@@ -1,0 +1,138 @@
+package import ApusCore
+import ClusterMetadata
+import FileSystem
+import History
+import KafkaProtocol
+import KafkaRecords
+import Replicas
+import SimulatedStorage
+
+/// What a power loss can leave of the unflushed batches in the newest segment of a log.
+package enum PowerLossResult: Sendable {
+    /// The file has its full size, but the end of the last batch was not written.
+    case tornLastBatch
+    /// Only the last batch was written, and at the position of the first one.
+    case misplacedLastBatch
+}
+
+// The steps of producers, and what disks do to their records.
+extension Scenario {
+    /// With the header, a batch has about 200 bytes.
+    static let padding = 120
+
+    /// Writes records with `acks=all`, each in its own batch, and waits until they are acknowledged.
+    package func write(_ count: Int = 1, key: String? = nil, to partition: TopicPartition) throws(Violation) {
+        for _ in 0..<count { try self.write(self.context.makeValue(), key: key, to: partition) }
+    }
+
+    package func writeTombstone(of key: String, to partition: TopicPartition) throws(Violation) {
+        try self.write(nil, key: key, to: partition)
+    }
+
+    /// Writes records, and waits only until the leader has appended them.
+    package func append(_ count: Int = 1, key: String? = nil, to partition: TopicPartition) throws(Violation) {
+        for _ in 0..<count {
+            _ = try self.appending(to: partition) { self.produce(self.context.makeValue(), key, to: partition, at: $0) }
+        }
+    }
+
+    /// Sends the batch of an idempotent producer, and sends it again when the leader has appended it.
+    package func appendTwice(to partition: TopicPartition) throws(Violation) {
+        let value = self.context.makeValue()
+        var options = RecordBatchBuilder.Options()
+        (options.producerID, options.producerEpoch, options.baseSequence) = (ProducerID(value.rawValue), 0, 0)
+        let request = ProduceRequest(
+            value, padding: Self.padding, to: partition, at: self.client.host.wallClock, options: options)
+        _ = try self.appending(to: partition) {
+            self.send(request, newest: ProduceRequest.versionWithNames, to: $0) { _ in }
+        }
+        _ = try self.produce(value, nil, to: partition, at: self.leader(of: partition), options: options)
+    }
+
+    /// Sends a request to the leader, and waits until its log has grown.
+    func appending<Value>(
+        to partition: TopicPartition, _ send: (_ leader: NodeID) -> PendingRequest<Value>
+    ) throws(Violation) -> PendingRequest<Value> {
+        let leader = try self.leader(of: partition)
+        let end = self.replica(of: partition, on: leader)?.logEndOffset
+        let pending = send(leader)
+        try self.wait(until: "\(leader) appends to \(partition)") {
+            self.replica(of: partition, on: leader)?.logEndOffset != end
+        }
+        return pending
+    }
+
+    private func write(_ value: WrittenValue?, key: String?, to partition: TopicPartition) throws(Violation) {
+        let error = try self.result(of: self.produce(value, key, to: partition, at: self.leader(of: partition)))
+        if error != .noError { throw self.fail("writing to \(partition) fails with \(error)") }
+    }
+
+    private func produce(
+        _ value: WrittenValue?, _ key: String?, to partition: TopicPartition, at leader: NodeID,
+        options: RecordBatchBuilder.Options = RecordBatchBuilder.Options()
+    ) -> PendingRequest<ErrorCode> {
+        let context = self.context
+        let request = ProduceRequest(
+            value, key: key, padding: Self.padding, to: partition, at: self.client.host.wallClock, options: options)
+        let began = context.world.now
+        let open = self.start { _ in OpenRequest() }
+        return self.send(request, newest: ProduceRequest.versionWithNames, to: leader) { response in
+            open.isQuiet = true
+            let result = response?.responses.first?.partitionResponses.first
+            let offset = result?.errorCode == .noError ? result?.baseOffset : nil
+            // The history knows topics by name, and a deleted one may be created again.
+            if let value, !context.doomed.contains(partition.topic) {
+                context.record(
+                    context.makeProcess(), from: began, offset == nil ? .info : .ok,
+                    .steps([.send(SentValue(key: partition, value: value, offset: offset))]))
+            }
+            if let offset, let topic = context.watch.memory.metadata.topic(named: partition.topic) {
+                let id = TopicIDPartition(topicID: topic.id, partition: partition.partition)
+                context.watch.tell(.acknowledged(Acknowledgement(partition: id, baseOffset: offset, recordCount: 1)))
+            }
+            return result?.errorCode ?? .networkException
+        }
+    }
+
+    // MARK: - Disks
+
+    /// Changes the log of a stopped broker as if it had lost power.
+    package func leave(
+        _ result: PowerLossResult, in partition: TopicPartition, on id: NodeID
+    ) throws(Violation) {
+        let node = self.node(id)
+        guard !node.isRunning,
+            let path = node.disk.files(under: Self.folder(of: partition)).last(where: { $0.hasSuffix(".log") }),
+            var bytes = node.disk.content(of: path), let last = StoredBit.batches(of: bytes).last
+        else { throw self.fail("node \(id) must be stopped and have records of \(partition)") }
+        switch result {
+        case .tornLastBatch: for index in last.suffix(Self.padding / 2) { bytes[index] = 0 }
+        case .misplacedLastBatch: bytes = Array(bytes[last])
+        }
+        self.context.cluster.faultModel.damage(id)
+        self.context.world.note(.fault, "\(path) of node \(id) has a \(result)")
+        do {
+            try node.disk.replaceContents(of: path, with: bytes)
+        } catch {
+            throw self.fail("cannot change \(path): \(error)")
+        }
+    }
+
+    /// Makes one read of a broker's log return a wrong bit, after `count` correct reads. The file stays correct.
+    package func misread(_ partition: TopicPartition, on id: NodeID, afterReads count: Int) {
+        self.node(id).flipOneRead(in: Self.folder(of: partition), after: count)
+    }
+
+    private static func folder(of partition: TopicPartition) -> String {
+        "\(ClusterShape.logDirectory)/\(partition.topic)-\(partition.partition)"
+    }
+}
+
+/// Keeps the simulation from judging the history before a write has its outcome.
+private final class OpenRequest: Workload {
+    let name = "a write of the scenario"
+    var isQuiet = false
+
+    func begin() {}
+    func windDown() {}
+}

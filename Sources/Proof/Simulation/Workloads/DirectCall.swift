@@ -1,0 +1,74 @@
+import ApusCore
+import EventLoop
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import Networking
+import RequestChannels
+
+/// One request to one node, on a connection of its own. It is never repeated, and waits for no other request.
+final class DirectCall<Message: KafkaRequest>: RequestChannelObserver, @unchecked Sendable {
+    // Unchecked: only the thread that runs the world uses it.
+
+    private let client: SimulatedClient
+    private let message: Message
+    private let newest: Int16
+    private var completion: ((Message.Response?) -> Void)?
+    private var channel: RequestChannel?
+    private var timer: TimerID?
+
+    private static var timeout: Interval { .seconds(15) }
+
+    /// - Parameter completion: called once; with nil if there is no response.
+    init(
+        _ message: Message, newest: Int16 = Message.validVersions.upperBound, from client: SimulatedClient,
+        completion: @escaping (Message.Response?) -> Void
+    ) {
+        self.client = client
+        self.message = message
+        self.newest = newest
+        self.completion = completion
+    }
+
+    func send(to node: NodeID, port: UInt16 = ClusterShape.clientPort) {
+        self.client.run {
+            self.timer = self.client.loop.schedule(after: Self.timeout) {
+                self.timer = nil
+                self.end(nil)
+            }
+            self.channel = self.client.makeChannel(to: node, port: port, observer: self)
+            self.channel?.open()
+        }
+    }
+
+    func channelOpened(_ channel: RequestChannel) {
+        channel.send(self.message, newest: self.newest) { [weak self] result in
+            if case .success(let response) = result { self?.end(response) } else { self?.end(nil) }
+        }
+    }
+
+    func channelClosed(_ channel: RequestChannel, reason: CloseReason) { self.end(nil) }
+
+    private func end(_ response: Message.Response?) {
+        guard let completion = self.completion else { return }
+        self.completion = nil
+        self.client.run {
+            self.channel?.close()
+            self.channel = nil
+        }
+        if let timer = self.timer { self.client.loop.cancel(timer) }
+        completion(response)
+    }
+}
+
+extension SimulatedClient {
+    /// Creates a channel to a node, which it uses whether the node is fenced or not.
+    func makeChannel(
+        to node: NodeID, port: UInt16 = ClusterShape.clientPort, observer: any RequestChannelObserver
+    ) -> RequestChannel {
+        RequestChannel(
+            to: node, OutgoingConfiguration(host: self.context.cluster.node(node).machine.address, port: port),
+            network: self.runtime.network, loop: self.loop, clientID: self.machine.name,
+            backoff: ReconnectBackoff(maximum: .milliseconds(500)), seed: self.host.nextSeed(), observer: observer)
+    }
+}
