@@ -5,7 +5,7 @@ and their replacement:
 
     Bug: A voter tells its vote without writing it down.
     Invariant: one leader in an epoch of the quorum
-    Seed: 19
+    Killed by: RaftTests.RoleTransitionTests/vote()
 
     File: Sources/Cluster/Raft/Node/RaftNode+Elections.swift
     --- find
@@ -16,21 +16,22 @@ The lines to find must occur exactly once, within one function. `scripts/mutants
 longer match the code.
 
 Separate builds would take minutes for each mutant. Therefore one copy of the sources contains all mutants, and one of
-them is selected at startup: a changed function becomes `if mutant == 7 { changed body } else { body }`.
+them is selected at startup: a changed function becomes `if mutant == 1 { changed body } else { body }`.
 """
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
 
-ACTIVE = "ActiveMutant.number"
-ACTIVE_SOURCE = """\
-import Glibc
+# Each changed file gets its own switch, so that no other file or target must be compiled again.
+SWITCH = """\
+import func Glibc.getenv
 
-/// Which of the deliberate bugs woven into this copy of the sources is there: the number in `APUS_MUTANT`, 0 for none.
-package enum ActiveMutant {
-    package static let number = getenv("APUS_MUTANT").flatMap { Int(String(cString: $0)) } ?? 0
-}
+@usableFromInline enum {name} {{
+    private static let numbers: [String: Int] = [{numbers}]
+    @usableFromInline static let number: Int = getenv("APUS_MUTANT").flatMap {{ numbers[String(cString: $0)] }} ?? 0
+}}
 """
+KILLER = "Killed by"
 
 DECLARATION = re.compile(
     r"^ *(?:@\w+(?:\([^)]*\))? )*"
@@ -51,20 +52,19 @@ class Edit:
 
 @dataclass
 class Mutant:
-    number: int
+    path: Path
     name: str
     bug: str = ""
     invariant: str = ""
-    # Additional options of the simulation, such as `--profile storage`.
+    # The id of a test, or `simulation` with its options; empty if none is recorded.
+    killer: str = ""
+    # The options of the simulation if no test kills the mutant, such as `--with groups`.
     options: list[str] = field(default_factory=list)
-    # The first seed to try: the one that found the mutant last. After changes of the simulator, it may be any seed.
-    seed: int | None = None
     edits: list[Edit] = field(default_factory=list)
 
 
 def read(path: Path) -> Mutant:
-    number, _, name = path.stem.partition("-")
-    mutant = Mutant(int(number), name)
+    mutant = Mutant(path, re.sub(r"^\d+-", "", path.stem))
     file, block = "", None
     for line in path.read_text(encoding="utf-8").split("\n"):
         key, _, value = line.partition(": ")
@@ -81,9 +81,9 @@ def read(path: Path) -> Mutant:
             setattr(mutant, key.lower(), value)
         elif key == "Options":
             mutant.options = value.split()
-        elif key == "Seed":
-            mutant.seed = int(value)
-        elif line:
+        elif key == KILLER:
+            mutant.killer = value
+        elif line and key != "Seed":
             raise MutantError(f"{path.name}: cannot read the line {line!r}")
     for edit in mutant.edits:
         for lines in (edit.find, edit.replace):
@@ -95,14 +95,19 @@ def read(path: Path) -> Mutant:
 
 
 def read_all(folder: Path) -> list[Mutant]:
-    return [read(path) for path in sorted(folder.glob("*.mutant"))]
-
-
-def distinct(mutants: list[Mutant]) -> list[Mutant]:
-    """The same mutants with unique numbers."""
-    if len({mutant.number for mutant in mutants}) != len(mutants):
-        raise MutantError("two mutants have the same number")
+    mutants = sorted((read(path) for path in folder.rglob("*.mutant")), key=lambda mutant: mutant.name)
+    for one, other in zip(mutants, mutants[1:]):
+        if one.name == other.name:
+            raise MutantError(f"{one.path.name} and {other.path.name} have the same name")
     return mutants
+
+
+def record_killer(mutant: Mutant, killer: str) -> None:
+    """Writes the killer to the header of the mutant's file, in place of the hints for finding one."""
+    header, _, changes = mutant.path.read_text(encoding="utf-8").partition("\nFile: ")
+    kept = [line for line in header.split("\n") if line.startswith(("Bug: ", "Invariant: "))]
+    mutant.path.write_text("\n".join([*kept, f"{KILLER}: {killer}", "", f"File: {changes}"]), encoding="utf-8")
+    mutant.killer = killer
 
 
 def place(edit: Edit, lines: list[str], name: str) -> int:
@@ -147,10 +152,12 @@ def enclosing(lines: list[str], first: int, last: int, name: str) -> Body:
 
 
 def weave_file(path: str, text: str, mutants: list[Mutant]) -> str:
-    """The file with the changes of all `mutants`, each selected by its number."""
+    """The file with the changes of all `mutants`, each selected by its name in `APUS_MUTANT`."""
+    mutants = [mutant for mutant in mutants if any(edit.path == path for edit in mutant.edits)]
+    switch = "MutantOf" + re.sub(r"\W", "_", Path(path).stem)
     lines = text.split("\n")
     variants: dict[Body, list[tuple[int, list[str]]]] = {}
-    for mutant in mutants:
+    for number, mutant in enumerate(mutants, 1):
         places = [(place(edit, lines, mutant.name), edit) for edit in mutant.edits if edit.path == path]
         bodies: dict[Body, list[tuple[int, Edit]]] = {}
         for start, edit in places:
@@ -166,12 +173,12 @@ def weave_file(path: str, text: str, mutants: list[Mutant]) -> str:
                 content = [inner(changed[body.declaration])]
             else:
                 content = changed[body.first:body.last + 1 + growth]
-            variants.setdefault(body, []).append((mutant.number, content))
+            variants.setdefault(body, []).append((number, content))
     for body in sorted(variants, key=lambda body: -body.declaration):
-        lines[body.declaration:body.last + 1] = woven(lines, body, variants[body])
-    if variants and not any(line.endswith("import ApusCore") for line in lines):
-        # Not every target depends on ApusCore.
-        lines.append(ACTIVE_SOURCE.replace("package enum", "private enum").replace("package static", "static"))
+        lines[body.declaration:body.last + 1] = woven(lines, body, variants[body], switch)
+    numbers = ", ".join(f'"{mutant.name}": {number}' for number, mutant in enumerate(mutants, 1))
+    if variants:
+        lines.append(SWITCH.format(name=switch, numbers=numbers))
     return "\n".join(lines)
 
 
@@ -180,7 +187,7 @@ def inner(line: str) -> str:
     return line[line.index(" { ") + 3:line.rindex(" }")]
 
 
-def woven(lines: list[str], body: Body, variants: list[tuple[int, list[str]]]) -> list[str]:
+def woven(lines: list[str], body: Body, variants: list[tuple[int, list[str]]], switch: str) -> list[str]:
     is_one_line = body.first > body.last
     declaration = lines[body.declaration:body.first]
     original = lines[body.first:body.last + 1]
@@ -190,6 +197,6 @@ def woven(lines: list[str], body: Body, variants: list[tuple[int, list[str]]]) -
     result = list(declaration)
     word = "if"
     for number, content in variants:
-        result += [f"{word} {ACTIVE} == {number} {{", *content]
+        result += [f"{word} {switch}.number == {number} {{", *content]
         word = "} else if"
     return result + ["} else {", *original, "}"] + (["}"] if is_one_line else [])

@@ -311,4 +311,16 @@ import Testing
         #expect(client.next == .initial)
         #expect(client.next.isFull)
     }
+
+    @Test("The fetch offset of a session goes back after the client has truncated its log")
+    mutating func earlierOffset() throws {
+        let id = self.open(1)
+        for (epoch, offset) in [(1, 5), (2, 3)] as [(Int32, Offset)] {
+            let turn = try self.started(id, epoch, adding: [self.asked(0, at: offset)])
+            var partitions: [FetchSessionPartition] = []
+            self.cache.list(turn, into: &partitions)
+            #expect(partitions.map(\.request.fetchOffset) == [offset])
+            _ = self.told(turn, [self.answer(0)])
+        }
+    }
 }
