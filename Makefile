@@ -96,9 +96,9 @@ interfaces: setup
 	$(SWIFT) build --product apus
 	.local/venv/bin/python Tests/Compatibility/interfaces.py .build/debug/apus
 
-## make mutants  check which deliberate bugs the simulator finds; takes half an hour
+## make mutants  check that each deliberate bug in Tests/Mutants makes its test fail
 mutants:
-	scripts/mutants.py --write-table
+	SWIFT=$(SWIFT) scripts/mutants.py
 
 ## make bench-setup  create the Python environment of the benchmarks in .local
 bench-setup:

@@ -323,7 +323,7 @@ let targets: [Target] =
         "Cluster",
         [
             tests("StateMachine"),
-            tests("Raft", ["ApusCore", "EventLoop"]),
+            tests("Raft", ["ApusCore"]),
             tests("Authorization", ["ApusCore"]),
             tests("ClusterMetadata", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),
@@ -334,7 +334,7 @@ let targets: [Target] =
                     "Authorization", "ClusterMetadata", "Quotas",
                 ],
                 resources: [.copy("Golden")]),
-            tests("Replication", ["ApusCore", "EventLoop"]),
+            tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",
                 [
