@@ -147,7 +147,7 @@ struct StorageFormatterTests {
         let dynamic = try Self.configuration(Self.bootstrapServers)
         let fileSystem = SimulatedFileSystem()
         for (choice, configuration) in [
-            (QuorumChoice.standalone, fixed), (.fixed, dynamic), (.none, fixed),
+            (QuorumChoice.standalone, fixed), (.fixed, dynamic),
             (.voters(try InitialVoter.list("1@a:1:JEXY6aqzQY-32P5TStzaFg")), fixed),
         ] {
             #expect(throws: StorageFormatError(.quorumConflict, "")) {

@@ -4,19 +4,32 @@ package import KafkaProtocol
 package import KafkaStoredMessages
 package import StateMachine
 
+/// The level of `kraft.version`, which the quorum stores and changes.
+package struct KRaftVersionState: Hashable, Sendable {
+    package var level: Int16
+    /// Why the quorum cannot be upgraded now; nil if it can.
+    package var obstacle: String?
+
+    package init(level: Int16 = 0, obstacle: String? = nil) {
+        self.level = level
+        self.obstacle = obstacle
+    }
+}
+
 extension Controller {
     /// UpdateFeatures, key 57, versions 0-2: changes finalized features, all or none.
     ///
     /// Version 0 has "allow downgrade", version 1 the upgrade type and "validate only", version 2 a single error for
-    /// all features. `kraft.version` cannot be changed while the voters are static.
+    /// all features. A change of `kraft.version` is only validated: it has no record, and the caller passes it to
+    /// the quorum.
     package mutating func updateFeatures(
-        _ request: UpdateFeaturesRequest, context: ControllerContext
+        _ request: UpdateFeaturesRequest, quorum: KRaftVersionState = KRaftVersionState(), context: ControllerContext
     ) -> CommandResult<MetadataRecord, UpdateFeaturesResponse> {
         var draft = self.draft(at: context.appendOffset)
         var failure: (feature: String, error: ControllerError)?
         for update in request.featureUpdates.sorted(by: { $0.feature < $1.feature }) {
             do throws(ControllerError) {
-                try self.update(update, version: context.apiVersion, in: &draft)
+                try self.update(update, version: context.apiVersion, quorum: quorum, in: &draft)
             } catch {
                 failure = (update.feature, error)
                 break
@@ -50,7 +63,8 @@ extension Controller {
     }
 
     private func update(
-        _ update: UpdateFeaturesRequest.FeatureUpdateKey, version: Int16, in draft: inout RecordDraft
+        _ update: UpdateFeaturesRequest.FeatureUpdateKey, version: Int16, quorum: KRaftVersionState,
+        in draft: inout RecordDraft
     ) throws(ControllerError) {
         let name = update.feature
         let level = update.maxVersionLevel
@@ -66,15 +80,17 @@ extension Controller {
         guard self.configuration.supportedFeatures[name] != nil || draft.image.features[name] != nil else {
             throw refuse("There is no such feature.")
         }
-        let current = draft.image.features[name] ?? 0
+        let current = name == FeatureName.kraft ? quorum.level : draft.image.features[name] ?? 0
         if level < current, type == .upgrade {
             throw refuse(
                 "Can't downgrade the version of this feature without setting the upgrade type to either safe or "
                     + "unsafe downgrade.")
         }
         if level > current, type != .upgrade { throw refuse("Can't downgrade to a newer version.") }
-        if name == FeatureName.kraft, level != current {
-            throw refuse("The quorum's voters are static, so its version cannot change.")
+        if name == FeatureName.kraft {
+            if level < current { throw refuse("Can't downgrade the version of this feature.") }
+            if level > current, let obstacle = quorum.obstacle { throw refuse(obstacle) }
+            return
         }
         if name == MetadataVersion.featureName, level < current,
             (level + 1...current).contains(where: { Self.levelsWithNewRecords.contains($0) })

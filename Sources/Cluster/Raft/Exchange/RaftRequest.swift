@@ -7,6 +7,9 @@ package enum RaftRequest: Hashable, Sendable {
     case endQuorumEpoch(EndQuorumEpoch)
     case fetch(Fetch)
     case fetchSnapshot(FetchSnapshot)
+    case changeVoters(VoterRequest)
+    /// The leader asks a new voter for its levels of `kraft.version` (ApiVersionsRequest version 4).
+    case supportedVersions
 
     /// A vote request or a pre-vote request (KIP-595, KIP-996; VoteRequest version 2).
     package struct Vote: Hashable, Sendable {
@@ -36,8 +39,11 @@ package enum RaftRequest: Hashable, Sendable {
         package var leaderID: NodeID
         /// The voter that the request is for; nil in version 0.
         package var voter: ReplicaKey?
+        /// Empty in version 0.
+        package var leaderEndpoints: [QuorumEndpoint]
 
-        package init(epoch: LeaderEpoch, leaderID: NodeID, voter: ReplicaKey?) {
+        package init(epoch: LeaderEpoch, leaderID: NodeID, voter: ReplicaKey?, leaderEndpoints: [QuorumEndpoint] = []) {
+            self.leaderEndpoints = leaderEndpoints
             self.epoch = epoch
             self.leaderID = leaderID
             self.voter = voter
@@ -50,8 +56,14 @@ package enum RaftRequest: Hashable, Sendable {
         package var leaderID: NodeID
         /// The preferred successors, best first.
         package var preferredCandidates: [ReplicaKey]
+        /// Empty in version 0.
+        package var leaderEndpoints: [QuorumEndpoint]
 
-        package init(epoch: LeaderEpoch, leaderID: NodeID, preferredCandidates: [ReplicaKey]) {
+        package init(
+            epoch: LeaderEpoch, leaderID: NodeID, preferredCandidates: [ReplicaKey],
+            leaderEndpoints: [QuorumEndpoint] = []
+        ) {
+            self.leaderEndpoints = leaderEndpoints
             self.epoch = epoch
             self.leaderID = leaderID
             self.preferredCandidates = preferredCandidates

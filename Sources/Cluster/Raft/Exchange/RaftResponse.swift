@@ -7,12 +7,18 @@ package enum RaftResponse: Hashable, Sendable {
     case endQuorumEpoch(Header)
     case fetch(Header, Fetched)
     case fetchSnapshot(Header, SnapshotPiece)
+    /// `message` explains an error. A received response has epoch -1 unless it answers an update.
+    case changeVoters(Header, message: String?)
+    /// A received response has epoch -1.
+    case supportedVersions(Header, KRaftVersionRange)
 
     package struct Header: Hashable, Sendable {
         package var error: ErrorCode
         /// The leader of `epoch`; nil if the responding replica is not in contact with one.
         package var leaderID: NodeID?
         package var epoch: LeaderEpoch
+        /// Where the leader listens. In a response to be sent, the driver sets it for the listener of the request.
+        package var leaderEndpoint: QuorumEndpoint?
 
         package init(error: ErrorCode = .noError, leaderID: NodeID?, epoch: LeaderEpoch) {
             self.error = error
@@ -68,10 +74,24 @@ package enum RaftResponse: Hashable, Sendable {
     }
 
     package var header: Header {
-        switch self {
-        case .vote(let header, _), .beginQuorumEpoch(let header), .endQuorumEpoch(let header), .fetch(let header, _),
-            .fetchSnapshot(let header, _):
-            header
+        get {
+            switch self {
+            case .vote(let header, _), .beginQuorumEpoch(let header), .endQuorumEpoch(let header),
+                .fetch(let header, _), .fetchSnapshot(let header, _), .changeVoters(let header, _),
+                .supportedVersions(let header, _):
+                header
+            }
+        }
+        set {
+            switch self {
+            case .vote(_, let isGranted): self = .vote(newValue, isGranted: isGranted)
+            case .beginQuorumEpoch: self = .beginQuorumEpoch(newValue)
+            case .endQuorumEpoch: self = .endQuorumEpoch(newValue)
+            case .fetch(_, let fetched): self = .fetch(newValue, fetched)
+            case .fetchSnapshot(_, let piece): self = .fetchSnapshot(newValue, piece)
+            case .changeVoters(_, let message): self = .changeVoters(newValue, message: message)
+            case .supportedVersions(_, let versions): self = .supportedVersions(newValue, versions)
+            }
         }
     }
 }

@@ -4,7 +4,20 @@ package import ApusCore
 package struct RaftConfiguration: Hashable, Sendable {
     /// The local replica: `node.id` and the `directory.id` of its metadata log directory.
     package var local: ReplicaKey
+    /// `controller.quorum.voters`, which may be empty. Voters in the log override them.
     package var voters: VoterSet
+    /// `controller.quorum.bootstrap.servers`
+    package var bootstrapServers: [QuorumEndpoint] = []
+    /// The first of `controller.listener.names`. The replica connects to the listeners with this name.
+    package var listenerName = "CONTROLLER"
+    /// The advertised controller listeners of this node. The host is empty for a listener on all interfaces.
+    package var endpoints: [QuorumEndpoint] = []
+    /// The host of such a listener, unless a voter set has an address for this node.
+    package var hostName = "localhost"
+    /// A node without the controller role never starts an election, even if the log lists it as a voter.
+    package var isBrokerOnly = false
+    /// `controller.quorum.auto.join.enable`
+    package var joinsVoters = false
     /// `controller.quorum.election.timeout.ms`
     package var electionTimeout: Interval = .milliseconds(1000)
     /// `controller.quorum.fetch.timeout.ms`
@@ -55,6 +68,4 @@ package struct RaftConfiguration: Hashable, Sendable {
 
     /// The leader sends BeginQuorumEpoch again to a voter that has not fetched for this long.
     package var beginQuorumEpochInterval: Interval { Interval(nanoseconds: self.fetchTimeout.nanoseconds / 2) }
-
-    package var isVoter: Bool { self.voters.contains(self.local) }
 }

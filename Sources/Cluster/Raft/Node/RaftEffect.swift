@@ -10,7 +10,7 @@ package import ApusCore
 package enum RaftEffect: Hashable, Sendable {
     /// Replace the `quorum-state` file. The file must be durable before the next effect is executed.
     case persist(ElectionState)
-    /// Send a request. The driver reports its response or failure with this id.
+    /// Send a request to `RaftNode.endpoint(of:)`. The driver reports its response or failure with this id.
     case send(OutboundRequestID, to: NodeID, RaftRequest)
     /// Respond to a received request. The driver reads the records for `Content.records` or the bytes of a snapshot
     /// part.
@@ -19,6 +19,9 @@ package enum RaftEffect: Hashable, Sendable {
     case truncate(to: Offset)
     /// Append a control batch with the leader change message, and report it with `appended`.
     case appendLeaderChange(LeaderChange)
+    /// If this replica is still leader, append a control batch with the Voters record, and report it with `appended`.
+    /// For an upgrade, the batch begins with the KRaftVersion record.
+    case appendVoters(VoterSet, isUpgrade: Bool)
     /// Append the records of the response that was just received, and report each batch with `appended`. If none can be
     /// appended, call `appendRefused`.
     case appendFetchedRecords
@@ -56,6 +59,9 @@ package struct LeaderChange: Hashable, Sendable {
     package var voters: [ReplicaKey]
     /// The voters that voted for the leader, in ascending order.
     package var grantingVoters: [ReplicaKey]
+    /// The voters that the directory was formatted with, if the log is empty. The KRaftVersion and Voters records then
+    /// follow in the same batch.
+    package var initialVoters: VoterSet?
 
     package init(epoch: LeaderEpoch, leaderID: NodeID, voters: [ReplicaKey], grantingVoters: [ReplicaKey]) {
         self.epoch = epoch

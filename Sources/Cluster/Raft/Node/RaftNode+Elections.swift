@@ -37,10 +37,7 @@ extension RaftNode {
             return .invalidRequest
         }
         guard request.epoch >= self.epoch else { return .fencedLeaderEpoch }
-        guard self.configuration.isVoter, self.configuration.voters.contains(request.candidate) else {
-            return .inconsistentVoterSet
-        }
-        return nil
+        return self.accepts(from: request.candidate.id, naming: request.voter) ? nil : .inconsistentVoterSet
     }
 
     /// Whether a request may raise the epoch to `epoch`. No election is possible after the maximum epoch, so a single request

@@ -14,6 +14,8 @@ extension RaftNode {
         case .endQuorumEpoch(let request): self.receiveEndQuorumEpoch(request, id, now, &effects)
         case .fetch(let request): self.receiveFetch(request, id, now, &effects)
         case .fetchSnapshot(let request): self.receiveFetchSnapshot(request, id, now, &effects)
+        case .changeVoters(let request): self.receiveVoterRequest(request, id, now, &effects)
+        case .supportedVersions: effects.append(.respond(id, .supportedVersions(self.header(), .supported)))
         }
         self.settle(now, &effects)
         return effects
@@ -50,6 +52,9 @@ extension RaftNode {
         let epochBefore = self.epoch
         let leaderBefore = self.leaderID
         if header.epoch >= epochBefore {
+            if let leaderID = header.leaderID, let endpoint = header.leaderEndpoint {
+                self.noteAnnounced(leaderID, epoch: header.epoch, endpoints: [endpoint])
+            }
             self.observe(leaderID: header.leaderID, epoch: header.epoch, now, &effects)
             // The new role does not expect responses to requests of the previous one.
             if self.epoch != epochBefore || self.leaderID != leaderBefore { return }
@@ -66,7 +71,11 @@ extension RaftNode {
             self.receiveFetchResponse(header, fetched, now, &effects)
         case .fetchSnapshot(let header, let piece):
             self.receiveSnapshotPiece(header, piece, now, &effects)
-        case .vote, .beginQuorumEpoch, .endQuorumEpoch:
+        case .changeVoters(let header, _):
+            self.receiveVoterResponse(header, now)
+        case .supportedVersions(let header, let versions) where header.error == .noError:
+            self.receiveSupportedVersions(versions, from: request.peer, &effects)
+        case .vote, .beginQuorumEpoch, .endQuorumEpoch, .supportedVersions:
             self.handleFailure(of: request, .noAnswer, now, &effects)
         }
     }
@@ -93,6 +102,7 @@ extension RaftNode {
         case .leader(var state):
             self.noteNoticeFailed(to: request.peer, now, &state)
             self.role = .leader(state)
+            self.failProbe(of: request.peer, &effects)
         case .resigned(var state):
             for index in state.unacknowledged.indices where state.unacknowledged[index].voter.id == request.peer {
                 state.unacknowledged[index].due = now + self.configuration.retryBackoff

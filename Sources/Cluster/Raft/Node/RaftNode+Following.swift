@@ -8,9 +8,10 @@ extension RaftNode {
         _ request: RaftRequest.BeginQuorumEpoch, _ id: InboundRequestID, _ now: Instant,
         _ effects: inout [RaftEffect]
     ) {
-        if let error = self.refusal(ofLeader: request.leaderID, epoch: request.epoch) {
+        if let error = self.refusal(ofLeader: request.leaderID, epoch: request.epoch, naming: request.voter) {
             return effects.append(.respond(id, .beginQuorumEpoch(self.header(error))))
         }
+        self.noteAnnounced(request.leaderID, epoch: request.epoch, endpoints: request.leaderEndpoints)
         if case .prospective(let state) = self.role, state.lostLeader?.id == request.leaderID,
             request.epoch == self.epoch
         {
@@ -21,6 +22,8 @@ extension RaftNode {
         var error = ErrorCode.noError
         if !self.isMeant(by: request.voter) {
             error = .invalidVoterKey
+        } else if !self.canReach(leader: request.leaderID, epoch: request.epoch) {
+            error = .inconsistentVoterSet
         } else if self.leaderID != request.leaderID {
             effects.append(.report(.secondLeader(request.leaderID, request.epoch)))
             error = .invalidRequest
@@ -32,13 +35,14 @@ extension RaftNode {
         _ request: RaftRequest.EndQuorumEpoch, _ id: InboundRequestID, _ now: Instant,
         _ effects: inout [RaftEffect]
     ) {
-        if let error = self.refusal(ofLeader: request.leaderID, epoch: request.epoch) {
+        let candidates = request.preferredCandidates
+        if let error = self.refusal(ofLeader: request.leaderID, epoch: request.epoch, naming: candidates.first) {
             return effects.append(.respond(id, .endQuorumEpoch(self.header(error))))
         }
+        self.noteAnnounced(request.leaderID, epoch: request.epoch, endpoints: request.leaderEndpoints)
         if request.epoch > self.epoch {
             self.observe(leaderID: request.leaderID, epoch: request.epoch, now, &effects)
         }
-        let candidates = request.preferredCandidates
         let place = candidates.firstIndex { $0.matches(self.configuration.local) } ?? candidates.count
         let delay = Interval(
             nanoseconds: RaftConfiguration.successionStep.nanoseconds * Int64(min(place, 64)))
@@ -47,7 +51,7 @@ extension RaftNode {
             state.isHearingLeader = false
             state.electionDeadline = min(state.electionDeadline, now + delay)
             self.role = .follower(state)
-        case .unattached(var state) where self.configuration.isVoter && !self.isShuttingDown:
+        case .unattached(var state) where self.mayStand && !self.isShuttingDown:
             state.electionDeadline = min(state.electionDeadline, now + delay)
             self.role = .unattached(state)
         case .unattached, .prospective, .candidate, .follower, .leader, .resigned:
@@ -56,19 +60,16 @@ extension RaftNode {
         effects.append(.respond(id, .endQuorumEpoch(self.header())))
     }
 
-    private func refusal(ofLeader leaderID: NodeID, epoch: LeaderEpoch) -> ErrorCode? {
+    private func refusal(ofLeader leaderID: NodeID, epoch: LeaderEpoch, naming voter: ReplicaKey?) -> ErrorCode? {
         guard leaderID != self.localID, self.isWithinReach(epoch) else { return .invalidRequest }
         guard epoch >= self.epoch else { return .fencedLeaderEpoch }
-        guard self.configuration.isVoter, self.configuration.voters.contains(leaderID) else {
-            return .inconsistentVoterSet
-        }
-        return nil
+        return self.accepts(from: leaderID, naming: voter) ? nil : .inconsistentVoterSet
     }
 
     /// The fetch timeout has expired.
     mutating func leaveLeader(_ now: Instant, _ effects: inout [RaftEffect]) {
         guard case .follower(let state) = self.role else { return }
-        guard self.configuration.isVoter, !self.isShuttingDown else {
+        guard self.mayStand, !self.isShuttingDown else {
             return self.becomeUnattached(epoch: self.epoch, now, &effects)
         }
         let lost = ProspectiveState.LostLeader(id: state.leaderID, isUnreachable: state.isLeaderUnreachable)
@@ -79,18 +80,21 @@ extension RaftNode {
 
     /// A voter fetches again only when its whole log is durable, because the fetch offset acknowledges the records.
     func nextFetch(due: Instant) -> FollowerState.Fetching {
-        self.configuration.isVoter && self.needsFlush ? .flushing : .due(due)
+        self.mustFlushBeforeFetching && self.needsFlush ? .flushing : .due(due)
     }
 
     mutating func sendFetch(_ now: Instant, _ effects: inout [RaftEffect]) {
         guard case .follower(var state) = self.role else { return }
         switch state.fetching {
         case .due(let due) where due <= now:
+            var request = RaftRequest.fetch(self.fetch(maxWait: self.configuration.fetchMaxWait))
+            if let voterRequest = self.voterRequest(of: state, now) {
+                request = .changeVoters(voterRequest)
+                state.nextVoterRequest = now + self.configuration.fetchTimeout
+            }
             state.fetching = .waitingForResponse
             self.role = .follower(state)
-            self.send(
-                .fetch(self.fetch(maxWait: self.configuration.fetchMaxWait)), to: state.leaderID,
-                timeout: self.configuration.requestTimeout, now, &effects)
+            self.send(request, to: state.leaderID, timeout: self.configuration.requestTimeout, now, &effects)
         case .snapshotDue(let download, let due) where due <= now:
             state.fetching = .waitingForSnapshotPiece(download)
             self.role = .follower(state)
@@ -110,18 +114,20 @@ extension RaftNode {
             highWatermark: self.highWatermark ?? .unknown)
     }
 
-    /// An observer asks the voters in turn for the leader.
+    /// The search for the leader uses fetches, which acknowledge the log if they reach the leader.
+    var maySendDiscovery: Bool { self.outstanding.isEmpty && !(self.mustFlushBeforeFetching && self.needsFlush) }
+
+    /// Asks the next voter or bootstrap server for the leader.
     mutating func sendDiscovery(_ now: Instant, _ effects: inout [RaftEffect]) {
         guard case .unattached(var state) = self.role, var discovery = state.discovery,
-            discovery.nextAttempt <= now, self.outstanding.isEmpty
+            discovery.nextAttempt <= now, self.maySendDiscovery
         else { return }
-        let voters = self.configuration.voters.voters
-        let voter = voters[discovery.voterIndex % voters.count]
-        discovery.voterIndex += 1
+        let target = discovery.targets[discovery.targetIndex % discovery.targets.count]
+        discovery.targetIndex += 1
         state.discovery = discovery
         self.role = .unattached(state)
         self.send(
-            .fetch(self.fetch(maxWait: .zero)), to: voter.id, timeout: self.configuration.requestTimeout, now,
+            .fetch(self.fetch(maxWait: .zero)), to: target, timeout: self.configuration.requestTimeout, now,
             &effects)
     }
 
@@ -141,6 +147,7 @@ extension RaftNode {
             return self.retryFetch(state, isLeaderGone: isLeaderGone, now, &effects)
         }
         self.noteHeard(&state, now)
+        state.wasCaughtUp = state.leaderHighWatermark >= 0 && self.log.endOffset >= state.leaderHighWatermark
         state.leaderHighWatermark = max(state.leaderHighWatermark, fetched.highWatermark)
         state.fetching = self.nextFetch(due: now)
         self.role = .follower(state)
@@ -176,6 +183,7 @@ extension RaftNode {
             return self.retryFetch(state, isLeaderGone: false, now, &effects)
         }
         self.log.truncate(to: offset)
+        self.voterHistory.truncate(to: offset)
         self.flushedOffset = min(self.flushedOffset, offset)
         self.truncationCount += 1
         effects.append(.truncate(to: offset))
@@ -197,7 +205,7 @@ extension RaftNode {
         }
         self.role = .follower(state)
         guard isLeaderGone, !state.isLeaderUnreachable else { return }
-        guard self.configuration.isVoter else {
+        guard self.mayStand else {
             self.becomeUnattached(epoch: self.epoch, now, &effects)
             if case .unattached(var state) = self.role {
                 state.discovery?.nextAttempt = due

@@ -7,6 +7,12 @@ extension RaftNode {
     mutating func receiveFetch(
         _ request: RaftRequest.Fetch, _ id: InboundRequestID, _ now: Instant, _ effects: inout [RaftEffect]
     ) {
+        // A former voter may have entered an epoch that never had a leader, and could not follow an older one.
+        if self.isDynamic, self.mayStand, request.epoch > self.epoch, self.isWithinReach(request.epoch),
+            request.replica.id >= 0
+        {
+            self.becomeUnattached(epoch: request.epoch, now, &effects)
+        }
         if let error = self.refusal(
             ofEpoch: request.epoch, isWellFormed: request.position.offset >= 0 && request.position.epoch >= 0)
         {
@@ -110,8 +116,7 @@ extension RaftNode {
     /// section 5.4.2).
     mutating func advanceHighWatermark(_ now: Instant, _ effects: inout [RaftEffect]) {
         guard case .leader(var leader) = self.role else { return }
-        let offset = leader.majorityOffset(
-            flushedOffset: self.flushedOffset, majority: self.configuration.voters.majority)
+        let offset = leader.majorityOffset(flushedOffset: self.flushedOffset, majority: self.voters.majority)
         guard offset > leader.epochStartOffset, offset > self.highWatermark ?? .unknown else { return }
         precondition(offset <= self.log.endOffset, "a follower's fetch offset is above the leader's log end offset")
         self.highWatermark = offset
@@ -125,9 +130,7 @@ extension RaftNode {
     }
 
     func checkQuorumDeadline(of leader: LeaderState) -> Instant {
-        guard let heardAt = leader.majorityHeardAt(majority: self.configuration.voters.majority) else {
-            return .distantFuture
-        }
+        guard let heardAt = leader.majorityHeardAt(majority: self.voters.majority) else { return .distantFuture }
         return heardAt + self.configuration.checkQuorumTimeout
     }
 
@@ -143,7 +146,7 @@ extension RaftNode {
         guard case .leader(let leader) = self.role else { return }
         for voter in leader.voters where !self.isWaiting(for: voter.replica.id) && self.noticeDue(for: voter) <= now {
             let request = RaftRequest.BeginQuorumEpoch(
-                epoch: self.epoch, leaderID: self.localID, voter: voter.replica)
+                epoch: self.epoch, leaderID: self.localID, voter: voter.replica, leaderEndpoints: self.ownEndpoints)
             self.send(
                 .beginQuorumEpoch(request), to: voter.replica.id, timeout: self.configuration.requestTimeout, now,
                 &effects)
@@ -174,7 +177,8 @@ extension RaftNode {
         guard case .resigned(let state) = self.role else { return }
         for notice in state.unacknowledged where notice.due <= now && !self.isWaiting(for: notice.voter.id) {
             let request = RaftRequest.EndQuorumEpoch(
-                epoch: self.epoch, leaderID: self.localID, preferredCandidates: state.preferredCandidates)
+                epoch: self.epoch, leaderID: self.localID, preferredCandidates: state.preferredCandidates,
+                leaderEndpoints: self.ownEndpoints)
             self.send(
                 .endQuorumEpoch(request), to: notice.voter.id, timeout: self.configuration.requestTimeout, now,
                 &effects)

@@ -18,16 +18,22 @@ extension RaftNode {
     /// Records were appended; they may not be durable yet. On a leader these are its own records in its epoch. On a
     /// follower this follows `appendFetchedRecords`, and the driver has verified that epochs do not decrease and are
     /// not above the current epoch.
-    package mutating func appended(_ runs: [AppendedRun], now: Instant) -> [RaftEffect] {
+    ///
+    /// - Parameter voterSets: the Voters records among them.
+    package mutating func appended(
+        _ runs: [AppendedRun], voterSets: [VoterHistory.Entry] = [], now: Instant
+    ) -> [RaftEffect] {
         var effects: [RaftEffect] = []
         precondition(!runs.isEmpty)
         for run in runs {
             precondition(run.epoch <= self.epoch, "the epoch of the records is above the current epoch")
             self.log.append(epoch: run.epoch, from: run.baseOffset, to: run.endOffset)
         }
+        for entry in voterSets { self.voterHistory.append(entry) }
         switch self.role {
         case .leader:
             precondition(runs.allSatisfy { $0.epoch == self.epoch }, "a leader must append records in its own epoch")
+            if !voterSets.isEmpty { self.adoptVoters(now, &effects) }
             let endOffset = self.log.endOffset
             self.answerParked(now, &effects) { $0.offset < endOffset }
         case .follower(var state):
@@ -75,6 +81,7 @@ extension RaftNode {
         precondition(snapshotID.offset <= self.highWatermark ?? 0, "the snapshot contains uncommitted records")
         guard snapshotID.offset > self.snapshotID?.offset ?? 0 else { return }
         self.snapshotID = snapshotID
+        self.voterHistory.forget(below: snapshotID.offset)
     }
 
     /// Records that the latest snapshot contains were removed from the log up to this offset.
@@ -124,12 +131,17 @@ extension RaftNode {
     }
 
     /// The downloaded snapshot is durable, and the log is empty and starts after it.
-    package mutating func snapshotInstalled(_ snapshotID: OffsetAndEpoch, now: Instant) -> [RaftEffect] {
+    ///
+    /// - Parameter voters: the voter set in the snapshot, if it has one.
+    package mutating func snapshotInstalled(
+        _ snapshotID: OffsetAndEpoch, voters: VoterSet? = nil, now: Instant
+    ) -> [RaftEffect] {
         var effects: [RaftEffect] = []
         guard case .follower(var state) = self.role, state.fetching == .installing(snapshotID) else {
             preconditionFailure("no snapshot is being installed")
         }
         self.log = EpochHistory(start: snapshotID)
+        self.voterHistory = VoterHistory(snapshotID: snapshotID, voters: voters)
         self.flushedOffset = snapshotID.offset
         self.truncationCount += 1
         self.snapshotID = snapshotID

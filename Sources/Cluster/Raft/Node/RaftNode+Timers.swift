@@ -11,6 +11,7 @@ extension RaftNode {
             }
         }
         self.actOnDeadlines(now, &effects)
+        self.advanceVoterChange(now, &effects)
         self.sendWhatIsDue(now, &effects)
         self.armTimer(&effects)
     }
@@ -36,8 +37,9 @@ extension RaftNode {
             }
         case .resigned(let state):
             // This replica voted for itself, so it cannot follow another leader of this epoch. It therefore enters the
-            // next epoch.
-            if state.electionDeadline <= now { self.becomeUnattached(epoch: self.epoch + 1, now, &effects) }
+            // next epoch, unless it was removed and could not tell the voters about that epoch.
+            guard state.electionDeadline <= now else { return }
+            self.becomeUnattached(epoch: self.mayStand ? self.epoch + 1 : self.epoch, now, &effects)
         }
     }
 
@@ -68,7 +70,7 @@ extension RaftNode {
         switch self.role {
         case .unattached(let state):
             next = min(next, state.electionDeadline)
-            if let discovery = state.discovery, self.outstanding.isEmpty { next = min(next, discovery.nextAttempt) }
+            if let discovery = state.discovery, self.maySendDiscovery { next = min(next, discovery.nextAttempt) }
         case .prospective(let state):
             next = min(next, state.electionDeadline, self.nextRequest(of: state.tally))
         case .candidate(let state):
@@ -76,7 +78,7 @@ extension RaftNode {
         case .follower(let state):
             next = min(next, state.electionDeadline, state.fetching.due ?? .distantFuture)
         case .leader(let state):
-            next = min(next, self.checkQuorumDeadline(of: state))
+            next = min(next, self.checkQuorumDeadline(of: state), state.change?.deadline ?? .distantFuture)
             for voter in state.voters where !self.isWaiting(for: voter.replica.id) {
                 next = min(next, self.noticeDue(for: voter))
             }

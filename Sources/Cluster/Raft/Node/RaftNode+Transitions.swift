@@ -20,22 +20,24 @@ extension RaftNode {
     }
 
     func unattachedState(electionDeadline: Instant, now: Instant) -> UnattachedState {
-        guard self.configuration.isVoter else {
-            return UnattachedState(
-                electionDeadline: .distantFuture,
-                discovery: UnattachedState.Discovery(nextAttempt: now, voterIndex: Int(self.nextRequestID.rawValue)))
+        var state = UnattachedState(
+            electionDeadline: self.mayStand && !self.isShuttingDown ? electionDeadline : .distantFuture)
+        let targets = self.discoveryTargets
+        if !targets.isEmpty {
+            state.discovery = UnattachedState.Discovery(
+                nextAttempt: now, targets: targets, targetIndex: Int(self.nextRequestID.rawValue))
         }
-        return UnattachedState(electionDeadline: self.isShuttingDown ? .distantFuture : electionDeadline)
+        return state
     }
 
     /// Starts a pre-vote.
     mutating func becomeProspective(
         lostLeader: ProspectiveState.LostLeader?, _ now: Instant, _ effects: inout [RaftEffect]
     ) {
-        precondition(self.configuration.isVoter && !self.isShuttingDown)
+        precondition(self.mayStand && !self.isShuttingDown)
         _ = self.leaveRole(now, &effects)
         let state = ProspectiveState(
-            tally: VoteTally(voters: self.configuration.voters, local: self.localID, now: now),
+            tally: VoteTally(voters: self.voters, local: self.localID, now: now),
             electionDeadline: now + self.randomElectionTimeout(), lostLeader: lostLeader)
         self.role = .prospective(state)
         if state.tally.isWon { self.becomeCandidate(now, &effects) }
@@ -48,7 +50,7 @@ extension RaftNode {
         self.election = ElectionState(epoch: self.epoch + 1, voted: self.configuration.local)
         effects.persist(self.election)
         if hadLeader { effects.append(.leaderLost(self.epoch)) }
-        let tally = VoteTally(voters: self.configuration.voters, local: self.localID, now: now)
+        let tally = VoteTally(voters: self.voters, local: self.localID, now: now)
         self.role = .candidate(
             CandidateState(tally: tally, electionDeadline: now + self.randomElectionTimeout()))
         if tally.isWon { self.becomeLeader(elected: tally.grantingVoters, now, &effects) }
@@ -60,13 +62,14 @@ extension RaftNode {
         self.electionsLost = 0
         self.election.leaderID = self.localID
         effects.persist(self.election)
-        let voters = self.configuration.voters
+        let voters = self.voters
         self.role = .leader(
-            LeaderState(epochStartOffset: self.log.endOffset, voters: voters.others(than: self.localID), now: now))
-        effects.append(
-            .appendLeaderChange(
-                LeaderChange(
-                    epoch: self.epoch, leaderID: self.localID, voters: voters.voters, grantingVoters: grantingVoters)))
+            LeaderState(epochStartOffset: self.log.endOffset, voters: voters, local: self.configuration.local, now: now)
+        )
+        var change = LeaderChange(
+            epoch: self.epoch, leaderID: self.localID, voters: voters.voters, grantingVoters: grantingVoters)
+        if self.log.endOffset == 0 { change.initialVoters = self.voterHistory.initial }
+        effects.append(.appendLeaderChange(change))
         effects.append(.becameLeader(self.epoch))
     }
 
@@ -85,7 +88,7 @@ extension RaftNode {
         self.role = .follower(
             FollowerState(
                 leaderID: leaderID, electionDeadline: now + self.configuration.fetchTimeout,
-                fetching: self.nextFetch(due: now)))
+                nextVoterRequest: now, fetching: self.nextFetch(due: now)))
         if !isKnown { effects.append(.becameFollower(of: leaderID, epoch)) }
         self.refuse(parked, &effects)
     }
@@ -98,11 +101,13 @@ extension RaftNode {
         let successors = leader.voters.sorted {
             ($1.fetchOffset, $0.replica) < ($0.fetchOffset, $1.replica)
         }
+        // A removed leader soon searches for its successor, which does not announce itself to observers.
+        let delay = self.mayStand ? self.randomElectionTimeout() : RaftConfiguration.leaderLossDelay.upperBound
         self.role = .resigned(
             ResignedState(
                 preferredCandidates: successors.map(\.replica),
                 unacknowledged: leader.voters.map { ResignedState.Notice(voter: $0.replica, due: now) },
-                electionDeadline: self.isShuttingDown ? .distantFuture : now + self.randomElectionTimeout()))
+                electionDeadline: self.isShuttingDown ? .distantFuture : now + delay))
         effects.append(.leaderLost(self.epoch))
         self.refuse(parked, &effects)
     }
@@ -111,7 +116,7 @@ extension RaftNode {
     mutating func observe(
         leaderID: NodeID?, epoch: LeaderEpoch, _ now: Instant, _ effects: inout [RaftEffect]
     ) {
-        if let leaderID, leaderID != self.localID, self.configuration.voters.contains(leaderID) {
+        if let leaderID, leaderID != self.localID, self.canReach(leader: leaderID, epoch: epoch) {
             if epoch > self.epoch || self.mayFollow(leaderID) {
                 self.becomeFollower(of: leaderID, epoch: epoch, now, &effects)
             }
@@ -135,6 +140,7 @@ extension RaftNode {
         self.outstanding.removeAll()
         guard case .leader(let leader) = self.role else { return [] }
         self.leaderHeardAt = now
+        self.abandonVoterChange(&effects)
         effects.append(.resigned(self.epoch))
         return leader.parked
     }

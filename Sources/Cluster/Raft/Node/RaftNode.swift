@@ -9,7 +9,7 @@ package import ApusCore
 /// information durable. Records are acknowledged only after `flushed`, both by a voter's fetch and by the leader for
 /// itself. Records that are durable on a majority therefore survive any crash.
 ///
-/// Source: KIP-595 (quorum), KIP-630 (snapshots), KIP-835 (check quorum), KIP-853 (replica keys), KIP-996 (pre-vote),
+/// Source: KIP-595 (quorum), KIP-630 (snapshots), KIP-835 (check quorum), KIP-853 (voter changes), KIP-996 (pre-vote),
 /// KIP-1166 (high watermark in fetches).
 package struct RaftNode: Equatable, Sendable {
     package let configuration: RaftConfiguration
@@ -18,6 +18,8 @@ package struct RaftNode: Equatable, Sendable {
     package internal(set) var role: RaftRole
     /// The state of the log after the returned effects are executed.
     package internal(set) var log: EpochHistory
+    /// The voter sets in that log.
+    package internal(set) var voterHistory: VoterHistory
     /// All records below this offset are durable.
     package internal(set) var flushedOffset: Offset
     /// All records below this offset are committed; nil after a start until it is known.
@@ -34,6 +36,7 @@ package struct RaftNode: Equatable, Sendable {
     var outstanding: [OutstandingRequest] = []
     /// The number of consecutive lost elections since the last contact with a leader.
     var electionsLost = 0
+    var announced: AnnouncedLeader?
     var truncationCount = 0
     var nextRequestID: OutboundRequestID = 1
     var random: SeededRandom
@@ -46,10 +49,10 @@ package struct RaftNode: Equatable, Sendable {
     }
 
     /// Creates a replica that is not started. `election` is the content of the `quorum-state` file, `log` the state of
-    /// the log on disk, which must be flushed, and `snapshotID` the latest snapshot.
+    /// the log on disk, which must be flushed, `snapshotID` the latest snapshot, and `voterHistory` the voters in both.
     package init(
         configuration: RaftConfiguration, election: ElectionState, log: EpochHistory, snapshotID: OffsetAndEpoch?,
-        seed: UInt64
+        voterHistory: VoterHistory = VoterHistory(), seed: UInt64
     ) {
         precondition(
             election.epoch >= log.lastEpoch, "the quorum state is older than the log: a vote may have been forgotten")
@@ -57,6 +60,7 @@ package struct RaftNode: Equatable, Sendable {
         self.configuration = configuration
         self.election = election
         self.log = log
+        self.voterHistory = voterHistory
         self.flushedOffset = log.endOffset
         self.snapshotID = snapshotID
         self.highWatermark = snapshotID.map { max($0.offset, log.start.offset) }
@@ -103,7 +107,7 @@ package struct RaftNode: Equatable, Sendable {
     /// The first input. Must be called exactly once.
     package mutating func start(now: Instant) -> [RaftEffect] {
         var effects: [RaftEffect] = []
-        let isAlone = self.configuration.voters.majority == 1
+        let isAlone = self.isVoter && self.voters.majority == 1
         let delay = isAlone ? .zero : self.randomInterval(below: RaftConfiguration.initialElectionDelayMax)
         self.role = .unattached(self.unattachedState(electionDeadline: now + delay, now: now))
         self.settle(now, &effects)

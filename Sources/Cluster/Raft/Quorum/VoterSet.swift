@@ -1,25 +1,39 @@
 package import ApusCore
 
-/// The voters of the quorum in ascending order of node id.
+/// The voters of the quorum in ascending order of node id. A replica that knows no voters has an empty set.
 package struct VoterSet: Hashable, Sendable {
+    package let members: [Voter]
+    /// The keys of the members.
     package let voters: [ReplicaKey]
 
-    /// There must be at least one voter, and node ids must be unique.
-    package init(_ voters: [ReplicaKey]) {
-        precondition(!voters.isEmpty, "the voter set is empty")
-        self.voters = voters.sorted()
+    /// Node ids must be unique.
+    package init(members: [Voter]) {
+        self.members = members.sorted { $0.key < $1.key }
+        self.voters = self.members.map(\.key)
         for (voter, next) in zip(self.voters, self.voters.dropFirst()) {
             precondition(voter.id != next.id, "the voter set contains a node twice")
         }
     }
 
-    /// Creates a static voter set without directory ids.
+    /// Creates a static voter set without directory ids and endpoints.
     package init(staticVoters ids: [NodeID]) {
-        self.init(ids.map { ReplicaKey(id: $0) })
+        self.init(members: ids.map { Voter(key: ReplicaKey(id: $0)) })
     }
 
     /// The number of voters that form a majority.
     package var majority: Int { self.voters.count / 2 + 1 }
+
+    /// The voter with this node id, whatever its directory.
+    package subscript(id: NodeID) -> Voter? { self.members.first { $0.key.id == id } }
+
+    /// The set with `voter` added, or in place of the voter with its node id.
+    package func setting(_ voter: Voter) -> VoterSet {
+        VoterSet(members: self.removing(voter.key.id).members + [voter])
+    }
+
+    package func removing(_ id: NodeID) -> VoterSet {
+        VoterSet(members: self.members.filter { $0.key.id != id })
+    }
 
     package func contains(_ id: NodeID) -> Bool {
         self.voters.contains { $0.id == id }

@@ -17,7 +17,8 @@ extension LeaderState {
         _ replica: ReplicaKey, _ configuration: RaftConfiguration, _ now: Instant,
         _ change: (inout ReplicaProgress) -> Void
     ) {
-        guard replica.id != .none else { return }
+        // A bootstrap server may be this node under another name.
+        guard replica.id != .none, replica != configuration.local else { return }
         if let index = self.voters.firstIndex(where: { $0.replica.matches(replica) }) {
             change(&self.voters[index])
             return

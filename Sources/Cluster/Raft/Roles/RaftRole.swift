@@ -18,13 +18,14 @@ package import ApusCore
 /// | follower | prospective | the fetch timeout has expired, or the connection to the leader was lost (voters) |
 /// | follower | unattached | a higher epoch is received; observers: the connection to the leader was lost |
 /// | follower | follower | a leader is found in a higher epoch |
-/// | leader | resigned | shutdown, a request to resign, or no fetches from a majority |
+/// | leader | resigned | shutdown, a request to resign, no fetches from a majority, or its removal is committed |
 /// | leader | unattached | a higher epoch is received |
 /// | leader | follower | a leader is found in a higher epoch |
 /// | resigned | unattached | the election timeout has expired (in the next epoch), or a higher epoch is received |
 /// | resigned | follower | a leader is found in a higher epoch |
 ///
-/// An observer is unattached or a follower. Source: KIP-595, KIP-996.
+/// An observer is unattached or a follower. A removed voter becomes an observer when it knows that its removal is
+/// committed. Source: KIP-595, KIP-853, KIP-996.
 package enum RaftRole: Hashable, Sendable {
     case unattached(UnattachedState)
     case prospective(ProspectiveState)
@@ -59,13 +60,15 @@ package enum RaftRole: Hashable, Sendable {
 package struct UnattachedState: Hashable, Sendable {
     /// When a voter starts an election.
     var electionDeadline: Instant
-    /// The search for the leader by an observer, which asks the voters in turn.
+    /// The search for the leader; nil if there is no node to ask.
     var discovery: Discovery?
 
     struct Discovery: Hashable, Sendable {
         var nextAttempt: Instant
-        /// The index of the next voter to ask, modulo the number of voters.
-        var voterIndex: Int
+        /// The voters and bootstrap servers that are asked in turn.
+        let targets: [NodeID]
+        /// The index of the next one, modulo their number.
+        var targetIndex: Int
     }
 }
 
@@ -103,6 +106,12 @@ package struct FollowerState: Hashable, Sendable {
     var isLeaderUnreachable = false
     /// The highest high watermark received from the leader. The local one is limited by the local log end offset.
     var leaderHighWatermark: Offset = .unknown
+    /// Whether the last fetch acknowledged everything that the leader had committed at the fetch before.
+    var wasCaughtUp = false
+    /// Whether the leader knows the directory id, endpoints and versions of this static voter.
+    var hasUpdatedLeader = false
+    /// The earliest time for a `VoterRequest` in place of a fetch.
+    var nextVoterRequest: Instant
     var fetching: Fetching
 
     enum Fetching: Hashable, Sendable {

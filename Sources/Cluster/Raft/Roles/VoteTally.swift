@@ -17,7 +17,7 @@ package struct VoteTally: Hashable, Sendable {
         case rejected
     }
 
-    /// Creates a tally in which only `local` has voted, for itself.
+    /// Creates a tally in which only `local` has voted, for itself. Its vote does not count if it is not a voter.
     init(voters: VoterSet, local: NodeID, now: Instant) {
         self.majority = voters.majority
         self.ballots = voters.voters.map { voter in

@@ -2,9 +2,11 @@ package import ApusCore
 
 /// The configs of the metadata quorum: `controller.quorum.*`.
 package struct ControllerQuorumConfiguration: Hashable, Sendable {
-    /// The static voters; empty if the voters are stored in the metadata log (KIP-853).
+    /// The static voters; voters in the metadata log override them (KIP-853).
     package var voters: [QuorumVoter]
     package var bootstrapServers: [HostPort]
+    /// Whether a controller that is an observer asks the leader to make it a voter.
+    package var joinsVoters: Bool
     package var electionTimeout: Interval
     package var electionBackoffMax: Interval
     package var fetchTimeout: Interval
@@ -18,6 +20,7 @@ package struct ControllerQuorumConfiguration: Hashable, Sendable {
     init(_ settings: ConfigSettings) {
         self.voters = settings.list("controller.quorum.voters").compactMap(QuorumVoter.init)
         self.bootstrapServers = settings.list("controller.quorum.bootstrap.servers").compactMap(HostPort.init)
+        self.joinsVoters = settings.boolean("controller.quorum.auto.join.enable")
         self.electionTimeout = settings.interval("controller.quorum.election.timeout.ms")
         self.electionBackoffMax = settings.interval("controller.quorum.election.backoff.max.ms")
         self.fetchTimeout = settings.interval("controller.quorum.fetch.timeout.ms")

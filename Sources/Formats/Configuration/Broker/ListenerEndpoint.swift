@@ -20,6 +20,9 @@ package struct ListenerEndpoint: Hashable, Sendable, CustomStringConvertible {
     /// The prefix of configs for this listener: `listener.name.internal.`.
     package var configPrefix: String { "listener.name.\(self.name.lowercased())." }
 
+    /// Whether the host stands for all interfaces, so that other nodes cannot connect to it.
+    package var isOnAllInterfaces: Bool { ["", "0.0.0.0", "::"].contains(self.host) }
+
     package var description: String {
         let host = self.host.contains(":") ? "[\(self.host)]" : self.host
         return "\(self.name)://\(host):\(self.port)"

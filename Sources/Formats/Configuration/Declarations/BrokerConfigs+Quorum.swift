@@ -3,13 +3,13 @@ extension BrokerConfigs {
     static let quorum: [ConfigKey] = [
         ConfigKey(
             "controller.quorum.voters", .list, "", valid: .voters, .high,
-            "The static voters of the metadata quorum, as id@host:port entries."),
+            "The static voters of the metadata quorum, as id@host:port entries. Voters in the log override them."),
         ConfigKey(
             "controller.quorum.bootstrap.servers", .list, "", valid: .endpoints, .high,
-            "Controllers to connect to if the voters are not static. Formatting supports it, starting does not yet."),
+            "Controllers that a node asks for the leader of the quorum, as host:port entries."),
         ConfigKey(
             "controller.quorum.auto.join.enable", .boolean, "false", .low,
-            "Whether a new controller joins the voters automatically."),
+            "Whether a controller adds itself to the voters, in place of a voter with its id and another directory."),
         ConfigKey(
             "controller.quorum.election.timeout.ms", .int, "1000", valid: .atLeast(0), .high,
             "How long a candidate waits for votes before a new election."),

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import Controller
 import KafkaPrimitives
 import KafkaProtocol
@@ -234,13 +235,38 @@ package final class ControllerHandlers: @unchecked Sendable {
         }
     }
 
+    /// The quorum changes `kraft.version` after the controller has validated and committed the whole request.
     private func updateFeatures(_ request: Request) throws {
-        try self.run(request, UpdateFeaturesRequest.self) { controller, message, context in
-            controller.updateFeatures(message, context: context)
-        } refusal: { _, error in
-            var response = UpdateFeaturesResponse()
-            response.errorCode = error
-            return response
+        let message = try request.decode(UpdateFeaturesRequest.self)
+        let (quorum, summary) = (self.service.quorum, request.summary(of: message))
+        let upgrades = message.featureUpdates.contains { $0.feature == FeatureName.kraft && $0.maxVersionLevel > 0 }
+        guard upgrades, !message.validateOnly else {
+            return try self.run(request, UpdateFeaturesRequest.self) { controller, message, context in
+                controller.updateFeatures(message, quorum: quorum.kraftVersion, context: context)
+            }
+        }
+        func finish(_ response: UpdateFeaturesResponse) {
+            request.note(summary, response: response)
+            self.metadata.whenPublished(upTo: self.metadata.replayedEndOffset, on: request.loop) {
+                request.respond(response)
+            }
+        }
+        func refuse(_ error: ErrorCode, _ reason: String? = nil) {
+            if error == .notController, let envelope = request.envelope { return envelope.refuse(error) }
+            var response = message.refused(with: error)
+            response.errorMessage = reason
+            finish(response)
+        }
+        self.service.run(apiVersion: request.apiVersion) { controller, context in
+            controller.updateFeatures(message, quorum: quorum.kraftVersion, context: context)
+        } reply: { response in
+            guard response.errorCode == .noError else { return finish(response) }
+            quorum.upgradeKRaftVersion { error, reason in
+                guard error != .noError else { return finish(response) }
+                refuse(error == .notLeaderOrFollower ? .notController : error, reason)
+            }
+        } refuse: {
+            refuse($0)
         }
     }
 }

@@ -5,6 +5,7 @@ import Controller
 import EventLoop
 import KafkaProtocol
 import Networking
+import Raft
 import Replicas
 import RequestChannels
 import Telemetry
@@ -79,14 +80,12 @@ final class ControllerRegistrar: @unchecked Sendable {
 
 extension ControllerRegistration {
     /// The registration of this controller process.
-    init(of configuration: BrokerConfiguration, incarnationID: KafkaUUID) {
+    ///
+    /// - Parameter advertised: the endpoints with the hosts that the quorum uses for listeners on all interfaces.
+    init(of configuration: BrokerConfiguration, endpoints advertised: [QuorumEndpoint], incarnationID: KafkaUUID) {
         let endpoints = configuration.listeners.advertisedController.map { listener in
             Endpoint(
-                name: listener.name,
-                // An empty host means all interfaces. The quorum configuration contains the host name for other nodes.
-                host: listener.host.isEmpty
-                    ? configuration.quorum.voters.first { $0.id == configuration.nodeID }?.endpoint.host ?? ""
-                    : listener.host,
+                name: listener.name, host: advertised.named(listener.name)?.host ?? listener.host,
                 port: listener.port, securityProtocol: listener.securityProtocol.rawValue)
         }
         self.init(

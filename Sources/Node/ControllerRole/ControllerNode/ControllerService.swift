@@ -40,6 +40,8 @@ package final class ControllerService {
             resigned: { log.info("resigned as active controller", [:]) })
     }
 
+    var quorum: QuorumRuntime { self.runtime.journal }
+
     package var isActive: Bool { self.runtime.isActive }
 
     /// The metadata including appended but uncommitted records; nil if this node is not the active controller.

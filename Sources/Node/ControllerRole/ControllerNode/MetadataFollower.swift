@@ -62,6 +62,8 @@ package final class MetadataFollower: QuorumFollower {
         for component in self.components.all { component.leaderChanged(to: leader) }
     }
 
+    package func kraftVersionChanged(to level: Int16) { self.metadata.kraftVersion = level }
+
     /// This node is leader, and everything that earlier leaders committed is applied.
     package func established(leaderHeardAt: Instant?) {
         self.controller?.activate(

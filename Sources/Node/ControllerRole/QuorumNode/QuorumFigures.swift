@@ -19,6 +19,12 @@ package struct QuorumFigures: Equatable, Sendable {
     package let epochs: [EpochHistory.Entry]
     /// The latest snapshot.
     package let snapshot: OffsetAndEpoch?
+    /// The node id with the id of its metadata directory.
+    package var replica: ReplicaKey
+    /// The voters that the replica uses.
+    package var voters = VoterSet(members: [])
+    /// The voter sets in its log and latest snapshot.
+    package var voterSets: [VoterHistory.Entry] = []
 
     package init(
         id: NodeID, role: RaftRole.Name, election: ElectionState, leader: NodeID?, logStartOffset: Offset,
@@ -26,6 +32,7 @@ package struct QuorumFigures: Equatable, Sendable {
         snapshot: OffsetAndEpoch?
     ) {
         self.id = id
+        self.replica = ReplicaKey(id: id)
         self.role = role
         self.election = election
         self.leader = leader
@@ -43,5 +50,8 @@ package struct QuorumFigures: Equatable, Sendable {
             logStartOffset: raft.log.start.offset, logEndOffset: raft.log.endOffset,
             flushedOffset: raft.flushedOffset, highWatermark: raft.highWatermark, epochs: raft.log.entries,
             snapshot: raft.snapshotID)
+        self.replica = raft.configuration.local
+        self.voters = raft.voters
+        self.voterSets = raft.voterHistory.entries
     }
 }

@@ -18,6 +18,7 @@ package protocol QuorumFollower: AnyObject {
     func committed(_ records: [CommittedRecord], endOffset: Offset) throws(QuorumError)
     func loaded(_ records: [MetadataRecord], endOffset: Offset, epoch: LeaderEpoch) throws(QuorumError)
     func leaderChanged(to leader: NodeID)
+    func kraftVersionChanged(to level: Int16)
     func established(leaderHeardAt: Instant?)
     func resigned()
     /// The loops of the node were stopped.

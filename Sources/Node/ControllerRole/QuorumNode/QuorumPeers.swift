@@ -4,10 +4,12 @@ import KafkaProtocol
 import Networking
 import Quorum
 import Raft
+import Replicas
 import RequestChannels
 import Telemetry
 
-/// The connections of this node to the other voters, one for each, opened when needed. Runs on the control loop.
+/// The connections of this node to voters and bootstrap servers, one for each, opened when needed. Runs on the control
+/// loop.
 final class QuorumPeers: RequestChannelObserver {
     typealias Completion = (Result<QuorumResponse, Failure>) -> Void
 
@@ -19,11 +21,13 @@ final class QuorumPeers: RequestChannelObserver {
 
     private struct Peer {
         let channel: RequestChannel
+        let endpoint: QuorumEndpoint
+        var usedAt: Instant
         /// Requests that wait for the connection.
         var waiting: [(request: QuorumRequest, completion: Completion)] = []
     }
 
-    private let endpoints: [NodeID: OutgoingConfiguration]
+    private let location: ControllerLocation
     private let network: Network
     private let loop: EventLoop
     private let localID: NodeID
@@ -32,11 +36,14 @@ final class QuorumPeers: RequestChannelObserver {
     private var peers: [NodeID: Peer] = [:]
     private var isClosed = false
 
+    /// A lost connection is not opened again after this time without requests, because its node may have been removed.
+    private static let idleMax = Interval.seconds(5)
+
     init(
-        endpoints: [NodeID: OutgoingConfiguration], network: Network, loop: EventLoop, localID: NodeID,
+        location: ControllerLocation, network: Network, loop: EventLoop, localID: NodeID,
         timeout: Interval, log: Logger
     ) {
-        self.endpoints = endpoints
+        self.location = location
         self.network = network
         self.loop = loop
         self.localID = localID
@@ -45,12 +52,15 @@ final class QuorumPeers: RequestChannelObserver {
     }
 
     /// Sends a request. `completion` is called exactly once on the loop.
-    func send(_ request: QuorumRequest, to peer: NodeID, completion: @escaping Completion) {
+    func send(_ request: QuorumRequest, to peer: NodeID, at endpoint: QuorumEndpoint, completion: @escaping Completion)
+    {
         self.loop.assertInEventLoop()
-        guard !self.isClosed, let channel = self.channel(to: peer) else {
+        guard !self.isClosed else {
             completion(.failure(.failed(.unreachable)))
             return
         }
+        let channel = self.channel(to: peer, at: endpoint)
+        self.peers[peer]?.usedAt = self.loop.now
         if channel.isOpen {
             self.send(request, on: channel, completion)
         } else {
@@ -64,16 +74,26 @@ final class QuorumPeers: RequestChannelObserver {
         self.peers = [:]
     }
 
-    private func channel(to peer: NodeID) -> RequestChannel? {
-        if let known = self.peers[peer] { return known.channel }
-        guard let endpoint = self.endpoints[peer] else { return nil }
+    private func channel(to peer: NodeID, at endpoint: QuorumEndpoint) -> RequestChannel {
+        if let known = self.peers[peer], known.endpoint == endpoint { return known.channel }
+        self.drop(peer)
         let channel = RequestChannel(
-            to: peer, endpoint, network: self.network, loop: self.loop, clientID: "raft-\(self.localID)",
+            to: peer, self.location.connection(host: endpoint.host, port: endpoint.port), network: self.network,
+            loop: self.loop, clientID: "raft-\(self.localID)",
             backoff: ReconnectBackoff(initial: .milliseconds(10), maximum: .milliseconds(200)),
             seed: UInt64(bitPattern: Int64(peer.rawValue &* 31 &+ self.localID.rawValue)), observer: self)
-        self.peers[peer] = Peer(channel: channel)
+        self.peers[peer] = Peer(channel: channel, endpoint: endpoint, usedAt: self.loop.now)
         channel.open()
         return channel
+    }
+
+    /// Closes the connection to a node for good. Its requests fail in a later task.
+    private func drop(_ id: NodeID) {
+        guard let peer = self.peers.removeValue(forKey: id) else { return }
+        _ = self.loop.schedule(after: .zero) {
+            peer.channel.close()
+            for item in peer.waiting { item.completion(.failure(.failed(.noAnswer))) }
+        }
     }
 
     private func send(_ request: QuorumRequest, on channel: RequestChannel, _ completion: @escaping Completion) {
@@ -87,6 +107,15 @@ final class QuorumPeers: RequestChannelObserver {
         case .endQuorumEpoch(let message): self.send(message, on: channel, completion) { .endQuorumEpoch($0) }
         case .fetch(let message): self.send(message, on: channel, completion) { .fetch($0) }
         case .fetchSnapshot(let message): self.send(message, on: channel, completion) { .fetchSnapshot($0) }
+        case .addVoter(let message): self.send(message, on: channel, completion) { .addVoter($0) }
+        case .removeVoter(let message): self.send(message, on: channel, completion) { .removeVoter($0) }
+        case .updateVoter(let message): self.send(message, on: channel, completion) { .updateVoter($0) }
+        case .apiVersions:
+            var message = ApiVersionsRequest()
+            (message.clientSoftwareName, message.clientSoftwareVersion) = ("apus", ApusVersion.current)
+            // From version 5 on, another node at this address returns an error.
+            message.nodeId = channel.peer
+            self.send(message, on: channel, completion) { QuorumResponse($0) }
         }
     }
 
@@ -113,12 +142,15 @@ final class QuorumPeers: RequestChannelObserver {
     }
 
     func channelOpened(_ channel: RequestChannel) {
+        guard self.peers[channel.peer]?.channel === channel else { return }
         let waiting = self.peers[channel.peer]?.waiting ?? []
         self.peers[channel.peer]?.waiting = []
         for item in waiting { self.send(item.request, on: channel, item.completion) }
     }
 
     func channelClosed(_ channel: RequestChannel, reason: CloseReason) {
+        guard let peer = self.peers[channel.peer], peer.channel === channel else { return }
+        if peer.waiting.isEmpty, self.loop.now - peer.usedAt > Self.idleMax { return self.drop(channel.peer) }
         if reason.isRefusal {
             self.log.warn(
                 "no connection to voter", ["voter": LogValue(channel.peer), "reason": LogValue("\(reason)")])

@@ -9,10 +9,10 @@ package import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
 package import LogStorage
-package import Networking
+import Networking
 import Quorum
 import Raft
-import Replicas
+package import Replicas
 package import Serving
 package import Telemetry
 
@@ -31,8 +31,11 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     package let metadataLog: LogStorage.MetadataLog
     private var made: QuorumDriver?
     private let peers: QuorumPeers
+    private let location: ControllerLocation
+    /// The voters in the last log line.
+    private var loggedVoters: VoterSet?
     /// Pending requests by the id passed to the driver.
-    private var inbound: [InboundRequestID: Request] = [:]
+    private var inbound: [InboundRequestID: (QuorumResponse) -> Void] = [:]
     private var nextInboundID: InboundRequestID = 1
     private var timer: TimerID?
     private(set) var leaderEpoch: LeaderEpoch = .unknown
@@ -43,7 +46,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     let bootstrapRecords: [MetadataRecord]
 
     package init(
-        configuration: BrokerConfiguration, disks: MetadataDirectory, endpoints: [NodeID: OutgoingConfiguration],
+        configuration: BrokerConfiguration, disks: MetadataDirectory, location: ControllerLocation,
         platform: NodePlatform, follower: any QuorumFollower, log: Logger, seed: UInt64
     ) throws(StartError) {
         let (loop, network) = (platform.control, platform.controlNetwork)
@@ -52,6 +55,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.flushes = platform.quorumFlushes
         self.halt = platform.halt
         self.follower = follower
+        self.location = location
         self.log = log
         do throws(LogError) {
             self.metadataLog = try LogStorage.MetadataLog.open(
@@ -63,7 +67,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
             throw StartError(.storage, error.message)
         }
         self.peers = QuorumPeers(
-            endpoints: endpoints, network: network, loop: loop, localID: configuration.nodeID,
+            location: location, network: network, loop: loop, localID: configuration.nodeID,
             timeout: configuration.quorum.requestTimeout, log: log)
         do throws(QuorumError) {
             self.made = try QuorumDriver(
@@ -71,9 +75,10 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         } catch {
             throw StartError(.storage, "cannot open the metadata log in \(disks.directory.path): \(error)")
         }
+        self.publishVoters()
     }
 
-    private var driver: QuorumDriver {
+    var driver: QuorumDriver {
         guard let made = self.made else { preconditionFailure("the driver is not created yet") }
         return made
     }
@@ -90,22 +95,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private static func configuration(
         _ configuration: BrokerConfiguration, _ disks: MetadataDirectory
     ) -> Quorum.QuorumConfiguration {
-        let voters = configuration.quorum.voters.map { ReplicaKey(id: $0.id) }
-        var raft = RaftConfiguration(
-            local: ReplicaKey(id: configuration.nodeID, directoryID: disks.id),
-            voters: VoterSet(voters))
-        raft.electionTimeout = configuration.quorum.electionTimeout
-        raft.fetchTimeout = configuration.quorum.fetchTimeout
-        raft.electionBackoffMax = configuration.quorum.electionBackoffMax
-        raft.requestTimeout = configuration.quorum.requestTimeout
-        raft.retryBackoff = configuration.quorum.retryBackoff
-        var endpoints: [NodeID: QuorumEndpoint] = [:]
-        for voter in configuration.quorum.voters {
-            endpoints[voter.id] = QuorumEndpoint(
-                listenerName: configuration.listeners.controllerNames[0], host: voter.endpoint.host,
-                port: voter.endpoint.port)
-        }
-        var quorum = Quorum.QuorumConfiguration(raft: raft, clusterID: disks.clusterID, endpoints: endpoints)
+        var quorum = Quorum.QuorumConfiguration(
+            raft: RaftConfiguration(configuration, directoryID: disks.id), clusterID: disks.clusterID)
         quorum.fetchBytesMax = configuration.quorum.fetchBytesMax
         quorum.fetchSnapshotBytesMax = configuration.quorum.fetchSnapshotBytesMax
         quorum.snapshotBytes = configuration.metadataLog.bytesBetweenSnapshots
@@ -183,7 +174,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
                 self.receive(.fetchSnapshot(try $0.decode(FetchSnapshotRequest.self)), $0)
             },
             ServedAPI(.updateRaftVoter, UpdateRaftVoterRequest.validVersions) {
-                $0.respond(self.driver.updateVoter(try $0.decode(UpdateRaftVoterRequest.self)))
+                self.receive(.updateVoter(try $0.decode(UpdateRaftVoterRequest.self)), $0)
             },
         ]
     }
@@ -192,7 +183,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     var describeQuorum: ServedAPI {
         ServedAPI(.describeQuorum, DescribeQuorumRequest.validVersions) { request in
             let message = try request.decode(DescribeQuorumRequest.self)
-            let response = self.driver.describe(message)
+            var response = self.driver.describe(message)
+            if self.driver.state.isDynamic { response.addObservingControllers(of: self.follower.image) }
             if let envelope = request.envelope, !self.driver.state.isLeader {
                 envelope.refuse(.notController)
             } else {
@@ -202,11 +194,17 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     }
 
     private func receive(_ message: QuorumRequest, _ request: Request) {
+        let id = self.expect { request.respond(quorum: $0) }
+        self.driver.receive(message, id: id, listenerName: request.connection.listenerName)
+    }
+
+    /// The id for a request to the driver, which passes its response to `completion`.
+    func expect(_ completion: @escaping (QuorumResponse) -> Void) -> InboundRequestID {
         self.loop.assertInEventLoop()
         let id = self.nextInboundID
         self.nextInboundID += 1
-        self.inbound[id] = request
-        self.driver.receive(message, id: id)
+        self.inbound[id] = completion
+        return id
     }
 
     // MARK: - State for tests
@@ -245,11 +243,13 @@ extension QuorumRuntime {
 
     var wallClock: Timestamp { self.loop.clock.wall }
 
-    func send(_ request: QuorumRequest, id: OutboundRequestID, to node: NodeID) {
-        self.peers.send(request, to: node) { [weak self] result in
+    func send(_ request: QuorumRequest, id: OutboundRequestID, to node: NodeID, at endpoint: QuorumEndpoint) {
+        self.peers.send(request, to: node, at: endpoint) { [weak self] result in
             guard let self else { return }
             switch result {
-            case .success(let response): self.driver.receive(response, to: id)
+            case .success(let response):
+                self.noteRefusal(in: response)
+                self.driver.receive(response, to: id)
             case .failure(.unsupported): self.driver.requestIsUnsupported(id)
             case .failure(.failed(let failure)): self.driver.requestFailed(id, failure)
             }
@@ -262,14 +262,7 @@ extension QuorumRuntime {
     }
 
     func respond(_ response: QuorumResponse, to id: InboundRequestID) {
-        guard let request = self.inbound.removeValue(forKey: id) else { return }
-        switch response {
-        case .vote(let message): request.respond(message)
-        case .beginQuorumEpoch(let message): request.respond(message)
-        case .endQuorumEpoch(let message): request.respond(message)
-        case .fetch(let message): request.respond(message)
-        case .fetchSnapshot(let message): request.respond(message)
-        }
+        self.inbound.removeValue(forKey: id)?(response)
     }
 
     func setTimer(at instant: Instant) {
@@ -319,7 +312,30 @@ extension QuorumRuntime {
     }
 
     func leaderChanged(to leader: NodeID?, epoch: LeaderEpoch) {
+        if let leader, let endpoint = self.driver.state.endpoint(of: leader) {
+            self.location.setLeader(leader, host: endpoint.host, port: endpoint.port)
+        }
         self.follower.leaderChanged(to: leader ?? .none)
+    }
+
+    func membershipChanged() {
+        self.publishVoters()
+        let state = self.driver.state
+        if let leader = state.leaderID, let endpoint = state.endpoint(of: leader),
+            self.location.setLeader(leader, host: endpoint.host, port: endpoint.port)
+        {
+            self.follower.leaderChanged(to: leader)
+        }
+        guard state.isDynamic, state.voters != self.loggedVoters else { return }
+        self.loggedVoters = state.voters
+        let voters = state.voters.voters.map(\.description).joined(separator: ",")
+        self.log.info("quorum voters", ["voters": LogValue(voters), "role": state.isVoter ? "voter" : "observer"])
+    }
+
+    private func publishVoters() {
+        let state = self.driver.state
+        self.location.isOnlyVoter = state.isVoter && state.voters.voters.count == 1
+        self.follower.kraftVersionChanged(to: state.kraftVersion)
     }
 
     func leadershipEstablished(_ epoch: LeaderEpoch) {

@@ -6,8 +6,6 @@ package struct QuorumConfiguration: Sendable {
     package var raft: RaftConfiguration
     /// The cluster id.
     package var clusterID: String
-    /// The endpoint of each voter.
-    package var endpoints: [NodeID: QuorumEndpoint]
     /// A snapshot is created after this number of committed record bytes:
     /// `metadata.log.max.record.bytes.between.snapshots`.
     package var snapshotBytes: Int64 = 20 << 20
@@ -25,9 +23,8 @@ package struct QuorumConfiguration: Sendable {
     /// The maximum size of a snapshot part: `controller.quorum.fetch.snapshot.max.bytes`.
     package var fetchSnapshotBytesMax = QuorumTranslator.bytesMax
 
-    package init(raft: RaftConfiguration, clusterID: String, endpoints: [NodeID: QuorumEndpoint]) {
+    package init(raft: RaftConfiguration, clusterID: String) {
         self.raft = raft
         self.clusterID = clusterID
-        self.endpoints = endpoints
     }
 }

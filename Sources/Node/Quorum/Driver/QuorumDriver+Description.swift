@@ -21,11 +21,13 @@ extension QuorumDriver {
         if case .leader(let leader) = self.raft.role {
             partition.highWatermark = self.raft.highWatermark ?? .unknown
             partition.currentVoters = leader.voters.map(self.state)
-            if self.configuration.raft.isVoter {
+            partition.observers = leader.observers.map(self.state)
+            if self.raft.isVoter {
                 partition.currentVoters.append(self.ownState)
                 partition.currentVoters.sort { $0.replicaId < $1.replicaId }
+            } else {
+                partition.observers.append(self.ownState)
             }
-            partition.observers = leader.observers.map(self.state)
             response.nodes = self.nodes
         } else {
             partition.errorCode = .notLeaderOrFollower
@@ -64,9 +66,8 @@ extension QuorumDriver {
     private var ownState: DescribeQuorumResponse.ReplicaState {
         var state = DescribeQuorumResponse.ReplicaState()
         state.replicaId = self.configuration.raft.local.id
-        // The directory id is that of the voter set, which is zero for static voters.
-        let local = self.configuration.raft.voters.voters.first { $0.id == state.replicaId }
-        state.replicaDirectoryId = local?.directoryID ?? .zero
+        // Static voters have no directory ids.
+        state.replicaDirectoryId = self.raft.isDynamic ? self.configuration.raft.local.directoryID : .zero
         state.logEndOffset = self.endOffset
         state.lastFetchTimestamp = self.port.wallClock
         state.lastCaughtUpTimestamp = self.port.wallClock
@@ -79,14 +80,10 @@ extension QuorumDriver {
     }
 
     private var nodes: [DescribeQuorumResponse.Node] {
-        self.configuration.endpoints.sorted { $0.key < $1.key }.map { id, endpoint in
-            var listener = DescribeQuorumResponse.Listener()
-            listener.name = endpoint.listenerName
-            listener.host = endpoint.host
-            listener.port = endpoint.port
+        self.raft.voters.members.map { voter in
             var node = DescribeQuorumResponse.Node()
-            node.nodeId = id
-            node.listeners = [listener]
+            node.nodeId = voter.key.id
+            node.listeners = voter.endpoints.map { .init($0) }
             return node
         }
     }

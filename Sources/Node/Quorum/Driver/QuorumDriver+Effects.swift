@@ -10,14 +10,14 @@ extension QuorumDriver {
     func carryOut(_ effect: RaftEffect) throws(QuorumError) {
         switch effect {
         case .persist(let election): try self.persist(election)
-        case .send(let id, let node, let request): self.port.send(self.translator.wire(request), id: id, to: node)
+        case .send(let id, let node, let request): self.send(request, id: id, to: node)
         case .respond(let id, let response): try self.respond(id, response)
         case .truncate(let offset): try self.truncate(to: offset)
         case .appendLeaderChange(let change):
-            try self.append(
-                MetadataBatchBuilding.batch(
-                    control: .leaderChange, MetadataBatchBuilding.value(of: change), at: self.endOffset,
-                    epoch: change.epoch, timestamp: self.port.wallClock, scratch: self.scratch))
+            try self.append(control: MetadataBatchBuilding.records(of: change), voters: change.initialVoters)
+        case .appendVoters(let voters, let isUpgrade):
+            guard self.raft.isLeader else { return }
+            try self.append(control: VoterRecords.records(of: voters, isFirst: isUpgrade), voters: voters)
         case .appendFetchedRecords: try self.appendFetched()
         case .appendSnapshotPiece(let id, let position): try self.appendPiece(of: id, at: position)
         case .installSnapshot(let id): try self.install(id)
@@ -47,15 +47,28 @@ extension QuorumDriver {
         let state = QuorumState(
             leaderID: election.leaderID ?? .none, leaderEpoch: election.epoch,
             votedID: election.voted?.id ?? .none,
-            voters: self.configuration.raft.voters.voters.map(\.id))
+            votedDirectoryID: self.raft.isDynamic ? election.voted?.directoryID ?? .zero : nil,
+            voters: self.raft.isDynamic ? nil : self.raft.voters.voters.map(\.id))
         try self.stored { () throws(LogError) in try self.log.write(state) }
     }
 
-    // MARK: Responses
+    // MARK: Requests and responses
+
+    private func send(_ request: RaftRequest, id: OutboundRequestID, to node: NodeID) {
+        guard let endpoint = self.raft.endpoint(of: node) else {
+            self.effects += self.raft.requestFailed(id, .unreachable, now: self.port.now)
+            return
+        }
+        self.port.send(self.translator.wire(request), id: id, to: node, at: endpoint)
+    }
 
     private func respond(_ id: InboundRequestID, _ response: RaftResponse) throws(QuorumError) {
-        guard let inquiry = self.inquiries.removeValue(forKey: id) else {
+        guard let (inquiry, listenerName) = self.inquiries.removeValue(forKey: id) else {
             preconditionFailure("the request was already answered")
+        }
+        var response = response
+        if let leaderID = response.header.leaderID {
+            response.header.leaderEndpoint = self.raft.endpoint(of: leaderID, listenerName: listenerName)
         }
         switch (response, inquiry) {
         case (.fetch(_, let fetched), .fetch(let bytesMax)):
@@ -65,8 +78,9 @@ extension QuorumDriver {
         case (.fetchSnapshot(let header, let piece), .fetchSnapshot(let bytesMax)):
             let (response, payload) = try self.answer(header, piece, bytesMax: bytesMax)
             self.port.respond(self.translator.wire(response, payload: payload), to: id)
-        case (.vote, _), (.beginQuorumEpoch, _), (.endQuorumEpoch, _), (.fetch, _), (.fetchSnapshot, _):
-            self.port.respond(self.translator.wire(response), to: id)
+        case (.vote, _), (.beginQuorumEpoch, _), (.endQuorumEpoch, _), (.fetch, _), (.fetchSnapshot, _),
+            (.changeVoters, _), (.supportedVersions, _):
+            self.port.respond(self.translator.wire(response, to: inquiry), to: id)
         }
     }
 
@@ -104,8 +118,17 @@ extension QuorumDriver {
 
     // MARK: The log
 
+    /// Appends control records of this node's own epoch. `voters` is the set in the last of them.
+    private func append(control records: [MetadataBatchBuilding.Control], voters: VoterSet?) throws(QuorumError) {
+        let batch = try MetadataBatchBuilding.batch(
+            control: records, at: self.endOffset, epoch: self.leaderEpoch, timestamp: self.port.wallClock,
+            scratch: self.scratch)
+        let lastOffset = self.endOffset + Int64(records.count - 1)
+        try self.append(batch, voterSets: voters.map { [VoterHistory.Entry(offset: lastOffset, voters: $0)] } ?? [])
+    }
+
     /// Appends a batch of this node's own epoch and reports it to `RaftNode`.
-    func append(_ batch: ByteSlice) throws(QuorumError) {
+    func append(_ batch: ByteSlice, voterSets: [VoterHistory.Entry] = []) throws(QuorumError) {
         let result = try self.stored { () throws(LogError) in
             try self.log.log.appendAsFollower(batch, now: self.port.wallClock)
         }
@@ -113,7 +136,7 @@ extension QuorumDriver {
         let run = RaftNode.AppendedRun(
             epoch: self.leaderEpoch, baseOffset: result.previousEndOffset, endOffset: result.logEndOffset)
         self.ownBatches.append(run)
-        self.effects += self.raft.appended([run], now: self.port.now)
+        self.effects += self.raft.appended([run], voterSets: voterSets, now: self.port.now)
     }
 
     private func appendFetched() throws(QuorumError) {
@@ -121,6 +144,12 @@ extension QuorumDriver {
         guard batches.range?.lowerBound == self.endOffset else {
             self.effects += self.raft.appendRefused(now: self.port.now)
             return
+        }
+        var voterSets: [VoterHistory.Entry] = []
+        // The log rejects all batches if a checksum is wrong.
+        for batch in RecordBatchSequence(self.payload[0..<batches.byteCount])
+        where batch.header.isControl && batch.hasValidChecksum {
+            voterSets += try VoterRecords.sets(in: batch, scratch: self.scratch)
         }
         do throws(LogError) {
             _ = try self.log.log.appendAsFollower(
@@ -131,7 +160,7 @@ extension QuorumDriver {
             return
         }
         precondition(self.log.log.logEndOffset == batches.range?.upperBound)
-        self.effects += self.raft.appended(batches.runs, now: self.port.now)
+        self.effects += self.raft.appended(batches.runs, voterSets: voterSets, now: self.port.now)
     }
 
     private func truncate(to offset: Offset) throws(QuorumError) {
@@ -161,10 +190,12 @@ extension QuorumDriver {
         }
         self.log.finished(snapshotID)
         try self.stored { () throws(LogError) in try self.log.install(snapshotID, now: self.port.wallClock) }
-        try self.port.load(MetadataSnapshot(id: snapshotID, log: self.log))
+        let snapshot = MetadataSnapshot(id: snapshotID, log: self.log)
+        let voters = try snapshot.voters()
+        try self.port.load(snapshot)
         self.appliedOffset = snapshotID.offset
         self.appliedBytes = 0
-        self.effects += self.raft.snapshotInstalled(id, now: self.port.now)
+        self.effects += self.raft.snapshotInstalled(id, voters: voters, now: self.port.now)
     }
 
     // MARK: Committed records

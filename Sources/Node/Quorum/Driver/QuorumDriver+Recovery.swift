@@ -6,7 +6,30 @@ import Raft
 extension QuorumDriver {
     static func recovered(
         _ configuration: RaftConfiguration, _ log: MetadataLog, wallClock: Timestamp, seed: UInt64
-    ) throws(LogError) -> RaftNode {
+    ) throws(QuorumError) -> RaftNode {
+        let stored: (election: ElectionState, history: EpochHistory, wasStatic: Bool)
+        do throws(LogError) {
+            stored = try self.recover(log, wallClock: wallClock)
+        } catch {
+            throw .storage(error)
+        }
+        var voterHistory: VoterHistory
+        do throws(QuorumError) {
+            voterHistory = try StoredMetadata.voterHistory(in: log)
+        } catch {
+            // The log was verified when it was opened, so the error may have occurred while reading.
+            voterHistory = try StoredMetadata.voterHistory(in: log)
+        }
+        // A directory that was formatted with voters may have been in a static quorum ever since.
+        if stored.wasStatic, voterHistory.entries.isEmpty { voterHistory = VoterHistory() }
+        return RaftNode(
+            configuration: configuration, election: stored.election, log: stored.history,
+            snapshotID: log.latestSnapshot.map { OffsetAndEpoch($0) }, voterHistory: voterHistory, seed: seed)
+    }
+
+    private static func recover(
+        _ log: MetadataLog, wallClock: Timestamp
+    ) throws(LogError) -> (election: ElectionState, history: EpochHistory, wasStatic: Bool) {
         try self.discardContradicted(log, wallClock)
         // If the process was killed, the page cache may contain records that were never flushed.
         try log.log.flush()
@@ -20,9 +43,7 @@ extension QuorumDriver {
             // The quorum state file was lost. The log contains the lowest possible epoch.
             election = ElectionState(epoch: history.lastEpoch)
         }
-        return RaftNode(
-            configuration: configuration, election: election, log: history,
-            snapshotID: log.latestSnapshot.map { OffsetAndEpoch($0) }, seed: seed)
+        return (election, history, try log.quorumState()?.voters != nil)
     }
 
     /// If the process exited before a downloaded snapshot replaced the log, this is completed now. The end of the log

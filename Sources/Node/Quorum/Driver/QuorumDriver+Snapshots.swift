@@ -11,6 +11,7 @@ extension QuorumDriver {
         let isOld = interval > .zero && self.port.now >= self.lastSnapshotAt + interval
         guard isOld || self.appliedBytes >= self.configuration.snapshotBytes else { return }
         self.isSnapshotPending = true
+        self.snapshotVoters = self.raft.voterHistory.voters(below: self.appliedOffset)
         self.lastSnapshotAt = self.port.now
         self.appliedBytes = 0
         self.port.snapshotIsDue(self.snapshotID, lastContainedTimestamp: self.appliedTimestamp)
@@ -31,8 +32,8 @@ extension QuorumDriver {
     /// The parameters for writing the snapshot that `snapshotIsDue` requested, on any thread.
     package func planSnapshot(_ id: SnapshotID, lastContainedTimestamp: Timestamp) -> MetadataSnapshotPlan {
         MetadataSnapshotPlan(
-            id: id, place: self.log.snapshotPlace, lastContainedTimestamp: lastContainedTimestamp,
-            timestamp: self.port.wallClock)
+            id: id, place: self.log.snapshotPlace, voters: self.snapshotVoters,
+            lastContainedTimestamp: lastContainedTimestamp, timestamp: self.port.wallClock)
     }
 
     /// The snapshot is durable.
@@ -58,7 +59,9 @@ extension QuorumDriver {
 
     private func clean() throws(QuorumError) {
         while self.log.snapshots.count >= 2, try self.isOldestSuperfluous() {
-            let next = self.log.snapshots[1]
+            // After a download, the log starts behind the oldest snapshots.
+            let start = self.log.log.logStartOffset
+            guard let next = self.log.snapshots.dropFirst().first(where: { $0.offset > start }) else { break }
             let hasMoved = try self.stored { () throws(LogError) in
                 try self.log.deleteBefore(next, now: self.port.wallClock)
             }

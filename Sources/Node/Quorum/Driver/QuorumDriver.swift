@@ -1,6 +1,5 @@
 package import ApusCore
 import KafkaPrimitives
-package import KafkaProtocol
 import KafkaRecords
 package import KafkaStoredMessages
 package import LogStorage
@@ -10,7 +9,7 @@ package import Raft
 /// log, the quorum state file and a `QuorumPort`. Makes no decisions.
 ///
 /// Confined to the thread of its owner. During a call to the port, the port may call `append`; all other inputs must be
-/// separate calls.
+/// separate calls, except for `upgradeKRaftVersion`.
 ///
 /// Durability: a vote or an epoch is durable before any other node receives it. Records are acknowledged, and counted
 /// by the leader, only after they were flushed. Committed records survive the loss of any minority of voters.
@@ -27,7 +26,9 @@ package final class QuorumDriver {
     /// The driver has failed and ignores all inputs.
     package private(set) var isStopped = false
     /// The parameters of pending requests.
-    var inquiries: [InboundRequestID: QuorumTranslator.Inquiry] = [:]
+    var inquiries: [InboundRequestID: (kind: QuorumTranslator.Inquiry, listenerName: String)] = [:]
+    /// What the port knows from `membershipChanged`.
+    private var membership: (voters: VoterSet, leaderEndpoint: QuorumEndpoint?)?
     /// The bytes of the response that `RaftNode` is processing.
     var payload = ByteSlice.empty
     private var isFlushing = false
@@ -42,6 +43,8 @@ package final class QuorumDriver {
     var appliedBytes: Int64 = 0
     var lastSnapshotAt: Instant
     var isSnapshotPending = false
+    /// The voter set for the pending snapshot.
+    var snapshotVoters: VoterSet?
 
     /// Flushes the log, which blocks on the disk, because its records must be durable. Throws if the files of the log
     /// are inconsistent.
@@ -50,19 +53,14 @@ package final class QuorumDriver {
     ) throws(QuorumError) {
         self.configuration = configuration
         var translator = QuorumTranslator(
-            clusterID: configuration.clusterID, localID: configuration.raft.local.id,
-            endpoints: configuration.endpoints)
+            clusterID: configuration.clusterID, listenerName: configuration.raft.listenerName)
         translator.fetchBytesMax = configuration.fetchBytesMax
         translator.fetchSnapshotBytesMax = configuration.fetchSnapshotBytesMax
         self.translator = translator
         self.log = log
         self.port = port
         self.lastSnapshotAt = port.now
-        do throws(LogError) {
-            self.raft = try Self.recovered(configuration.raft, log, wallClock: port.wallClock, seed: seed)
-        } catch {
-            throw .storage(error)
-        }
+        self.raft = try Self.recovered(configuration.raft, log, wallClock: port.wallClock, seed: seed)
     }
 
     // MARK: State
@@ -90,15 +88,25 @@ package final class QuorumDriver {
     }
 
     /// A request of another node. The port receives the response with `id`, exactly once.
-    package func receive(_ request: QuorumRequest, id: InboundRequestID) {
+    ///
+    /// - Parameter listenerName: the listener that received it, if it may not be the first controller listener.
+    package func receive(_ request: QuorumRequest, id: InboundRequestID, listenerName: String? = nil) {
         self.work { (driver) throws(QuorumError) in
             switch driver.translator.raft(request) {
             case .refused(let response):
                 driver.port.respond(response, to: id)
             case .request(let request, let inquiry):
-                driver.inquiries[id] = inquiry
+                driver.inquiries[id] = (inquiry, listenerName ?? driver.translator.listenerName)
                 driver.effects += driver.raft.receive(driver.aligned(request), id: id, now: driver.port.now)
             }
+        }
+    }
+
+    /// Makes a static quorum dynamic. The port receives `QuorumResponse.upgrade` with `id`, exactly once.
+    package func upgradeKRaftVersion(id: InboundRequestID) {
+        self.work { (driver) throws(QuorumError) in
+            driver.inquiries[id] = (.upgrade, driver.translator.listenerName)
+            driver.effects += driver.raft.upgradeKRaftVersion(id: id, now: driver.port.now)
         }
     }
 
@@ -227,11 +235,19 @@ package final class QuorumDriver {
                 try self.startFlush()
                 self.askForSnapshot()
             } while !self.effects.isEmpty && !self.isStopped
+            self.reportMembership()
         } catch {
             self.isStopped = true
             self.effects.removeAll()
             self.port.failed(error)
         }
+    }
+
+    private func reportMembership() {
+        let (voters, endpoint) = (self.raft.voters, self.raft.leaderID.flatMap { self.raft.endpoint(of: $0) })
+        guard voters != self.membership?.voters || endpoint != self.membership?.leaderEndpoint else { return }
+        self.membership = (voters, endpoint)
+        self.port.membershipChanged()
     }
 
     /// There is only one flush at a time. The next flush covers records appended meanwhile.
@@ -248,40 +264,5 @@ package final class QuorumDriver {
         } catch {
             throw .storage(error)
         }
-    }
-}
-
-/// UpdateRaftVoter (key 82, version 0): a voter reports the supported versions of the quorum protocol to the leader.
-///
-/// With static voters (`kraft.version` 0) nothing is stored, because the endpoints are configured, and the supported
-/// versions are relevant only for dynamic voters. The leader verifies that the voter is compatible. Source: KIP-853.
-extension QuorumDriver {
-    /// The version for static voters.
-    private static let kraftVersion: Int16 = 0
-
-    package func updateVoter(_ request: UpdateRaftVoterRequest) -> UpdateRaftVoterResponse {
-        var response = UpdateRaftVoterResponse()
-        response.errorCode = self.refusal(of: request)
-        response.currentLeader.leaderEpoch = self.raft.epoch
-        if let leaderID = self.raft.leaderID, let endpoint = self.configuration.endpoints[leaderID] {
-            response.currentLeader.leaderId = leaderID
-            response.currentLeader.host = endpoint.host
-            response.currentLeader.port = Int32(endpoint.port)
-        }
-        return response
-    }
-
-    private func refusal(of request: UpdateRaftVoterRequest) -> ErrorCode {
-        if self.translator.isOfOtherCluster(request.clusterId) { return .inconsistentClusterID }
-        if request.currentLeaderEpoch < self.raft.epoch { return .fencedLeaderEpoch }
-        if request.currentLeaderEpoch > self.raft.epoch { return .unknownLeaderEpoch }
-        guard case .leader(let leader) = self.raft.role else { return .notLeaderOrFollower }
-        guard leader.isEstablished else { return .requestTimedOut }
-        let versions = request.kRaftVersionFeature
-        guard versions.minSupportedVersion <= Self.kraftVersion, versions.maxSupportedVersion >= Self.kraftVersion,
-            request.voterId >= 0, !request.listeners.isEmpty
-        else { return .invalidRequest }
-        let voter = ReplicaKey(id: request.voterId, directoryID: request.voterDirectoryId)
-        return self.configuration.raft.voters.contains(voter) ? .noError : .voterNotFound
     }
 }

@@ -12,7 +12,9 @@ package protocol QuorumPort: AnyObject {
 
     /// Sends a request. Report its result later with `id`: `receive`, `requestFailed`, or `requestIsUnsupported` if the
     /// node does not support `request.versionMin`.
-    func send(_ request: QuorumRequest, id: OutboundRequestID, to node: NodeID)
+    ///
+    /// - Parameter node: negative for a bootstrap server.
+    func send(_ request: QuorumRequest, id: OutboundRequestID, to node: NodeID, at endpoint: QuorumEndpoint)
 
     /// Responds to the request that was passed to `receive` with `id`. Its connection may be closed.
     func respond(_ response: QuorumResponse, to id: InboundRequestID)
@@ -35,6 +37,9 @@ package protocol QuorumPort: AnyObject {
 
     /// The new leader known to this node; nil if there is none.
     func leaderChanged(to leader: NodeID?, epoch: LeaderEpoch)
+
+    /// `QuorumDriver.state` has other voters, or another endpoint for the leader. Also called after the start.
+    func membershipChanged()
 
     /// This node is leader, and everything that earlier leaders committed was passed to the port. The port may call
     /// `append`.

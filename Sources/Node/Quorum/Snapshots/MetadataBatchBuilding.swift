@@ -6,6 +6,8 @@ import Raft
 
 /// Encodes the batches of the metadata log and its snapshots.
 enum MetadataBatchBuilding {
+    typealias Control = (type: ControlRecordType, value: ByteSlice)
+
     /// Encodes a batch of metadata records, each in its latest version, and removes them from `records`. There must be at
     /// least one. Throws `records` if a record cannot be encoded.
     ///
@@ -27,23 +29,24 @@ enum MetadataBatchBuilding {
         return try self.finish(builder, scratch)
     }
 
-    /// Encodes a batch with one control record.
+    /// Encodes a batch with control records.
     static func batch(
-        control type: ControlRecordType, _ value: ByteSlice, at baseOffset: Offset, epoch: LeaderEpoch,
-        timestamp: Timestamp, scratch: CompressionScratch
+        control records: [Control], at baseOffset: Offset, epoch: LeaderEpoch, timestamp: Timestamp,
+        scratch: CompressionScratch
     ) throws(QuorumError) -> ByteSlice {
         var builder = RecordBatchBuilder(self.options(at: baseOffset, epoch: epoch, isControl: true))
-        builder.append(control: type, value: value, timestamp: timestamp)
+        for record in records { builder.append(control: record.type, value: record.value, timestamp: timestamp) }
         return try self.finish(builder, scratch)
     }
 
-    /// The value of a leader change record, in version 0, because static voters have no directory ids.
-    static func value(of change: LeaderChange) -> ByteSlice {
+    /// The records that start an epoch. Kafka writes the leader change record in version 0 at every `kraft.version`.
+    static func records(of change: LeaderChange) -> [Control] {
         var message = LeaderChangeMessage()
         message.leaderId = change.leaderID
         message.voters = change.voters.map(Self.voter)
         message.grantingVoters = change.grantingVoters.map(Self.voter)
-        return message.encoded(version: 0)
+        let voters = change.initialVoters.map { VoterRecords.records(of: $0, isFirst: true) } ?? []
+        return [(.leaderChange, message.encoded(version: 0))] + voters
     }
 
     private static func voter(_ replica: ReplicaKey) -> LeaderChangeMessage.Voter {

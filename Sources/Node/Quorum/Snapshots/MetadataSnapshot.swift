@@ -4,11 +4,12 @@ import KafkaPrimitives
 import KafkaRecords
 import KafkaStoredMessages
 package import LogStorage
+import Raft
 
 /// A complete snapshot of the metadata, for reading.
 ///
 /// A snapshot consists of batches like the log, with their own offsets starting with 0: a header control record, the
-/// metadata records, and a footer control record. Source: KIP-630.
+/// voters unless they are static, the metadata records, and a footer control record. Source: KIP-630, KIP-853.
 package struct MetadataSnapshot {
     package let id: SnapshotID
     private let log: MetadataLog
@@ -29,6 +30,20 @@ package struct MetadataSnapshot {
             if !batch.header.isControl { try body(try MetadataBatch(batch, scratch: scratch)) }
             return true
         }
+    }
+
+    /// The voter set at the end of the snapshot; nil if the voters are static.
+    func voters() throws(QuorumError) -> VoterSet? {
+        let scratch = CompressionScratch()
+        var voters: VoterSet?
+        try self.scan { (batch) throws(QuorumError) in
+            guard batch.hasValidChecksum else {
+                throw .records(RecordError(.corruptBatch, "wrong checksum in the snapshot \(self.id)"))
+            }
+            voters = try VoterRecords.sets(in: batch, scratch: scratch).last?.voters ?? voters
+            return batch.header.isControl
+        }
+        return voters
     }
 
     /// The append time of the last record in the snapshot; nil if its header does not contain it.

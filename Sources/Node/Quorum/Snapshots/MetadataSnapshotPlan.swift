@@ -1,11 +1,14 @@
 import ApusCore
 package import KafkaStoredMessages
 package import LogStorage
+import Raft
 
 /// The parameters of a new snapshot, for a thread that may block on the disk.
 package struct MetadataSnapshotPlan: Sendable {
     package let id: SnapshotID
     let place: SnapshotPlace
+    /// The voter set at the end of the snapshot; nil if the voters are static.
+    let voters: VoterSet?
     let lastContainedTimestamp: Timestamp
     let timestamp: Timestamp
 
@@ -17,7 +20,7 @@ package struct MetadataSnapshotPlan: Sendable {
             throw .storage(error)
         }
         return try MetadataSnapshotWriter(
-            file, lastContainedTimestamp: self.lastContainedTimestamp, timestamp: self.timestamp)
+            file, voters: self.voters, lastContainedTimestamp: self.lastContainedTimestamp, timestamp: self.timestamp)
     }
 
     /// Writes the whole snapshot. When this returns, the snapshot survives a power loss and can be passed to

@@ -3,6 +3,7 @@ import KafkaPrimitives
 import KafkaRecords
 package import KafkaStoredMessages
 package import LogStorage
+import Raft
 
 /// Writes a new snapshot record by record. Can be used on any single thread. Only `finish` blocks on the disk.
 package struct MetadataSnapshotWriter: ~Copyable {
@@ -20,13 +21,14 @@ package struct MetadataSnapshotWriter: ~Copyable {
     package var id: SnapshotID { self.file.id }
 
     init(
-        _ file: consuming SnapshotWriter, lastContainedTimestamp: Timestamp, timestamp: Timestamp
+        _ file: consuming SnapshotWriter, voters: VoterSet?, lastContainedTimestamp: Timestamp, timestamp: Timestamp
     ) throws(QuorumError) {
         self.file = file
         self.timestamp = timestamp
         var header = SnapshotHeaderRecord()
         header.lastContainedLogTimestamp = lastContainedTimestamp
-        try self.write(control: .snapshotHeader, header.encoded(version: 0))
+        let voterRecords = voters.map { VoterRecords.records(of: $0, isFirst: true) } ?? []
+        try self.write(control: [(.snapshotHeader, header.encoded(version: 0))] + voterRecords)
     }
 
     /// Appends a metadata record.
@@ -39,7 +41,7 @@ package struct MetadataSnapshotWriter: ~Copyable {
     /// `snapshotFinished`.
     package consuming func finish() throws(QuorumError) {
         try self.writePending()
-        try self.write(control: .snapshotFooter, SnapshotFooterRecord().encoded(version: 0))
+        try self.write(control: [(.snapshotFooter, SnapshotFooterRecord().encoded(version: 0))])
         do throws(LogError) {
             try self.file.finish()
         } catch {
@@ -68,12 +70,12 @@ package struct MetadataSnapshotWriter: ~Copyable {
         self.pending.removeAll(keepingCapacity: true)
     }
 
-    private mutating func write(control type: ControlRecordType, _ value: ByteSlice) throws(QuorumError) {
+    private mutating func write(control records: [MetadataBatchBuilding.Control]) throws(QuorumError) {
         try self.write(
             MetadataBatchBuilding.batch(
-                control: type, value, at: self.nextOffset, epoch: self.file.id.epoch, timestamp: self.timestamp,
+                control: records, at: self.nextOffset, epoch: self.file.id.epoch, timestamp: self.timestamp,
                 scratch: self.scratch),
-            recordCount: 1)
+            recordCount: records.count)
     }
 
     private mutating func write(_ batch: ByteSlice, recordCount: Int) throws(QuorumError) {

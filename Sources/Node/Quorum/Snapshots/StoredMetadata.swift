@@ -2,6 +2,7 @@ package import ApusCore
 import KafkaPrimitives
 import KafkaRecords
 package import LogStorage
+import Raft
 
 /// The metadata on the disk of a node, including records that may be uncommitted.
 package enum StoredMetadata {
@@ -19,11 +20,45 @@ package enum StoredMetadata {
             offset = id.offset
         }
         let scratch = CompressionScratch()
+        return try self.scan(log, from: offset) { (batch) throws(QuorumError) in
+            try body(try MetadataBatch(batch, scratch: scratch))
+        }
+    }
+
+    /// The voter sets of the latest snapshot and the log after it. Blocks on the disk.
+    static func voterHistory(in log: MetadataLog) throws(QuorumError) -> VoterHistory {
+        var history = VoterHistory()
+        if let id = log.latestSnapshot {
+            history = VoterHistory(
+                snapshotID: OffsetAndEpoch(id), voters: try MetadataSnapshot(id: id, log: log).voters())
+        }
+        let start = log.latestSnapshot?.offset ?? 0
+        let scratch = CompressionScratch()
+        var expected = start
+        _ = try self.scan(log, from: start) { (batch) throws(QuorumError) in
+            // Damage could also hide a control batch.
+            let base = batch.header.baseOffset
+            guard batch.hasValidChecksum, base == expected || (base < start && expected == start) else {
+                throw .records(RecordError(.corruptBatch, "the metadata log is damaged at offset \(expected)"))
+            }
+            expected = batch.header.nextOffset
+            for entry in try VoterRecords.sets(in: batch, scratch: scratch) where entry.offset >= start {
+                history.append(entry)
+            }
+        }
+        return history
+    }
+
+    /// Calls `body` with every batch of the log from `start` on, and returns the offset after the last one.
+    private static func scan(
+        _ log: MetadataLog, from start: Offset, _ body: (RecordBatchView) throws(QuorumError) -> Void
+    ) throws(QuorumError) -> Offset {
+        var offset = start
         while offset < log.log.logEndOffset {
             let before = offset
             for batch in RecordBatchSequence(try self.piece(of: log, from: offset))
             where batch.header.nextOffset > offset {
-                try body(try MetadataBatch(batch, scratch: scratch))
+                try body(batch)
                 offset = batch.header.nextOffset
             }
             guard offset > before else {

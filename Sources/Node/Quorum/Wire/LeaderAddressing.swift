@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaProtocol
+import Raft
 
 /// A response that can contain the endpoint of the leader.
 protocol LeaderAddressing {
@@ -36,17 +37,3 @@ extension FetchResponse: LeaderAddressing {}
 extension FetchResponse.NodeEndpoint: LeaderAddress {}
 extension FetchSnapshotResponse: LeaderAddressing {}
 extension FetchSnapshotResponse.NodeEndpoint: LeaderAddress {}
-
-/// The endpoint of a voter.
-package struct QuorumEndpoint: Hashable, Sendable {
-    /// The listener name: the first of `controller.listener.names`.
-    package var listenerName: String
-    package var host: String
-    package var port: UInt16
-
-    package init(listenerName: String, host: String, port: UInt16) {
-        self.listenerName = listenerName
-        self.host = host
-        self.port = port
-    }
-}

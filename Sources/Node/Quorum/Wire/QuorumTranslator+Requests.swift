@@ -12,6 +12,8 @@ extension QuorumTranslator {
         case .endQuorumEpoch(let request): .endQuorumEpoch(self.wire(request))
         case .fetch(let request): .fetch(self.wire(request))
         case .fetchSnapshot(let request): .fetchSnapshot(self.wire(request))
+        case .changeVoters(let request): self.wire(request)
+        case .supportedVersions: .apiVersions
         }
     }
 
@@ -46,13 +48,7 @@ extension QuorumTranslator {
         wire.clusterId = self.clusterID
         wire.voterId = request.voter?.id ?? .none
         wire.topics = [topic]
-        if let endpoint = self.endpoints[self.localID] {
-            var leader = BeginQuorumEpochRequest.LeaderEndpoint()
-            leader.name = endpoint.listenerName
-            leader.host = endpoint.host
-            leader.port = endpoint.port
-            wire.leaderEndpoints = [leader]
-        }
+        wire.leaderEndpoints = request.leaderEndpoints.map { .init($0) }
         return wire
     }
 
@@ -73,13 +69,7 @@ extension QuorumTranslator {
         var wire = EndQuorumEpochRequest()
         wire.clusterId = self.clusterID
         wire.topics = [topic]
-        if let endpoint = self.endpoints[self.localID] {
-            var leader = EndQuorumEpochRequest.LeaderEndpoint()
-            leader.name = endpoint.listenerName
-            leader.host = endpoint.host
-            leader.port = endpoint.port
-            wire.leaderEndpoints = [leader]
-        }
+        wire.leaderEndpoints = request.leaderEndpoints.map { .init($0) }
         return wire
     }
 
@@ -135,6 +125,10 @@ extension QuorumTranslator {
         case .endQuorumEpoch(let request): self.raft(request)
         case .fetch(let request): self.raft(request)
         case .fetchSnapshot(let request): self.raft(request)
+        case .addVoter(let request): self.raft(request)
+        case .removeVoter(let request): self.raft(request)
+        case .updateVoter(let request): self.raft(request)
+        case .apiVersions: .request(.supportedVersions, .supportedVersions)
         }
     }
 
@@ -179,7 +173,8 @@ extension QuorumTranslator {
         }
         let request = RaftRequest.BeginQuorumEpoch(
             epoch: partition.leaderEpoch, leaderID: partition.leaderId,
-            voter: Self.voter(wire.voterId, partition.voterDirectoryId))
+            voter: Self.voter(wire.voterId, partition.voterDirectoryId),
+            leaderEndpoints: wire.leaderEndpoints.map(\.endpoint))
         return .request(.beginQuorumEpoch(request), .beginQuorumEpoch)
     }
 
@@ -201,7 +196,8 @@ extension QuorumTranslator {
                 ReplicaKey(id: $0.candidateId, directoryID: $0.candidateDirectoryId)
             }
         let request = RaftRequest.EndQuorumEpoch(
-            epoch: partition.leaderEpoch, leaderID: partition.leaderId, preferredCandidates: candidates)
+            epoch: partition.leaderEpoch, leaderID: partition.leaderId, preferredCandidates: candidates,
+            leaderEndpoints: wire.leaderEndpoints.map(\.endpoint))
         return .request(.endQuorumEpoch(request), .endQuorumEpoch)
     }
 

@@ -7,14 +7,20 @@ package import Raft
 extension QuorumTranslator {
     /// Converts a response to a protocol message.
     ///
-    /// - Parameter payload: the records or the part of a snapshot.
-    package func wire(_ response: RaftResponse, payload: RecordsPayload = .null) -> QuorumResponse {
+    /// - Parameters:
+    ///   - payload: the records or the part of a snapshot.
+    ///   - inquiry: the request, which is needed for a change of the voters.
+    package func wire(
+        _ response: RaftResponse, payload: RecordsPayload = .null, to inquiry: Inquiry? = nil
+    ) -> QuorumResponse {
         switch response {
         case .vote(let header, let isGranted): .vote(self.vote(header, isGranted))
         case .beginQuorumEpoch(let header): .beginQuorumEpoch(self.beginQuorumEpoch(header))
         case .endQuorumEpoch(let header): .endQuorumEpoch(self.endQuorumEpoch(header))
         case .fetch(let header, let fetched): .fetch(self.fetch(header, fetched, payload))
         case .fetchSnapshot(let header, let piece): .fetchSnapshot(self.fetchSnapshot(header, piece, payload))
+        case .changeVoters(let header, let message): self.voterResponse(header, message, to: inquiry)
+        case .supportedVersions(let header, let versions): .apiVersions(header.error, versions)
         }
     }
 
@@ -50,7 +56,7 @@ extension QuorumTranslator {
 
     /// Adds the endpoint of the leader, if it is known.
     private func addLeader(of header: RaftResponse.Header, to wire: inout some LeaderAddressing) {
-        guard let leaderID = header.leaderID, let endpoint = self.endpoints[leaderID] else { return }
+        guard let leaderID = header.leaderID, let endpoint = header.leaderEndpoint else { return }
         wire.setLeader(leaderID, at: endpoint)
     }
 
@@ -129,18 +135,34 @@ extension QuorumTranslator {
         case .endQuorumEpoch(let response): self.raft(response)
         case .fetch(let response): self.raft(response)
         case .fetchSnapshot(let response): self.raft(response)
+        case .addVoter(let wire):
+            Answer(response: .changeVoters(Self.header(wire.errorCode), message: wire.errorMessage))
+        case .removeVoter(let wire):
+            Answer(response: .changeVoters(Self.header(wire.errorCode), message: wire.errorMessage))
+        case .updateVoter(let response): self.raft(response)
+        case .apiVersions(let error, let versions): Answer(response: .supportedVersions(Self.header(error), versions))
+        case .upgrade: nil
         }
     }
 
+    /// The header of a response that says nothing about the leader.
+    private static func header(_ error: ErrorCode) -> RaftResponse.Header {
+        RaftResponse.Header(error: error, leaderID: nil, epoch: .unknown)
+    }
+
     private func header(
-        _ error: ErrorCode, _ leaderID: NodeID, _ epoch: LeaderEpoch
+        _ error: ErrorCode, _ leaderID: NodeID, _ epoch: LeaderEpoch, in wire: some LeaderAddressing
     ) -> RaftResponse.Header {
-        RaftResponse.Header(error: error, leaderID: leaderID < 0 ? nil : leaderID, epoch: epoch)
+        var header = RaftResponse.Header(error: error, leaderID: leaderID < 0 ? nil : leaderID, epoch: epoch)
+        if let node = wire.nodeEndpoints.first(where: { $0.nodeId == header.leaderID }) {
+            header.leaderEndpoint = self.endpoint(host: node.host, port: node.port)
+        }
+        return header
     }
 
     private func raft(_ wire: VoteResponse) -> Answer? {
         guard wire.errorCode == .noError, let partition = wire.topics.first?.partitions.first else { return nil }
-        let header = self.header(partition.errorCode, partition.leaderId, partition.leaderEpoch)
+        let header = self.header(partition.errorCode, partition.leaderId, partition.leaderEpoch, in: wire)
         return Answer(response: .vote(header, isGranted: partition.voteGranted))
     }
 
@@ -148,13 +170,14 @@ extension QuorumTranslator {
         guard wire.errorCode == .noError, let partition = wire.topics.first?.partitions.first else { return nil }
         return Answer(
             response: .beginQuorumEpoch(
-                self.header(partition.errorCode, partition.leaderId, partition.leaderEpoch)))
+                self.header(partition.errorCode, partition.leaderId, partition.leaderEpoch, in: wire)))
     }
 
     private func raft(_ wire: EndQuorumEpochResponse) -> Answer? {
         guard wire.errorCode == .noError, let partition = wire.topics.first?.partitions.first else { return nil }
         return Answer(
-            response: .endQuorumEpoch(self.header(partition.errorCode, partition.leaderId, partition.leaderEpoch)))
+            response: .endQuorumEpoch(
+                self.header(partition.errorCode, partition.leaderId, partition.leaderEpoch, in: wire)))
     }
 
     private func raft(_ wire: FetchResponse) -> Answer? {
@@ -176,7 +199,7 @@ extension QuorumTranslator {
         let leader = partition.currentLeader
         return Answer(
             response: .fetch(
-                self.header(partition.errorCode, leader.leaderId, leader.leaderEpoch),
+                self.header(partition.errorCode, leader.leaderId, leader.leaderEpoch, in: wire),
                 RaftResponse.Fetched(
                     highWatermark: partition.highWatermark, logStartOffset: partition.logStartOffset,
                     content: content)),
@@ -192,7 +215,8 @@ extension QuorumTranslator {
             snapshotID: OffsetAndEpoch(offset: partition.snapshotId.endOffset, epoch: partition.snapshotId.epoch),
             size: partition.size, position: partition.position, byteCount: Int64(payload.count))
         return Answer(
-            response: .fetchSnapshot(self.header(partition.errorCode, leader.leaderId, leader.leaderEpoch), piece),
+            response: .fetchSnapshot(
+                self.header(partition.errorCode, leader.leaderId, leader.leaderEpoch, in: wire), piece),
             payload: payload)
     }
 }

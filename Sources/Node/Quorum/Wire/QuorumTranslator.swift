@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 import KafkaProtocol
 package import Raft
 
@@ -11,18 +11,16 @@ package struct QuorumTranslator: Sendable {
 
     /// The cluster id. Requests with another one are rejected; requests without one are accepted.
     package let clusterID: String
-    let localID: NodeID
-    /// The endpoints of the voters, which responses and BeginQuorumEpoch contain.
-    let endpoints: [NodeID: QuorumEndpoint]
+    /// The listener that this node connects to. The endpoints in responses belong to it.
+    let listenerName: String
     /// The maximum size of a fetch response: `controller.quorum.fetch.max.bytes`.
     var fetchBytesMax = Self.bytesMax
     /// `controller.quorum.fetch.snapshot.max.bytes`
     var fetchSnapshotBytesMax = Self.bytesMax
 
-    package init(clusterID: String, localID: NodeID, endpoints: [NodeID: QuorumEndpoint]) {
+    package init(clusterID: String, listenerName: String) {
         self.clusterID = clusterID
-        self.localID = localID
-        self.endpoints = endpoints
+        self.listenerName = listenerName
     }
 
     /// The parameters of a request that are needed for its response.
@@ -33,6 +31,11 @@ package struct QuorumTranslator: Sendable {
         /// The maximum number of record bytes that the client accepts.
         case fetch(bytesMax: Int)
         case fetchSnapshot(bytesMax: Int)
+        case addVoter
+        case removeVoter
+        case updateVoter
+        case supportedVersions
+        case upgrade
     }
 
     /// A decoded request.
@@ -48,6 +51,12 @@ package struct QuorumTranslator: Sendable {
 
     func isOfOtherCluster(_ clusterID: String?) -> Bool {
         clusterID.map { $0 != self.clusterID } ?? false
+    }
+
+    /// An endpoint from a response; nil if it is not valid.
+    func endpoint(host: String, port: some BinaryInteger) -> QuorumEndpoint? {
+        guard !host.isEmpty, let port = UInt16(exactly: port) else { return nil }
+        return QuorumEndpoint(listenerName: self.listenerName, host: host, port: port)
     }
 
     /// The lowest of the limits in a request, corrected to a valid value.

@@ -30,6 +30,7 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
     private struct Confined {
         var channel: RequestChannel?
         var leader = NodeID.none
+        var endpoint: OutgoingConfiguration?
         var waiting: [Job] = []
         weak var observer: (any Observer)?
         var isClosed = false
@@ -39,7 +40,7 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
     package let loop: EventLoop
     private let network: Network
     private let localID: NodeID
-    private let endpoints: [NodeID: OutgoingConfiguration]
+    package let location: ControllerLocation
     private let log: Logger
     /// What the connection is for, if it is not the one of the heartbeats.
     private let purpose: String?
@@ -49,15 +50,14 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
     /// The maximum number of queued requests. Further requests time out immediately.
     private static let waitingMax = 10_000
 
-    /// - Parameter endpoints: the controller listener of each voter.
     package init(
-        loop: EventLoop, network: Network, localID: NodeID, endpoints: [NodeID: OutgoingConfiguration], log: Logger,
+        loop: EventLoop, network: Network, localID: NodeID, location: ControllerLocation, log: Logger,
         purpose: String? = nil
     ) {
         self.loop = loop
         self.network = network
         self.localID = localID
-        self.endpoints = endpoints
+        self.location = location
         self.log = log
         self.purpose = purpose
     }
@@ -66,7 +66,7 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
     /// leader.
     package func another(for purpose: String) -> ControllerChannel {
         ControllerChannel(
-            loop: self.loop, network: self.network, localID: self.localID, endpoints: self.endpoints, log: self.log,
+            loop: self.loop, network: self.network, localID: self.localID, location: self.location, log: self.log,
             purpose: purpose)
     }
 
@@ -75,18 +75,21 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
         self.confined.observer = observer
     }
 
-    /// The quorum has a new leader, or none.
+    /// The quorum has a new leader, or none, or the leader has a new address.
     package func leaderChanged(to leader: NodeID) {
         self.loop.assertInEventLoop()
-        guard leader != self.confined.leader, !self.confined.isClosed else { return }
+        let (endpoint, known) = (self.location.connection(to: leader), self.confined.endpoint)
+        let hasMoved = endpoint?.host != known?.host || endpoint?.port != known?.port
+        guard leader != self.confined.leader || hasMoved, !self.confined.isClosed else { return }
         self.confined.leader = leader
+        self.confined.endpoint = endpoint
         let previous = self.confined.channel
         self.confined.channel = nil
         if let previous {
             previous.close()
             self.confined.observer?.controllerLost()
         }
-        guard let endpoint = self.endpoints[leader] else { return }
+        guard let endpoint else { return }
         let channel = RequestChannel(
             to: leader, endpoint, network: self.network, loop: self.loop,
             clientID: "broker-\(self.localID)" + (self.purpose.map { "-\($0)" } ?? ""),

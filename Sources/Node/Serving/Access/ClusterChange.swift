@@ -111,6 +111,14 @@ extension UpdateFeaturesRequest: ClusterChange {
     package var subjects: [String] { self.validateOnly ? [] : self.featureUpdates.map { "feature:\($0.feature)" } }
 }
 
+extension AddRaftVoterRequest: ClusterChange {
+    package var subjects: [String] { ["voter:\(self.voterId)@\(self.voterDirectoryId)"] }
+}
+
+extension RemoveRaftVoterRequest: ClusterChange {
+    package var subjects: [String] { ["voter:\(self.voterId)@\(self.voterDirectoryId)"] }
+}
+
 extension UnregisterBrokerRequest: ClusterChange {
     package var subjects: [String] { ["broker:\(self.brokerId)"] }
 }

@@ -22,7 +22,7 @@ package protocol NodeComponent: AnyObject, Sendable {
     /// The node starts. It has no metadata yet.
     func start()
 
-    /// The quorum has a new leader, or none.
+    /// The quorum has a new leader, or none, or the leader has a new address.
     func leaderChanged(to leader: NodeID)
 
     /// Metadata was committed. After a start, this includes the metadata that the node has on its disk.

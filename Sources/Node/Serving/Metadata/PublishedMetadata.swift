@@ -36,6 +36,7 @@ package final class PublishedMetadata: Sendable {
     private let snapshot: Mutex<Snapshot>
     /// At most one for each connection.
     private let waiters = Mutex(Waiters())
+    private let quorumLevel = Atomic<Int16>(0)
     private let replayed = Mutex<Offset>(0)
 
     /// How long a response waits for its change to be published. This node lags that much only if its disk hangs or it is
@@ -53,6 +54,12 @@ package final class PublishedMetadata: Sendable {
     package var replayedEndOffset: Offset {
         get { self.replayed.withLock { $0 } }
         set { self.replayed.withLock { $0 = newValue } }
+    }
+
+    /// The level of the feature `kraft.version`, which the quorum stores outside of the image.
+    package var kraftVersion: Int16 {
+        get { self.quorumLevel.load(ordering: .relaxed) }
+        set { self.quorumLevel.store(newValue, ordering: .relaxed) }
     }
 
     package func publish(_ snapshot: Snapshot) {

@@ -48,12 +48,7 @@ package enum QuorumChoice: Hashable, Sendable {
                     .quorumConflict, "A dynamic quorum requires kraft.version 1.")
             }
         case .none:
-            if isFixed {
-                throw StorageFormatError(
-                    .quorumConflict,
-                    "You cannot specify controller.quorum.voters and format the node with "
-                        + "--no-initial-controllers.")
-            }
+            break
         }
     }
 }

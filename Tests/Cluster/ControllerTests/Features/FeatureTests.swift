@@ -34,6 +34,22 @@ struct FeatureTests {
         #expect(try test.replay() == test.image)
     }
 
+    @Test("kraft.version has no record, needs the consent of the quorum, and cannot be downgraded")
+    func kraftVersion() throws {
+        var test = try TestController()
+        try test.start([0])
+        let cases: [(UpdateFeaturesRequest, KRaftVersionState, ErrorCode)] = [
+            (self.request("kraft.version", 1), .init(level: 0), .noError),
+            (self.request("kraft.version", 1), .init(level: 1), .noError),
+            (self.request("kraft.version", 1), .init(level: 0, obstacle: "A voter is down."), .invalidUpdateVersion),
+            (self.request("kraft.version", 0, type: 3), .init(level: 1), .invalidUpdateVersion),
+        ]
+        for (request, quorum, error) in cases {
+            let result = try test.run(version: 2) { $0.updateFeatures(request, quorum: quorum, context: $1) }
+            #expect(result.records == [] && result.response.errorCode == error)
+        }
+    }
+
     @Test("Invalid updates are rejected together with Kafka's error messages")
     func refusals() throws {
         var test = try TestController()

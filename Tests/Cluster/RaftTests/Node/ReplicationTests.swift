@@ -342,6 +342,8 @@ struct ReplicationTests {
         request.epoch = 5
         #expect(answer(request) == refusal(.fencedLeaderEpoch))
         request = sound
+        request.voter = ReplicaKey(id: 1)
+        #expect(answer(request, by: 4) == refusal(.inconsistentVoterSet))
         request.candidate = Scene.key(7)
         #expect(answer(request) == refusal(.inconsistentVoterSet))
         request = sound
@@ -350,6 +352,5 @@ struct ReplicationTests {
         request = sound
         request.logEnd = OffsetAndEpoch(offset: 3, epoch: 6)
         #expect(answer(request) == refusal(.invalidRequest))
-        #expect(answer(sound, by: 4) == refusal(.inconsistentVoterSet))
     }
 }

@@ -186,17 +186,6 @@ import Testing
         #expect(test.hasEndedCleanly == nil && !test.hasHalted)
     }
 
-    @Test("A node that cannot know its controllers does not start")
-    func unknownControllers() throws {
-        let test = try TestNode(
-            seed: 11,
-            properties: [
-                "process.roles": "broker", "listeners": "PLAINTEXT://127.0.0.1:9092", "controller.quorum.voters": "",
-                "controller.quorum.bootstrap.servers": "127.0.0.1:9093",
-            ])
-        #expect(throws: StartError.self) { try test.start() }
-    }
-
     @Test("The figures of a node say what it leads and what is committed")
     func nodeFigures() throws {
         let test = try TestNode(seed: 5)

@@ -170,35 +170,6 @@ struct QuorumDriverTests {
             leader.driver?.describe(request).topics.first?.partitions.first?.errorCode == .unknownTopicOrPartition)
     }
 
-    @Test("the leader accepts compatible voters, and rejects others with the corresponding error")
-    func voterUpdates() throws {
-        let world = QuorumWorld()
-        let leader = try Self.led(world)
-        let driver = try #require(leader.driver)
-        var sound = UpdateRaftVoterRequest()
-        sound.clusterId = "cluster"
-        sound.currentLeaderEpoch = driver.leaderEpoch
-        sound.voterId = 2
-        sound.listeners = [UpdateRaftVoterRequest.Listener()]
-        sound.kRaftVersionFeature.maxSupportedVersion = 1
-        let accepted = driver.updateVoter(sound)
-        #expect(accepted.errorCode == .noError)
-        #expect(accepted.currentLeader.leaderId == leader.id)
-        #expect(accepted.currentLeader.host == "node-\(leader.id)")
-        func error(_ change: (inout UpdateRaftVoterRequest) -> Void) -> ErrorCode {
-            var request = sound
-            change(&request)
-            return driver.updateVoter(request).errorCode
-        }
-        #expect(error { $0.clusterId = "another" } == .inconsistentClusterID)
-        #expect(error { $0.currentLeaderEpoch = $0.currentLeaderEpoch - 1 } == .fencedLeaderEpoch)
-        #expect(error { $0.currentLeaderEpoch += 1 } == .unknownLeaderEpoch)
-        #expect(error { $0.voterId = 7 } == .voterNotFound)
-        #expect(error { $0.kRaftVersionFeature.minSupportedVersion = 1 } == .invalidRequest)
-        let follower = try #require(world.nodes.first { $0.id != leader.id })
-        #expect(follower.driver?.updateVoter(sound).errorCode == .notLeaderOrFollower)
-    }
-
     @Test("after an I/O error the node stops and neither votes nor appends")
     func failingDisk() throws {
         let world = QuorumWorld()
@@ -329,7 +300,7 @@ struct QuorumDriverTests {
         request.topics[0].partitions[0].lastFetchedEpoch = driver.leaderEpoch
         for (missing, committed) in [(2, 0), (0, 5)] {
             request.topics[0].partitions[0].fetchOffset = driver.endOffset - Int64(missing)
-            others[0].send(.fetch(request), id: 0, to: leader.id)
+            others[0].send(.fetch(request), id: 0, to: leader.id, at: leader.endpoint)
             try world.run(for: .milliseconds(30))
             #expect(leader.names.count == committed)
         }
@@ -348,7 +319,7 @@ struct QuorumDriverTests {
         request.topics[0].partitions = [.init()]
         request.topics[0].partitions[0].replicaId = other.id
         request.topics[0].partitions[0].replicaEpoch = LeaderEpoch(epoch)
-        other.send(.vote(request), id: 0, to: leader.id)
+        other.send(.vote(request), id: 0, to: leader.id, at: leader.endpoint)
         try world.run(for: .seconds(10))
         #expect((try #require(world.leader?.driver).leaderEpoch > 500) == isTaken)
     }

@@ -12,6 +12,10 @@ extension QuorumRequest {
         case .endQuorumEpoch(let message): .endQuorumEpoch(try Self.copy(message, version))
         case .fetch(let message): .fetch(try Self.copy(message, version))
         case .fetchSnapshot(let message): .fetchSnapshot(try Self.copy(message, version))
+        case .addVoter(let message): .addVoter(try Self.copy(message, version))
+        case .removeVoter(let message): .removeVoter(try Self.copy(message, version))
+        case .updateVoter(let message): .updateVoter(try Self.copy(message, version))
+        case .apiVersions: self
         }
     }
 
@@ -29,6 +33,10 @@ extension QuorumResponse {
         case .beginQuorumEpoch(let message): return .beginQuorumEpoch(try Self.copy(message))
         case .endQuorumEpoch(let message): return .endQuorumEpoch(try Self.copy(message))
         case .fetch(let message): return .fetch(try Self.copy(message))
+        case .addVoter(let message): return .addVoter(try Self.copy(message))
+        case .removeVoter(let message): return .removeVoter(try Self.copy(message))
+        case .updateVoter(let message): return .updateVoter(try Self.copy(message))
+        case .apiVersions, .upgrade: return self
         case .fetchSnapshot(var message):
             if case .file(let region)? = message.topics.first?.partitions.first?.unalignedRecords,
                 let file = region.owner as? OpenFile

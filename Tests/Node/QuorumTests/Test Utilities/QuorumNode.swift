@@ -25,6 +25,12 @@ final class QuorumNode: QuorumPort {
     private(set) var error: QuorumError?
     /// Whether committed records cannot be applied.
     var refusesRecords = false
+    /// Where the node listens.
+    var endpoint: QuorumEndpoint
+    /// Changes the configuration for the next start.
+    var configure: (inout RaftConfiguration) -> Void = { _ in }
+    /// The responses to `ask` and `upgrade`.
+    private(set) var answers: [InboundRequestID: QuorumResponse] = [:]
     private var nextInbound: InboundRequestID = 1
     private var waiting: [InboundRequestID: (from: QuorumNode, incarnation: Int, id: OutboundRequestID)] = [:]
     private var timer: Instant?
@@ -33,6 +39,7 @@ final class QuorumNode: QuorumPort {
         self.id = id
         self.fileSystem = fileSystem
         self.world = world
+        self.endpoint = QuorumWorld.endpoint(of: id)
     }
 
     static func record(_ name: String) -> MetadataRecord {
@@ -61,6 +68,7 @@ final class QuorumNode: QuorumPort {
         var configuration = self.world.configuration
         configuration.raft.local = ReplicaKey(
             id: self.id, directoryID: KafkaUUID(high: 8, low: UInt64(self.id.rawValue)))
+        self.configure(&configuration.raft)
         self.log = log
         let driver = try QuorumDriver(configuration, log: log, port: self, seed: self.world.random.next())
         self.driver = driver
@@ -93,16 +101,26 @@ final class QuorumNode: QuorumPort {
         self.incarnation == incarnation ? self.driver : nil
     }
 
+    /// Passes a request of an operator to the driver; nil stands for the upgrade of `kraft.version`. The response is
+    /// added to `answers`.
+    func ask(_ request: QuorumRequest?) -> InboundRequestID {
+        let id = InboundRequestID(rawValue: -self.nextInbound.rawValue)
+        self.nextInbound += 1
+        if let request { self.driver?.receive(request, id: id) } else { self.driver?.upgradeKRaftVersion(id: id) }
+        return id
+    }
+
     // MARK: QuorumPort
 
     var now: Instant { self.world.now }
     var wallClock: Timestamp { Timestamp(1_700_000_000_000 + self.world.now.nanoseconds / 1_000_000) }
 
-    func send(_ request: QuorumRequest, id: OutboundRequestID, to node: NodeID) {
-        let (world, target, incarnation) = (self.world, self.world[node], self.incarnation)
+    func send(_ request: QuorumRequest, id: OutboundRequestID, to node: NodeID, at endpoint: QuorumEndpoint) {
+        let (world, incarnation) = (self.world, self.incarnation)
+        let target = world.nodes.first { $0.endpoint == endpoint }
         world.schedule(after: world.latency()) { [self] in
-            guard !world.isCut(self.id, node) else { return }
-            guard let driver = target.driver else {
+            guard !world.isCut(self.id, target?.id ?? node) else { return }
+            guard let target, let driver = target.driver else {
                 self.alive(incarnation)?.requestFailed(id, .unreachable)
                 return
             }
@@ -114,6 +132,7 @@ final class QuorumNode: QuorumPort {
     }
 
     func respond(_ response: QuorumResponse, to id: InboundRequestID) {
+        guard id > 0 else { return precondition(self.answers.updateValue(response, forKey: id) == nil) }
         guard let waiter = self.waiting.removeValue(forKey: id) else { preconditionFailure("answered twice") }
         let world = self.world
         world.schedule(after: world.latency()) { [self] in
@@ -175,6 +194,8 @@ final class QuorumNode: QuorumPort {
         precondition(self.appliedEnd == self.driver?.state.highWatermark, "everything committed was told before")
         self.established.append(epoch)
     }
+
+    func membershipChanged() {}
 
     func leadershipLost(_ epoch: LeaderEpoch) {}
 

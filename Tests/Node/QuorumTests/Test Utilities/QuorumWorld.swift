@@ -32,19 +32,19 @@ final class QuorumWorld {
     ) {
         self.random = SeededRandom(seed: seed)
         let ids = (1...voters).map { NodeID(Int32($0)) }
+        let members = ids.map { Voter(key: ReplicaKey(id: $0), endpoints: [Self.endpoint(of: $0)]) }
         var configuration = QuorumConfiguration(
-            raft: RaftConfiguration(local: ReplicaKey(id: 1), voters: VoterSet(staticVoters: ids)),
-            clusterID: "cluster",
-            endpoints: Dictionary(
-                uniqueKeysWithValues: ids.map {
-                    ($0, QuorumEndpoint(listenerName: "CONTROLLER", host: "node-\($0)", port: 9093))
-                }))
+            raft: RaftConfiguration(local: ReplicaKey(id: 1), voters: VoterSet(members: members)), clusterID: "cluster")
         configure(&configuration)
         self.configuration = configuration
         self.fileSystems = fileSystems ?? (1...(voters + observers)).map { _ in SimulatedFileSystem() }
         self.nodes = (1...(voters + observers)).map {
             QuorumNode(id: NodeID(Int32($0)), fileSystem: self.fileSystems[$0 - 1], world: self)
         }
+    }
+
+    static func endpoint(of id: NodeID) -> QuorumEndpoint {
+        QuorumEndpoint(listenerName: "CONTROLLER", host: "node-\(id)", port: 9093)
     }
 
     subscript(id: NodeID) -> QuorumNode { self.nodes[Int(id.rawValue) - 1] }

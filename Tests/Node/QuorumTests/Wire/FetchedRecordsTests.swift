@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Records in a fetch response")
 struct FetchedRecordsTests {
-    private static let translator = QuorumTranslator(clusterID: "cluster", localID: 1, endpoints: [:])
+    private static let translator = QuorumTranslator(clusterID: "cluster", listenerName: "CONTROLLER")
 
     private static func batch(at offset: Offset, count: Int = 2, epoch: LeaderEpoch) throws -> [UInt8] {
         var options = RecordBatchBuilder.Options()

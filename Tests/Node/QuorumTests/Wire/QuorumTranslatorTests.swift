@@ -7,12 +7,8 @@ import Testing
 
 @Suite("Conversion of quorum messages")
 struct QuorumTranslatorTests {
-    private static let translator = QuorumTranslator(
-        clusterID: "cluster", localID: 1,
-        endpoints: [
-            1: QuorumEndpoint(listenerName: "CONTROLLER", host: "one", port: 9093),
-            2: QuorumEndpoint(listenerName: "CONTROLLER", host: "two", port: 9094),
-        ])
+    private static let translator = QuorumTranslator(clusterID: "cluster", listenerName: "CONTROLLER")
+    private static let endpoint = QuorumEndpoint(listenerName: "CONTROLLER", host: "one", port: 9093)
     private static let local = ReplicaKey(id: 1, directoryID: KafkaUUID(high: 3, low: 4))
     private static let other = ReplicaKey(id: 2, directoryID: KafkaUUID(high: 5, low: 6))
     private static let position = OffsetAndEpoch(offset: 77, epoch: 8)
@@ -37,6 +33,10 @@ struct QuorumTranslatorTests {
             .fetchSnapshot(.init(epoch: 9, replica: local, snapshotID: position, position: 4096)),
             .fetchSnapshot(bytesMax: QuorumTranslator.bytesMax)
         ),
+        (.beginQuorumEpoch(.init(epoch: 9, leaderID: 1, voter: other, leaderEndpoints: [endpoint])), .beginQuorumEpoch),
+        (.changeVoters(.add(local, endpoints: [endpoint], timeout: .seconds(2), waitsForCommit: false)), .addVoter),
+        (.changeVoters(.remove(other)), .removeVoter),
+        (.changeVoters(.update(Voter(key: local, endpoints: [endpoint]), epoch: 9)), .updateVoter),
     ]
 
     @Test("a request is unchanged after conversion to the latest version and back", arguments: requests)
@@ -75,7 +75,7 @@ struct QuorumTranslatorTests {
 
     @Test("a pre-vote requires version 2, a fetch version 12")
     func versionsNeeded() {
-        #expect(Self.requests.map { Self.translator.wire($0.0).versionMin } == [2, 0, 0, 0, 12, 0])
+        #expect(Self.requests.map { Self.translator.wire($0.0).versionMin } == [2, 0, 0, 0, 12, 0, 0, 1, 0, 0])
     }
 
     @Test("requests for another cluster, topic or partition are rejected")
@@ -106,7 +106,11 @@ struct QuorumTranslatorTests {
         #expect(Self.translator.raft(.fetch(other)) == .refused(.fetch(refused)))
     }
 
-    private static let header = RaftResponse.Header(error: .fencedLeaderEpoch, leaderID: 2, epoch: 9)
+    private static var header: RaftResponse.Header {
+        var header = RaftResponse.Header(error: .fencedLeaderEpoch, leaderID: 2, epoch: 9)
+        header.leaderEndpoint = Self.endpoint
+        return header
+    }
 
     private static func fetched(_ content: RaftResponse.Content) -> RaftResponse {
         .fetch(
@@ -118,6 +122,7 @@ struct QuorumTranslatorTests {
         .vote(.init(leaderID: nil, epoch: 3), isGranted: false),
         .beginQuorumEpoch(header),
         .endQuorumEpoch(header),
+        .fetch(header, .nothing),
         fetched(.nothing),
         fetched(.divergingEpoch(position)),
         fetched(.snapshot(position)),
