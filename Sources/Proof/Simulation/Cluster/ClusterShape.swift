@@ -40,6 +40,8 @@ package struct ClusterShape: Hashable, Sendable {
     /// Whether the cluster has an authorizer. Nodes then authenticate to each other as a super user. Clients stay
     /// anonymous, and may use all resources without ACLs.
     package var isSecured = false
+    /// Nil if the voters never change.
+    package var voterPlan: VoterPlan?
 
     package init(nodes: [NodeShape], properties: [String: String] = [:], dataLoops: Int = 1) {
         precondition(nodes.contains(where: \.isController) && nodes.contains(where: \.isBroker))

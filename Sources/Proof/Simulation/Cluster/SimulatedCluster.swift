@@ -30,6 +30,7 @@ package final class SimulatedCluster {
                     shape: node, cluster: self, machine: machine,
                     random: random.branch("node", UInt64(node.id.rawValue))))
         }
+        for node in self.nodes { node.adopt(shape.voterPlan, in: self) }
         for node in self.nodes { node.format() }
     }
 

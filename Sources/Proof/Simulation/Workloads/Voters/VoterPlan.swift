@@ -1,0 +1,63 @@
+package import ApusCore
+import Configuration
+import StorageFormat
+
+/// How the quorum of a simulated cluster begins, and how often an operator changes its voters.
+package struct VoterPlan: Hashable, Sendable {
+    /// The controllers that are formatted as voters; nil for a static quorum, which the operator upgrades.
+    package var initialVoters: [NodeID]?
+    /// The mean interval between the operator's actions.
+    package var pause: Interval
+
+    package init(initialVoters: [NodeID]?, pause: Interval) {
+        self.initialVoters = initialVoters
+        self.pause = pause
+    }
+}
+
+extension SeedPlan {
+    /// One seed in four with several controllers changes its voters.
+    mutating func drawVoters(_ tree: RandomTree) {
+        var random = tree.generator
+        let controllers = self.shape.controllers.map(\.id)
+        guard controllers.count > 1, Int.random(in: 0..<4, using: &random) == 0 else { return }
+        let initial = controllers.shuffled(using: &random).prefix(Int.random(in: 1...controllers.count, using: &random))
+        self.shape.voterPlan = VoterPlan(
+            initialVoters: Int.random(in: 0..<4, using: &random) == 0 ? nil : initial.sorted(),
+            pause: .milliseconds([10, 50, 300][Int.random(in: 0..<3, using: &random)]))
+        if Int.random(in: 0..<3, using: &random) == 0 {
+            self.shape.properties["controller.quorum.auto.join.enable"] = "true"
+        }
+        // Any controller may be needed for a majority in the end.
+        self.dead.subtract(controllers)
+        // Fast producers would use up the events.
+        (self.writers, self.writerPause) = (1, .milliseconds(100))
+    }
+}
+
+extension SimulatedCluster {
+    /// The configs of a node that finds the voters in the log. They name only two controllers, so that nodes must learn
+    /// the addresses of the others.
+    var bootstrapProperties: [String: String] {
+        let servers = self.shape.controllers.prefix(2).map { "\(self.controllerAddress(of: $0.id))" }
+        return ["controller.quorum.voters": "", "controller.quorum.bootstrap.servers": servers.joined(separator: ",")]
+    }
+
+    func controllerAddress(of id: NodeID) -> HostPort {
+        HostPort(host: self.node(id).machine.address, port: ClusterShape.controllerPort)
+    }
+}
+
+extension SimulatedNode {
+    /// Prepares the node for a quorum that is dynamic from the start.
+    func adopt(_ plan: VoterPlan?, in cluster: SimulatedCluster) {
+        guard let voters = plan?.initialVoters else { return }
+        self.overrides.merge(cluster.bootstrapProperties) { $1 }
+        let initial = voters.map { id in
+            InitialVoter(
+                id: id, endpoint: cluster.controllerAddress(of: id),
+                directoryID: KafkaUUID(high: 853, low: UInt64(id.rawValue)))
+        }
+        self.quorumChoice = voters.contains(self.id) ? .voters(initial) : .none
+    }
+}

@@ -1,0 +1,27 @@
+import ApusCore
+import Simulation
+import Testing
+
+@Suite("Changes of the voters in simulations")
+struct VoterWorkloadTests {
+    @Test("a static quorum is upgraded, voters are removed and added, and disks are replaced, without a violation")
+    func changes() {
+        var plan = SeedPlan(seed: 1, events: 10_000)
+        plan.shape = .combined(4)
+        plan.shape.voterPlan = VoterPlan(initialVoters: nil, pause: .milliseconds(50))
+        plan.plan.steps = []
+        plan.topics = [WorkloadTopic(name: "topic", partitionCount: 1, replicationFactor: 3, discipline: .idempotent)]
+        (plan.writers, plan.writerPause, plan.readers, plan.nearbyReaders) = (1, .milliseconds(100), 0, 0)
+        (plan.groupMembers, plan.transactionalClients, plan.compactedTopics, plan.dead) = ([], 0, [], [])
+        (plan.adminPause, plan.zonePause, plan.reassignmentPause, plan.accessPause) = (nil, nil, nil, nil)
+        let steps = ["upgrading kraft.version", "removing voter", "adding voter", "empty disk for its metadata log"]
+        var seen: Set<String> = []
+        let run = SimulationRun(plan) { line in
+            for step in steps where line.contains(step) {
+                if line.hasSuffix("\(ErrorCode.noError)") || step == steps.last { seen.insert(step) }
+            }
+        }
+        #expect(run.run().violation == nil)
+        #expect(seen == Set(steps))
+    }
+}
