@@ -1,0 +1,58 @@
+import ApusCore
+import CommandLineArguments
+import KafkaClient
+
+extension DescribedQuorum {
+    /// The leader in one line, and all replicas as a table.
+    var text: String {
+        var table = TextTable([
+            .init("Node", .right), .init("Role"), .init("Directory"), .init("End offset", .right), .init("Lag", .right),
+            .init("Last fetch", .right), .init("Endpoints"),
+        ])
+        for (replica, isVoter) in self.voters.map({ ($0, true) }) + self.observers.map({ ($0, false) }) {
+            table.add([
+                "\(replica.id)", self.role(of: replica, isVoter: isVoter),
+                replica.directoryID == .zero ? "-" : "\(replica.directoryID)",
+                replica.logEndOffset < 0 ? "-" : "\(replica.logEndOffset)",
+                self.lag(of: replica).map { "\($0)" } ?? "-",
+                replica.silence.map { "\($0.milliseconds) ms ago" } ?? "never",
+                replica.endpoints.map(\.description).joined(separator: ", "),
+            ])
+        }
+        return "Leader \(self.leader) in epoch \(self.epoch), high watermark \(self.highWatermark), "
+            + "\(self.isDynamic ? "dynamic" : "static") voters\n\n" + table.text
+    }
+
+    var json: JSONValue {
+        .object([
+            "leader": .integer(Int64(self.leader.rawValue)), "epoch": .integer(Int64(self.epoch.rawValue)),
+            "highWatermark": .integer(self.highWatermark.rawValue), "kraftVersion": .integer(self.isDynamic ? 1 : 0),
+            "voters": .array(self.voters.map { self.json(of: $0) }),
+            "observers": .array(self.observers.map { self.json(of: $0) }),
+        ])
+    }
+
+    private func json(of replica: Replica) -> JSONValue {
+        .object([
+            "node": .integer(Int64(replica.id.rawValue)),
+            "directoryId": replica.directoryID == .zero ? .null : .string("\(replica.directoryID)"),
+            "logEndOffset": replica.logEndOffset < 0 ? .null : .integer(replica.logEndOffset.rawValue),
+            "lag": self.lag(of: replica).map { .integer($0) } ?? .null,
+            "lastFetchAgeMs": replica.silence.map { .integer($0.milliseconds) } ?? .null,
+            "endpoints": .array(replica.endpoints.map { .string($0.description) }),
+        ])
+    }
+
+    private func role(of replica: Replica, isVoter: Bool) -> String {
+        guard isVoter else { return "observer" }
+        return replica.id == self.leader ? "leader" : "follower"
+    }
+
+    /// The number of records that a replica lacks; nil if its log is unknown.
+    private func lag(of replica: Replica) -> Int64? {
+        guard replica.logEndOffset >= 0, let end = (self.voters + self.observers).map(\.logEndOffset).max() else {
+            return nil
+        }
+        return end.rawValue - replica.logEndOffset.rawValue
+    }
+}

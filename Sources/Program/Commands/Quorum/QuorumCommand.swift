@@ -1,0 +1,187 @@
+import ApusCore
+import CommandLineArguments
+import Configuration
+import FileSystem
+import KafkaClient
+import StorageFormat
+
+/// `apus quorum`: like Kafka's `kafka-metadata-quorum`.
+enum QuorumCommand {
+    static var command: Command {
+        Command(
+            CommandDeclaration(
+                "quorum", "Describe the metadata quorum, and add and remove its voters.",
+                discussion: """
+                    The voters are the controllers that elect the active controller and store the metadata. All other \
+                    nodes are observers. Voters can be changed if the feature kraft.version is 1.
+                    """,
+                examples: ["apus quorum describe", "apus quorum add 4", "apus quorum remove 2"]),
+            subcommands: [
+                Command(self.describeDeclaration) { try self.describe($0, $1) },
+                Command(self.addDeclaration) { try self.add($0, $1) },
+                Command(self.removeDeclaration) { try self.remove($0, $1) },
+            ])
+    }
+
+    private static let options = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
+
+    private static let describeDeclaration = CommandDeclaration(
+        "describe", "Show the leader, the voters and the observers.",
+        discussion: "'Lag' is the number of records of the leader that a node lacks.", options: QuorumCommand.options)
+
+    private static let addDeclaration = CommandDeclaration(
+        "add", "Make a running controller a voter.",
+        discussion: """
+            Format the controller with --no-initial-controllers, and start it. Then name it by its node id, or by its \
+            configuration file on its machine. The command waits until it has caught up and the change is committed.
+            """,
+        options: [
+            OptionDeclaration(
+                "--config", short: "-c", value: "FILE", completion: .files,
+                "The server.properties of the controller, in place of NODE."),
+            OptionDeclaration(
+                "--endpoint", value: "HOST:PORT",
+                "Where the other nodes reach its controller listener; default: its advertised address."),
+        ] + QuorumCommand.options,
+        operands: [OperandDeclaration("NODE", required: false, "The node id of an observer.")])
+
+    private static let removeDeclaration = CommandDeclaration(
+        "remove", "Make a voter an observer.",
+        discussion: """
+            The leader refuses if the running voters would not be a majority of the remaining ones. Stop a node with \
+            controller.quorum.auto.join.enable first, or it adds itself again.
+            """,
+        options: [
+            OptionDeclaration("--directory-id", value: "ID", "Remove the voter only if it has this directory id.")
+        ] + QuorumCommand.options,
+        operands: [OperandDeclaration("NODE", "The node id of a voter.")])
+
+    private static func describe(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let quorum = try ClientSession.administer(parsed) { try await $0.describeQuorum() }
+        terminal.write(parsed.has("--json") ? quorum.json.indentedText + "\n" : quorum.text)
+        return 0
+    }
+
+    // MARK: Changes
+
+    private static func add(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let file = parsed.value("--config")
+        guard (file == nil) != parsed.operands.isEmpty else { throw CommandFailure("specify either NODE or --config") }
+        let local = try file.map { try self.controller(in: $0, terminal) }
+        let id = try local?.replica.id ?? self.nodeID(parsed)
+        let address = try parsed.value("--endpoint").map { text in
+            guard let address = HostPort(text) else {
+                throw CommandFailure("--endpoint needs HOST:PORT, not '\(text)'")
+            }
+            return address
+        }
+        let quorum = try ClientSession.administer(parsed) { admin in
+            let (quorum, observer) = try await self.observer(id, admin, isRequired: local == nil)
+            var replica = local?.replica ?? observer ?? DescribedQuorum.Replica(id: id, directoryID: .zero)
+            if replica.endpoints.isEmpty { replica.endpoints = observer?.endpoints ?? [] }
+            if let address, let name = quorum.voters.flatMap(\.endpoints).first?.name {
+                replica.endpoints.removeAll { $0.name == name }
+                replica.endpoints.insert(.init(name: name, host: address.host, port: address.port), at: 0)
+            }
+            guard !replica.endpoints.isEmpty else {
+                throw CommandFailure(
+                    "the address of node \(id) is unknown; it must run as a controller, or specify --endpoint")
+            }
+            try await admin.addVoter(replica, clusterID: local?.clusterID)
+            return try await admin.describeQuorum()
+        }
+        return self.report("Node \(id) is a voter.", quorum, parsed, terminal)
+    }
+
+    /// A controller that has just started needs a moment to fetch and to register its endpoints.
+    private static let appearanceMax = Duration.seconds(3)
+
+    /// The quorum, and the replica of node `id` that is running.
+    private static func observer(
+        _ id: NodeID, _ admin: Admin, isRequired: Bool
+    ) async throws -> (DescribedQuorum, DescribedQuorum.Replica?) {
+        let deadline = ContinuousClock.now + self.appearanceMax
+        while true {
+            let quorum = try await self.dynamicQuorum(admin)
+            let voter = quorum.voters.first { $0.id == id }
+            // An observer with the id of a voter has a new disk, unless the voter has fetched since.
+            let replica = quorum.observer(id).flatMap { observer in
+                voter?.silence.map { $0 < observer.silence ?? .zero } == true ? nil : observer
+            }
+            let found = replica ?? voter
+            if found?.endpoints.isEmpty == false || ContinuousClock.now >= deadline {
+                guard found != nil || !isRequired else {
+                    throw CommandFailure("node \(id) does not fetch from the leader of the quorum; start it first")
+                }
+                return (quorum, found)
+            }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    private static func remove(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let id = try self.nodeID(parsed)
+        let directory = parsed.value("--directory-id")
+        let quorum = try ClientSession.administer(parsed) { admin in
+            let voters = try await self.dynamicQuorum(admin).voters
+            guard let voter = voters.first(where: { $0.id == id }) else {
+                throw CommandFailure("node \(id) is not a voter; the voters are \(self.list(voters))")
+            }
+            if let directory, directory != voter.directoryID.description {
+                throw CommandFailure("voter \(id) has the directory id \(voter.directoryID), not '\(directory)'")
+            }
+            try await admin.removeVoter(voter)
+            return try await admin.describeQuorum()
+        }
+        return self.report("Node \(id) is removed from the voters.", quorum, parsed, terminal)
+    }
+
+    private static func dynamicQuorum(_ admin: Admin) async throws -> DescribedQuorum {
+        let quorum = try await admin.describeQuorum()
+        guard quorum.isDynamic else {
+            throw CommandFailure("the voters are static; upgrade the feature kraft.version to 1 first")
+        }
+        return quorum
+    }
+
+    private static func report(
+        _ result: String, _ quorum: DescribedQuorum, _ parsed: ParsedCommand, _ terminal: Terminal
+    ) -> Int32 {
+        let text = "\(result) The voters are \(self.list(quorum.voters))."
+        terminal.write((parsed.has("--json") ? quorum.json.indentedText : text) + "\n")
+        return 0
+    }
+
+    private static func list(_ replicas: [DescribedQuorum.Replica]) -> String {
+        replicas.map(\.id.description).joined(separator: ", ")
+    }
+
+    private static func nodeID(_ parsed: ParsedCommand) throws -> NodeID {
+        let text = parsed.operands.first ?? ""
+        guard let id = Int32(text), id >= 0 else { throw CommandFailure("'\(text)' is not a node id") }
+        return NodeID(id)
+    }
+
+    /// Reads the identity of a controller from its configuration and `meta.properties`. It has no endpoints if one of
+    /// its listeners has no advertised host.
+    private static func controller(
+        in file: String, _ terminal: Terminal
+    ) throws -> (replica: DescribedQuorum.Replica, clusterID: String?) {
+        let configuration = try NodeConfigurationFile.load(file, terminal: terminal)
+        guard configuration.roles.contains(.controller) else {
+            throw CommandFailure("node \(configuration.nodeID) cannot be a voter: its process.roles lacks controller")
+        }
+        let path = configuration.metadataLog.directory
+        let properties = try FormattedDirectories.read([path], fileSystem: PosixFileSystem()).first
+        guard let directoryID = properties?["directory.id"].flatMap({ KafkaUUID($0) }) else {
+            throw CommandFailure(
+                "\(path) has no directory id; run 'apus storage format --no-initial-controllers' and start the node")
+        }
+        var replica = DescribedQuorum.Replica(id: configuration.nodeID, directoryID: directoryID)
+        let listeners = configuration.listeners.advertisedController
+        if !listeners.contains(where: \.isOnAllInterfaces) {
+            replica.endpoints = listeners.map { .init(name: $0.name, host: $0.host, port: $0.port) }
+        }
+        return (replica, properties?["cluster.id"])
+    }
+}

@@ -1,0 +1,259 @@
+"""Dynamic voters (KIP-853) with real processes, Kafka's tools, and nodes of Kafka."""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+
+from cluster import KAFKA, PATIENCE, create_topic, free_port, is_listening, kafka_tool, wait_until
+
+needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+
+CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
+
+
+class Nodes:
+    """Nodes that are configured one by one, and run Apus or Kafka: clients on port + i, controllers on port + 100 + i."""
+
+    def __init__(self, apus, folder):
+        self.apus, self.folder, self.port = apus, folder, free_port()
+        self.processes = {}
+        self.brokers = set()
+
+    def controller(self, node):
+        return f"localhost:{self.port + 100 + node}"
+
+    @property
+    def plain(self):
+        return ",".join(f"localhost:{self.port + node}" for node in sorted(self.brokers & set(self.processes)))
+
+    def file(self, node):
+        return self.folder / f"{node}.properties"
+
+    def configure(self, node, *extra, roles="broker,controller", bootstrap=(1,)):
+        """The configs of the quorum and the listeners have the form of those that Kafka 4 ships."""
+        ports = {"broker": ("PLAINTEXT", self.port + node), "controller": ("CONTROLLER", self.port + 100 + node)}
+        listeners = [ports[role] for role in roles.split(",")]
+        if "broker" in roles:
+            self.brokers.add(node)
+        lines = [
+            f"process.roles={roles}", f"node.id={node}", "controller.listener.names=CONTROLLER",
+            "listeners=" + ",".join(f"{name}://:{port}" for name, port in listeners),
+            "advertised.listeners=" + ",".join(f"{name}://localhost:{port}" for name, port in listeners),
+            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+            "controller.quorum.bootstrap.servers=" + ",".join(map(self.controller, bootstrap)),
+            f"log.dirs={self.folder}/data-{node}", *extra]
+        self.file(node).write_text("\n".join(lines) + "\n")
+
+    def _program(self, kafka):
+        return str(KAFKA) if kafka else self.apus
+
+    def format(self, node, *options, kafka=False):
+        shutil.rmtree(self.folder / f"data-{node}", ignore_errors=True)
+        arguments = ["format", "-t", CLUSTER_ID, "-c", str(self.file(node)), *options]
+        if kafka:
+            kafka_tool("storage", *arguments)
+        else:
+            subprocess.run([self.apus, "storage", *arguments], check=True, capture_output=True)
+
+    def start(self, *nodes, kafka=False):
+        for node in nodes:
+            with open(self.folder / f"{node}.log", "ab") as log:
+                self.processes[node] = subprocess.Popen(
+                    [self._program(kafka), "server", self.file(node)], stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                    env=dict(os.environ, KAFKA_HEAP_OPTS="-Xmx384m", KAFKA_JIT="1"))
+        for node in nodes:
+            port = self.port + node + (0 if node in self.brokers else 100)
+            wait_until(lambda port=port: is_listening(port), 60, f"node {node} listens; see {self.folder}")
+
+    def end(self, node, by=signal.SIGKILL):
+        process = self.processes.pop(node)
+        process.send_signal(by)
+        process.wait(40 * PATIENCE)
+
+    def quorum(self, *arguments):
+        return subprocess.run([self.apus, "quorum", *map(str, arguments), "-b", self.plain],
+                              capture_output=True, text=True)
+
+    def describe(self, *arguments):
+        """Runs a command of `apus quorum`, by default `describe`, and returns its JSON."""
+        result = self.quorum(*(arguments or ["describe"]), "--json", "--timeout", 30 * PATIENCE)
+        assert result.returncode == 0, result.stderr
+        return json.loads(result.stdout)
+
+    def voters(self):
+        return {voter["node"]: voter["directoryId"] for voter in self.describe()["voters"]}
+
+    def directory(self, node):
+        lines = (self.folder / f"data-{node}" / "meta.properties").read_text().splitlines()
+        return dict(line.split("=", 1) for line in lines if "=" in line)["directory.id"]
+
+    def has_voters(self, *nodes):
+        return self.voters() == {node: self.directory(node) for node in nodes}
+
+    def create(self, topic, replicas=1):
+        """Succeeds only if a broker reaches the active controller, and a majority of the voters commits."""
+        create_topic(AdminClient({"bootstrap.servers": self.plain}), NewTopic(topic, 1, replicas))
+
+
+@pytest.fixture
+def nodes(apus, tmp_path):
+    made = Nodes(apus, tmp_path)
+    yield made
+    for node in list(made.processes):
+        made.end(node)
+
+
+def start_three(nodes, *extra, kafka=False):
+    """Three combined nodes that are all formatted as voters."""
+    voters = ",".join(f"{node}@{nodes.controller(node)}:{letter * 21}A" for node, letter in zip((1, 2, 3), "bcd"))
+    for node in (1, 2, 3):
+        nodes.configure(node, *extra, bootstrap=(1, 2, 3))
+        nodes.format(node, "--initial-controllers", voters, kafka=kafka)
+    nodes.start(1, 2, 3, kafka=kafka)
+
+
+def test_a_standalone_node_serves_also_after_a_restart(nodes):
+    nodes.configure(1)
+    nodes.format(1, "--standalone")
+    for topic in ("first", "second"):
+        nodes.start(1)
+        nodes.create(topic)
+        assert nodes.has_voters(1)
+        assert "last voter" in nodes.quorum("remove", 1).stderr
+        nodes.end(1)
+
+
+def test_a_broker_follows_the_quorum_to_controllers_that_it_was_not_configured_with(nodes):
+    nodes.configure(1, roles="controller")
+    nodes.configure(2, roles="controller")
+    nodes.configure(3, roles="controller")
+    nodes.configure(4, roles="broker")
+    nodes.format(1, "--standalone")
+    nodes.format(2, "--no-initial-controllers")
+    nodes.format(3, "--no-initial-controllers")
+    nodes.format(4)
+    nodes.start(1, 2, 3, 4)
+    nodes.describe("add", 2)
+    nodes.describe("add", "--config", nodes.file(3))
+    assert nodes.has_voters(1, 2, 3)
+    nodes.describe("remove", 1)
+    nodes.end(1)
+    nodes.create("after")
+    nodes.end(4)
+    nodes.start(4)
+    nodes.create("restarted")
+    assert nodes.has_voters(2, 3)
+
+
+def test_a_disk_is_replaced_and_a_removal_without_a_live_majority_is_refused(nodes):
+    start_three(nodes)
+    leader = nodes.describe()["leader"]
+    lost, other = (node for node in (1, 2, 3) if node != leader)
+    nodes.end(lost)
+    nodes.format(lost, "--no-initial-controllers")
+    nodes.start(lost)
+    assert "no live majority" in nodes.quorum("remove", other).stderr
+    assert "remove that one first" in nodes.quorum("add", lost).stderr
+    nodes.describe("remove", lost)
+    nodes.describe("add", lost)
+    assert nodes.has_voters(1, 2, 3)
+    nodes.end(leader)
+    nodes.create("after")
+
+
+def test_controllers_join_by_themselves(nodes):
+    for node in (1, 2):
+        nodes.configure(node, "controller.quorum.auto.join.enable=true")
+        nodes.format(node, "--standalone" if node == 1 else "--no-initial-controllers")
+    nodes.start(1, 2)
+    wait_until(lambda: nodes.has_voters(1, 2), 20, "node 2 is a voter", pause=0.2)
+
+
+def test_voters_in_the_initial_snapshot_do_not_override_a_static_quorum_that_has_run(nodes):
+    """The snapshot comes from another directory, because formatting refuses both kinds of voters together."""
+    nodes.configure(1)
+    nodes.format(1, "--standalone")
+    name = "00000000000000000000-0000000000.checkpoint"
+    snapshot = nodes.folder / "data-1" / "__cluster_metadata-0" / name
+    content = snapshot.read_bytes()
+    nodes.configure(1, f"controller.quorum.voters=1@{nodes.controller(1)}")
+    nodes.format(1)
+    nodes.start(1)
+    nodes.create("before")
+    nodes.end(1)
+    snapshot.write_bytes(content)
+    nodes.start(1)
+    assert nodes.voters() == {1: None}
+    assert "kraft.version" in nodes.quorum("remove", 1).stderr
+
+
+def kraft_version(nodes):
+    output = kafka_tool("features", "--bootstrap-server", nodes.plain, "describe")
+    [line] = [line.split() for line in output.splitlines() if "kraft.version" in line]
+    return int(line[line.index("FinalizedVersionLevel:") + 1])
+
+
+@needs_kafka
+def test_kafkas_tools_upgrade_a_static_quorum_and_change_its_voters(nodes):
+    static = "controller.quorum.voters=" + ",".join(f"{node}@{nodes.controller(node)}" for node in (1, 2))
+    for node in (1, 2):
+        nodes.configure(node, static)
+        nodes.format(node)
+    nodes.configure(3, roles="controller")
+    nodes.format(3, "--no-initial-controllers")
+    nodes.start(1, 2, 3)
+    nodes.create("before")
+    assert kraft_version(nodes) == 0
+    kafka_tool("features", "--bootstrap-server", nodes.plain, "upgrade", "--feature", "kraft.version=1")
+    wait_until(lambda: kraft_version(nodes) == 1, 10, "the brokers report kraft.version 1")
+    with pytest.raises(AssertionError, match="downgrade"):
+        kafka_tool("features", "--bootstrap-server", nodes.plain, "downgrade", "--feature", "kraft.version=0")
+    kafka_tool("metadata-quorum", "--bootstrap-server", nodes.plain, "--command-config", str(nodes.file(3)),
+               "add-controller")
+    status = kafka_tool("metadata-quorum", "--bootstrap-controller", nodes.controller(3), "describe", "--status")
+    [voters] = [json.loads(line.split(":", 1)[1]) for line in status.splitlines() if line.startswith("CurrentVoters")]
+    assert voters == [{"id": node, "directoryId": nodes.directory(node),
+                       "endpoints": [f"CONTROLLER://{nodes.controller(node)}"]} for node in (1, 2, 3)]
+    kafka_tool("metadata-quorum", "--bootstrap-controller", nodes.controller(1), "remove-controller",
+               "--controller-id", "2", "--controller-directory-id", nodes.directory(2))
+    assert nodes.has_voters(1, 3)
+    log = nodes.folder / "data-1" / "__cluster_metadata-0" / "00000000000000000000.log"
+    dump = kafka_tool("dump-log", "--cluster-metadata-decoder", "--files", str(log))
+    assert (dump.count("KRaftVersion {"), dump.count("KRaftVoters {")) == (1, 3)
+
+
+@needs_kafka
+@pytest.mark.long
+def test_a_dynamic_quorum_of_kafka_is_rolled_to_apus_and_back(nodes):
+    start_three(nodes, "metadata.log.max.record.bytes.between.snapshots=2000", kafka=True)
+    nodes.create("rolled", replicas=3)
+    written = []
+
+    def is_in_sync():
+        admin = AdminClient({"bootstrap.servers": nodes.plain})
+        return len(admin.list_topics("rolled", timeout=60).topics["rolled"].partitions[0].isrs) == 3
+
+    for kafka in (False, True):
+        for node in (1, 2, 3):
+            nodes.end(node, signal.SIGTERM)
+            nodes.start(node, kafka=kafka)
+            wait_until(is_in_sync, 60, f"node {node} is in sync", pause=0.5)
+            # Both programs remove and add nodes of both programs, as the leadership moves.
+            changed = node % 3 + 1
+            nodes.describe("remove", changed)
+            nodes.describe("add", "--config", nodes.file(changed))
+            assert nodes.has_voters(1, 2, 3)
+            written.append(f"{node} {kafka}".encode())
+            producer = Producer({"bootstrap.servers": nodes.plain, "enable.idempotence": True})
+            producer.produce("rolled", written[-1])
+            assert producer.flush(30 * PATIENCE) == 0
+    consumer = Consumer({"bootstrap.servers": nodes.plain, "group.id": "unused", "enable.auto.commit": False})
+    consumer.assign([TopicPartition("rolled", 0, 0)])
+    assert [message.value() for message in consumer.consume(len(written), 30 * PATIENCE)] == written
+    consumer.close()
