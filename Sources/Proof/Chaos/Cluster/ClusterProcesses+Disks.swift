@@ -1,0 +1,46 @@
+import ApusCore
+import FoundationEssentials
+import Glibc
+import LocalCluster
+
+extension ClusterProcesses {
+    /// Empties the data folder of a stopped controller of a dynamic quorum, and formats it as an observer. Returns its
+    /// new directory id.
+    func replaceDisk(of node: Int) throws(ChaosError) -> KafkaUUID {
+        let clusterID = try self.identity("cluster.id", of: node)
+        let servers = self.plan.controllers.map {
+            "\(self.addresses.proxiedHost(of: $0.id)):\(LoopbackAddresses.controllerPort)"
+        }
+        let file = self.propertiesFile(of: node)
+        let lines =
+            self.lines(of: file).filter { !$0.hasPrefix("controller.quorum.voters=") }
+            + ["controller.quorum.bootstrap.servers=\(servers.joined(separator: ","))"]
+        do {
+            try FileManager.default.removeItem(atPath: self.dataFolder(of: node))
+            try (lines.joined(separator: "\n") + "\n").write(toFile: file, atomically: true, encoding: .utf8)
+        } catch {
+            throw ChaosError(.file, "cannot replace the disk of node \(node): \(error)")
+        }
+        let arguments = ["storage", "format", "-t", clusterID, "-c", file, "--no-initial-controllers"]
+        var status: Int32 = 0
+        waitpid(try self.run(node, arguments, log: "format.log", isServer: false).pid, &status, 0)
+        guard status == 0, let id = KafkaUUID(try self.identity("directory.id", of: node)) else {
+            throw ChaosError(.cluster, "formatting the new disk of node \(node) failed; see its format.log")
+        }
+        return id
+    }
+
+    /// A value in the `meta.properties` of a node.
+    private func identity(_ key: String, of node: Int) throws(ChaosError) -> String {
+        let file = "\(self.dataFolder(of: node))/meta.properties"
+        guard let line = self.lines(of: file).first(where: { $0.hasPrefix("\(key)=") }) else {
+            throw ChaosError(.file, "\(file) has no \(key)")
+        }
+        return String(line.dropFirst(key.count + 1))
+    }
+
+    private func lines(of file: String) -> [String] {
+        String(decoding: FileManager.default.contents(atPath: file) ?? Data(), as: UTF8.self)
+            .split(separator: "\n").map(String.init)
+    }
+}
