@@ -39,7 +39,11 @@ extension SimulatedCluster {
     /// The configs of a node that finds the voters in the log. They name only two controllers, so that nodes must learn
     /// the addresses of the others.
     var bootstrapProperties: [String: String] {
-        let servers = self.shape.controllers.prefix(2).map { "\(self.controllerAddress(of: $0.id))" }
+        let controllers = self.shape.controllers.map(\.id)
+        // One of them must know the first voters.
+        let first = self.shape.voterPlan?.initialVoters?.first ?? controllers[0]
+        let named = [first] + controllers.filter { $0 != first }.prefix(1)
+        let servers = named.map { "\(self.controllerAddress(of: $0))" }
         return ["controller.quorum.voters": "", "controller.quorum.bootstrap.servers": servers.joined(separator: ",")]
     }
 
