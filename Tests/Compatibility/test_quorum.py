@@ -7,10 +7,9 @@ import signal
 import subprocess
 
 import pytest
+from cluster import KAFKA, PATIENCE, create_topic, free_port, is_listening, kafka_tool, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-
-from cluster import KAFKA, PATIENCE, create_topic, free_port, is_listening, kafka_tool, wait_until
 
 needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
 
@@ -78,7 +77,7 @@ class Nodes:
 
     def quorum(self, *arguments):
         return subprocess.run([self.apus, "quorum", *map(str, arguments), "-b", self.plain],
-                              capture_output=True, text=True)
+                              check=False, capture_output=True, text=True)
 
     def describe(self, *arguments):
         """Runs a command of `apus quorum`, by default `describe`, and returns its JSON."""
@@ -230,6 +229,7 @@ def test_kafkas_tools_upgrade_a_static_quorum_and_change_its_voters(nodes):
 
 @needs_kafka
 @pytest.mark.long
+@pytest.mark.timeout(900)
 def test_a_dynamic_quorum_of_kafka_is_rolled_to_apus_and_back(nodes):
     start_three(nodes, "metadata.log.max.record.bytes.between.snapshots=2000", kafka=True)
     nodes.create("rolled", replicas=3)
