@@ -323,7 +323,7 @@ let targets: [Target] =
         "Cluster",
         [
             tests("StateMachine"),
-            tests("Raft", ["ApusCore", "EventLoop"]),
+            tests("Raft", ["ApusCore"]),
             tests("Authorization", ["ApusCore"]),
             tests("ClusterMetadata", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),

@@ -90,7 +90,8 @@ package enum BrokerAPIs {
             CreatePartitionsRequest.self, ElectLeadersRequest.self, AlterPartitionReassignmentsRequest.self,
             ListPartitionReassignmentsRequest.self, IncrementalAlterConfigsRequest.self, AlterConfigsRequest.self,
             UpdateFeaturesRequest.self, UnregisterBrokerRequest.self, DescribeQuorumRequest.self,
-            AlterUserScramCredentialsRequest.self, AlterClientQuotasRequest.self,
+            AlterUserScramCredentialsRequest.self, AlterClientQuotasRequest.self, AddRaftVoterRequest.self,
+            RemoveRaftVoterRequest.self,
         ]
         return apis.map { handler.api($0) }
     }

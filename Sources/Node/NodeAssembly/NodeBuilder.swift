@@ -38,7 +38,6 @@ package struct NodeBuilder {
     func build(
         _ disks: NodeDirectories, ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) throws(StartError) -> Parts {
-        try NodeCheck.quorum(self.configuration)
         let node = try SharedParts(
             configuration: self.configuration, clusterID: disks.clusterID, platform: self.platform,
             metrics: self.metrics, logs: self.logs)
@@ -59,7 +58,7 @@ package struct NodeBuilder {
         let (components, metadata) = (node.components, node.metadata)
         // The order of the draws determines the course of a simulation. Add new draws at the end.
         var seeds = SeededRandom(seed: self.platform.seed)
-        let endpoints = try self.voters(node.security)
+        let location = try self.controllerLocation(node.security)
         let follower = MetadataFollower(metadata: metadata, components: components, log: self.logs.logger("quorum"))
         let controllerListeners = components.add(NodeListeners(.controller, of: node))
         let security = components.add(SecurityWatch(node.security, platform: self.platform))
@@ -68,11 +67,11 @@ package struct NodeBuilder {
                 configuration: self.configuration,
                 disks: MetadataDirectory(
                     directory: disks.metadataDirectory, id: disks.metadataDirectoryID, clusterID: disks.clusterID),
-                endpoints: endpoints, platform: self.platform, follower: follower, log: self.logs.logger("quorum"),
+                location: location, platform: self.platform, follower: follower, log: self.logs.logger("quorum"),
                 seed: seeds.next()))
         let channel = ControllerChannel(
             loop: self.platform.control, network: self.platform.controlNetwork, localID: self.configuration.nodeID,
-            endpoints: endpoints, log: self.logs.logger("broker"))
+            location: location, log: self.logs.logger("broker"))
         components.add(ControllerLink(channel))
         components.add(ServedAPIs.logins(metadata: metadata, tokens: node.tokens))
         components.add(
@@ -88,7 +87,7 @@ package struct NodeBuilder {
         }
         var broker: BrokerParts?
         if self.configuration.roles.contains(.broker) {
-            let store = try self.openStore(disks, quorum)
+            let store = try self.openStore(disks, quorum, isOnlyVoter: location.isOnlyVoter)
             broker = try BrokerParts(node, store: store, channel: channel, seed: brokerSeed, ended: ended)
         }
         for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
@@ -100,24 +99,18 @@ package struct NodeBuilder {
             security: security)
     }
 
-    /// How this node connects to the voters of the quorum.
-    private func voters(_ security: ListenerSecurity) throws(StartError) -> [NodeID: OutgoingConfiguration] {
+    /// How this node connects to controllers.
+    private func controllerLocation(_ security: ListenerSecurity) throws(StartError) -> ControllerLocation {
         let controllerName = self.configuration.listeners.controllerNames[0]
-        let tls = try security.client(controllerName)
-        let login = try security.login(to: controllerName, clock: self.platform.clock)
-        var endpoints: [NodeID: OutgoingConfiguration] = [:]
-        for voter in self.configuration.quorum.voters {
-            var endpoint = OutgoingConfiguration(
-                host: voter.endpoint.host, port: voter.endpoint.port, limits: self.configuration.network)
-            endpoint.tls = tls
-            endpoint.login = login
-            endpoints[voter.id] = endpoint
-        }
-        return endpoints
+        var connection = OutgoingConfiguration(host: "", port: 0, limits: self.configuration.network)
+        connection.tls = try security.client(controllerName)
+        connection.login = try security.login(to: controllerName, clock: self.platform.clock)
+        return ControllerLocation(connection: connection)
     }
 
-    private func openStore(_ disks: NodeDirectories, _ quorum: QuorumRuntime) throws(StartError) -> LogStore {
-        let isOnlyVoter = self.configuration.quorum.voters.map(\.id) == [self.configuration.nodeID]
+    private func openStore(
+        _ disks: NodeDirectories, _ quorum: QuorumRuntime, isOnlyVoter: Bool
+    ) throws(StartError) -> LogStore {
         do throws(LogError) {
             return try LogStore(
                 directories: disks.logDirectories, offlinePaths: disks.offlinePaths, clusterID: disks.clusterID,

@@ -16,7 +16,6 @@ package enum NodeCheck {
                 if !problems.contains(error.message) { problems.append(error.message) }
             }
         }
-        look { () throws(StartError) in try Self.quorum(configuration) }
         let log = LogSink(levels: LogLevels(.error)).logger("check")
         let security: ListenerSecurity
         do throws(StartError) {
@@ -32,14 +31,5 @@ package enum NodeCheck {
             look { () throws(StartError) in _ = try security.client(name) }
         }
         return problems
-    }
-
-    /// Voters in the metadata log (KIP-853) can be formatted, but nodes cannot use them yet.
-    static func quorum(_ configuration: BrokerConfiguration) throws(StartError) {
-        guard configuration.quorum.voters.isEmpty else { return }
-        throw StartError(
-            .quorum,
-            "controller.quorum.voters is missing: the controllers cannot be found by "
-                + "controller.quorum.bootstrap.servers alone")
     }
 }

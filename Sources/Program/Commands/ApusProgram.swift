@@ -15,7 +15,7 @@ package enum ApusProgram {
             TopicsCommand.command, AclsCommand.command, TokensCommand.command, QuotasCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, ProduceCommand.command,
             ConsumeCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,
-            ZoneDemoCommand.command, SecureDemoCommand.command,
+            ZoneDemoCommand.command, SecureDemoCommand.command, QuorumCommand.command,
             ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
         ]
     }

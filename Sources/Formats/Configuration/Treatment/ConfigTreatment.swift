@@ -65,8 +65,6 @@ package enum ConfigTreatment: Hashable, Sendable {
     }
 
     private static let refused: [String: String] = [
-        "controller.quorum.auto.join.enable": "a controller does not add itself to the voters; name it in "
-            + "controller.quorum.voters",
         "queued.max.request.bytes": "limiting the memory of queued requests is not supported",
         "remote.log.storage.system.enable": "tiered storage is not supported",
         "transaction.two.phase.commit.enable": "two-phase commit is not supported",

@@ -4,6 +4,8 @@ package import Configuration
 import Controller
 package import Logins
 package import Networking
+import Quorum
+import Raft
 package import Replicas
 package import Serving
 package import Telemetry
@@ -33,7 +35,9 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
             log: log, seed: seeds.next())
         var random = SeededRandom(seed: seeds.next())
         self.registrar = ControllerRegistrar(
-            registration: ControllerRegistration(of: configuration, incarnationID: .random(using: &random)),
+            registration: ControllerRegistration(
+                of: configuration, endpoints: quorum.driver.state.advertisedEndpoints,
+                incarnationID: .random(using: &random)),
             channel: channel, log: log)
         self.handlers = ControllerHandlers(service: self.service, metadata: metadata)
         self.quorum = quorum
@@ -46,7 +50,7 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
         case .broker: []
         case .controller: self.handlers.internalAPIs + self.quorum.apis
         case .forwarded:
-            self.handlers.forwardable + [self.quorum.describeQuorum]
+            self.handlers.forwardable + [self.quorum.describeQuorum] + self.quorum.voterAPIs
                 + ControllerTokenHandlers(handlers: self.handlers, tokens: self.tokens).apis
         }
     }

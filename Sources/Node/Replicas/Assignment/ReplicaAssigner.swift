@@ -109,7 +109,7 @@ package final class ReplicaAssigner: Sendable {
     /// - Parameter image: the first complete image, before it is applied.
     package func setStraysAside(_ image: MetadataImage) {
         self.loop.assertInEventLoop()
-        let isOnlyVoter = self.services.configuration.quorum.voters.map(\.id) == [self.localID]
+        let isOnlyVoter = self.services.controller.location.isOnlyVoter
         let lost = self.store.reconcile(
             with: image, localID: self.localID, isOnlyVoter: isOnlyVoter, random: &self.random)
         guard (image.metadataVersion ?? .oldest) >= .directoryAssignment else { return }

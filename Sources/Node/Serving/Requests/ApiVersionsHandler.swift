@@ -62,7 +62,9 @@ package struct ApiVersionsHandler: Sendable {
         }
         let snapshot = self.metadata.current
         response.finalizedFeaturesEpoch = max(-1, snapshot.endOffset.rawValue - 1)
-        for (name, level) in snapshot.image.features.sorted(by: { $0.key < $1.key }) where level > 0 {
+        var levels = snapshot.image.features
+        levels[FeatureName.kraft] = self.metadata.kraftVersion
+        for (name, level) in levels.sorted(by: { $0.key < $1.key }) where level > 0 {
             var feature = ApiVersionsResponse.FinalizedFeatureKey()
             feature.name = name
             feature.minVersionLevel = level

@@ -29,9 +29,9 @@ final class ClusterProcesses {
 
     func logFile(of node: Int) -> String { "\(self.folder)/\(node)/server.log" }
 
-    private func dataFolder(of node: Int) -> String { "\(self.folder)/\(node)/data" }
+    func dataFolder(of node: Int) -> String { "\(self.folder)/\(node)/data" }
 
-    private func propertiesFile(of node: Int) -> String { "\(self.folder)/\(node)/server.properties" }
+    func propertiesFile(of node: Int) -> String { "\(self.folder)/\(node)/server.properties" }
 
     private func diskControlFile(of node: Int) -> String { "\(self.folder)/\(node)/disk-faults" }
 
@@ -68,7 +68,7 @@ final class ClusterProcesses {
         }
     }
 
-    private func run(
+    func run(
         _ node: Int, _ arguments: [String], log: String, isServer: Bool
     ) throws(ChaosError) -> NodeProcess {
         var environment = self.program.environment

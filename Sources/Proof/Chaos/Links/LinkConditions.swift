@@ -58,6 +58,7 @@ package struct LinkConditions: Equatable, Sendable {
                 condition.latency = max(condition.latency, latency)
                 condition.bytesPerSecond = bytesPerSecond ?? condition.bytesPerSecond
             }
+        case .replaceVoter: break
         case .refuse:
             self.change(inside, inside + outside + [.clients], .both) { $0.isRefused = true }
         case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm:

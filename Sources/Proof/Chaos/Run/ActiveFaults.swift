@@ -42,6 +42,7 @@ package struct ActiveFaults: Equatable, Sendable {
             case .slowDisk(let write, let sync):
                 if write > .zero { lines.append("slow-write \(write.milliseconds)") }
                 if sync > .zero { lines.append("slow-fsync \(sync.milliseconds)") }
+            case .replaceVoter: break
             case .fullDisk: lines.append("full")
             case .failingSync: lines.append("fail-fsync EIO")
             case .kill, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm: break

@@ -1,5 +1,6 @@
 import ApusCore
 import EventLoop
+import KafkaClient
 
 /// Injects the faults of a scenario. On the run's thread; `advance` is called every few milliseconds.
 final class FaultAgenda {
@@ -11,6 +12,7 @@ final class FaultAgenda {
     }
 
     private let run: RunningCluster
+    private let admin: Admin
     private var entries: [Entry] = []
     private var nextOrder = 0
     private var active = ActiveFaults()
@@ -29,10 +31,11 @@ final class FaultAgenda {
     private static let rollStepMax = Interval.seconds(40)
 
     init(
-        _ run: RunningCluster,
+        _ run: RunningCluster, admin: Admin,
         storm: @escaping (_ number: Int, _ plan: (producers: Int, rate: Int)?) throws(ChaosError) -> Void
     ) {
         self.run = run
+        self.admin = admin
         self.storm = storm
     }
 
@@ -99,6 +102,10 @@ final class FaultAgenda {
             self.awaitExit(targets, then: fault.length, span)
         case .roll(let kills):
             self.roll(targets[...], span, kills: kills)
+        case .replaceVoter:
+            // It counts when it is done.
+            self.injectedCount -= 1
+            self.replaceVoters(targets.filter { self.run.processes.plan.nodes[$0].isController }[...], span)
         case .pause:
             for node in targets { self.run.processes.pause(node) }
             self.finish(at: end, span) { for node in targets { self.run.processes.resume(node) } }
@@ -235,6 +242,18 @@ final class FaultAgenda {
                 return next()
             }
             self.awaitInSync(node, since: since, then: next)
+        }
+    }
+
+    /// Replaces the first of `targets`, and then the others.
+    private func replaceVoters(_ targets: ArraySlice<Int>, _ span: Int, _ current: VoterReplacement? = nil) {
+        guard let node = targets.first else { return }
+        let replacement = current ?? VoterReplacement(of: node, run: self.run, admin: self.admin)
+        self.soon { () throws(ChaosError) in
+            guard try replacement.advance() else { return self.replaceVoters(targets, span, replacement) }
+            guard targets.count == 1 else { return self.replaceVoters(targets.dropFirst(), span) }
+            self.injectedCount += 1
+            try self.restart([node], span)
         }
     }
 

@@ -123,7 +123,7 @@ package struct ScenarioRun {
         clients.sampler.begin(at: cluster.start)
         clients.record.change { $0.group?.beginMeasuring(at: cluster.start) }
         try clients.start()
-        let agenda = FaultAgenda(cluster) { number, storm throws(ChaosError) in
+        let agenda = FaultAgenda(cluster, admin: clients.admin) { number, storm throws(ChaosError) in
             try clients.storm(number, storm)
         }
         agenda.plan(self.scenario.faults, from: cluster.start)

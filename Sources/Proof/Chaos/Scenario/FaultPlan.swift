@@ -22,6 +22,8 @@ package struct FaultPlan: Equatable, Sendable {
         case slowDisk(write: Interval, sync: Interval)
         case fullDisk
         case failingSync
+        /// A controller loses its disk, is formatted anew, and is removed from the voters and added again.
+        case replaceVoter
         /// Shifts the target's clock.
         case clock(shift: Interval)
         /// Adds producers for the duration.
@@ -40,6 +42,7 @@ package struct FaultPlan: Equatable, Sendable {
             case .refuse: "refuse"
             case .slowDisk: "slow-disk"
             case .fullDisk: "full-disk"
+            case .replaceVoter: "replace-voter"
             case .failingSync: "failing-fsync"
             case .clock: "clock"
             case .storm: "storm"

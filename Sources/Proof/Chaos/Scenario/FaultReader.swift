@@ -8,7 +8,7 @@ struct FaultReader {
 
     private static let kinds = [
         "kill", "stop", "roll", "pause", "cut", "slow-link", "reset", "refuse", "slow-disk", "full-disk",
-        "failing-fsync", "clock", "storm",
+        "failing-fsync", "clock", "storm", "replace-voter",
     ]
     private static let times = ["at", "for", "times", "every"]
     /// Keys that only some faults have.
@@ -75,6 +75,11 @@ struct FaultReader {
         case "slow-disk":
             return .slowDisk(
                 write: try section.interval("write") ?? .zero, sync: try section.interval("sync") ?? .zero)
+        case "replace-voter":
+            guard self.cluster.controllers.count >= 3, !section.has("for") else {
+                throw section.conflict("replace-voter needs three controllers or more, and has no length")
+            }
+            return .replaceVoter
         case "full-disk": return .fullDisk
         case "failing-fsync": return .failingSync
         case "clock":

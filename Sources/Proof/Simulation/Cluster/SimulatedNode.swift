@@ -39,6 +39,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     package private(set) var startFailure: StartError?
     /// Configs for the next start, which override those of the cluster.
     package var overrides: [String: String] = [:]
+    /// The voters that `format` writes to a new metadata directory.
+    var quorumChoice = QuorumChoice.fixed
     /// The number of starts.
     package private(set) var starts = 0
     /// How often the node has lost its metadata log together with a disk.
@@ -103,8 +105,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
             }
             try self.disk.synchronizeDirectory("/")
             let formatter = StorageFormatter(
-                configuration: configuration, clusterID: self.cluster.clusterID, ignoresFormatted: true,
-                fileSystem: self.disk)
+                configuration: configuration, clusterID: self.cluster.clusterID, quorum: self.quorumChoice,
+                ignoresFormatted: true, fileSystem: self.disk)
             _ = try formatter.format(now: self.machine.clock.wall(at: self.world.now), using: &self.random)
         } catch {
             preconditionFailure("node \(self.id) cannot be formatted: \(error)")
@@ -297,6 +299,25 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
             self.emptiedCount += 1
         }
         self.format()
+    }
+
+    /// Replaces the disk that has only the metadata log, and formats it without voters. The node must be stopped.
+    func replaceMetadataDisk() {
+        precondition(self.state == .stopped && self.shape.hasMetadataDirectory)
+        self.world.note(.fault, "\(self.machine.name) gets an empty disk for its metadata log")
+        for operation in [DiskOperation.read, .write, .synchronize] { self.failDisk(operation, false) }
+        self.disk.limit(bytes: nil)
+        do {
+            try self.disk.removeTree(ClusterShape.metadataDirectory)
+        } catch {
+            preconditionFailure("cannot empty the disk of node \(self.id): \(error)")
+        }
+        self.emptiedCount += 1
+        self.quorumChoice = .none
+        // Faults may have tampered with the other directories.
+        let directories = self.overrides.updateValue(ClusterShape.metadataDirectory, forKey: "log.dirs")
+        self.format()
+        self.overrides["log.dirs"] = directories
     }
 
     /// Changes one bit in a batch of about every second segment. Returns false if there are no batches.

@@ -24,6 +24,12 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case sameMetadata = "same-metadata"
     /// The quorum leader has all committed records.
     case completeQuorumLeader = "complete-quorum-leader"
+    /// A node uses the latest voter set of its log, and does not stand for election once it knows that it was removed.
+    case voterSet = "voter-set"
+    /// A leader changes one voter at a time, after the previous change and a record of its own epoch are committed.
+    case oneVoterChange = "one-voter-change"
+    /// Committed metadata is durable in the directories of a majority of the current voters.
+    case majorityCommits = "majority-commits"
     /// There is one partition leader in each leader epoch, and it was elected by the controller.
     case onePartitionLeader = "one-partition-leader"
     /// The controller elects no fenced broker.

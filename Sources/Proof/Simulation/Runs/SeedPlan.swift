@@ -80,6 +80,7 @@ package struct SeedPlan: Sendable {
         self.shape.isSecured = Bool.random(using: &authorizer)
         if self.shape.isSecured { self.accessPause = .milliseconds(Int64.random(in: 100...1000, using: &authorizer)) }
         self.drawCoordinators(RandomTree(seed: seed).branch("coordinators"))
+        self.drawVoters(RandomTree(seed: seed).branch("voters"))
         self.drawGroupProtocol(RandomTree(seed: seed).branch("group protocol"))
         var reassignments = RandomTree(seed: seed).branch("reassignments").generator
         if self.shape.brokers.count > 1, Int.random(in: 0..<4, using: &reassignments) == 0 {

@@ -164,19 +164,17 @@ package struct StorageFormatter {
         try self.fileSystem.replaceContents(of: "\(folder)/\(name)", with: snapshot.bytes)
     }
 
-    /// This node as the only voter, with the first advertised controller listener.
+    /// This node as the only voter, with the advertised address of its first controller listener.
     private func ownVoter(_ directoryID: KafkaUUID) throws(StorageFormatError) -> InitialVoter {
-        guard let listener = self.configuration.listeners.advertisedController.first else {
+        let listeners = self.configuration.listeners
+        guard let listener = listeners.advertisedController.first(where: { $0.name == listeners.controllerNames[0] })
+        else {
             throw StorageFormatError(.quorumConflict, "You can only use --standalone on a controller.")
         }
-        guard !listener.host.isEmpty else {
-            throw StorageFormatError(
-                .quorumConflict,
-                "\(listener) has no host that other nodes can connect to; set one in listeners or "
-                    + "advertised.listeners")
-        }
+        // As in Kafka. The node replaces it when it starts with an advertised host.
+        let host = listener.isOnAllInterfaces ? "localhost" : listener.host
         return InitialVoter(
-            id: self.configuration.nodeID, endpoint: HostPort(host: listener.host, port: listener.port),
-            directoryID: directoryID)
+            id: self.configuration.nodeID, endpoint: HostPort(host: host, port: listener.port), directoryID: directoryID
+        )
     }
 }
