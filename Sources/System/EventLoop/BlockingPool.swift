@@ -9,7 +9,12 @@ package final class BlockingPool: Sendable {
         var work: [@Sendable () -> Void] = []
         var head = 0
         var isStopping = false
-        var threads: [WorkerThread] = []
+        /// The running threads by their numbers.
+        var threads: [Int: WorkerThread] = [:]
+        /// How many of them must end, because the pool was made smaller.
+        var surplus = 0
+        /// Threads that have ended and were not joined yet.
+        var retired: [WorkerThread] = []
 
         mutating func pop() -> (@Sendable () -> Void)? {
             guard self.head < self.work.count else { return nil }
@@ -32,6 +37,8 @@ package final class BlockingPool: Sendable {
     private let host: (any VirtualHost)?
     private let queue = Mutex(Queue())
     private let available = ThreadSignal()
+    private let name: String
+    private let isBackground: Bool
 
     /// - Parameter isBackground: whether the threads give way to all others.
     package init(threadCount: Int, capacity: Int = 65_536, name: String = "blocking", isBackground: Bool = false)
@@ -40,19 +47,35 @@ package final class BlockingPool: Sendable {
         precondition(threadCount > 0 && capacity > 0)
         self.capacity = capacity
         self.host = nil
-        for index in 0..<threadCount {
-            let thread = try WorkerThread(name: "\(name)-\(index)") {
-                if isBackground { apus_thread_background() }
-                self.run()
-            }
-            self.queue.withLock { $0.threads.append(thread) }
-        }
+        self.name = name
+        self.isBackground = isBackground
+        try self.resize(to: threadCount)
     }
 
     /// Creates a pool without threads: `host` runs the submitted work.
     package init(host: any VirtualHost) {
         self.capacity = .max
         self.host = host
+        self.name = ""
+        self.isBackground = false
+    }
+
+    /// Changes the number of threads. Surplus threads end when they have finished their current work. If a thread cannot
+    /// be created, the pool keeps those that it has.
+    package func resize(to threadCount: Int) throws(SystemError) {
+        precondition(threadCount > 0 && self.host == nil)
+        let retired = try self.queue.withLock { queue throws(SystemError) -> [WorkerThread] in
+            guard !queue.isStopping else { return [] }
+            let surplus = max(0, queue.threads.count - threadCount)
+            for _ in 0..<max(0, surplus - queue.surplus) { self.available.signal() }
+            queue.surplus = surplus
+            for number in 0..<threadCount where queue.threads[number] == nil && queue.threads.count < threadCount {
+                queue.threads[number] = try WorkerThread(name: "\(self.name)-\(number)") { self.run(number) }
+            }
+            defer { queue.retired = [] }
+            return queue.retired
+        }
+        for thread in retired { thread.join() }
     }
 
     /// Runs `work` on a thread of the pool. Work starts in order of submission.
@@ -94,16 +117,24 @@ package final class BlockingPool: Sendable {
     package func stop() {
         let threads = self.queue.withLock { queue in
             queue.isStopping = true
-            return queue.threads
+            return queue.threads.values + queue.retired
         }
         for _ in threads { self.available.signal() }
         for thread in threads { thread.join() }
     }
 
-    private func run() {
+    private func run(_ number: Int) {
+        if self.isBackground { apus_thread_background() }
         while true {
             self.available.wait()
-            let (work, isStopping) = self.queue.withLock { ($0.pop(), $0.isStopping) }
+            let (work, isStopping) = self.queue.withLock { queue -> ((@Sendable () -> Void)?, Bool) in
+                guard queue.surplus > 0, let thread = queue.threads.removeValue(forKey: number) else {
+                    return (queue.pop(), queue.isStopping)
+                }
+                queue.surplus -= 1
+                queue.retired.append(thread)
+                return (nil, true)
+            }
             if let work {
                 work()
             } else if isStopping {

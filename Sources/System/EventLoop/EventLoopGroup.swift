@@ -4,6 +4,7 @@ import Synchronization
 package final class EventLoopGroup: Sendable {
     package let loops: [EventLoop]
     private let turn = Atomic<Int>(0)
+    private let usedCountMax = Atomic<Int>(.max)
 
     /// - Parameter count: at least one.
     package init(count: Int, name: String = "loop") throws(SystemError) {
@@ -23,10 +24,14 @@ package final class EventLoopGroup: Sendable {
         for loop in self.loops { try loop.start() }
     }
 
+    /// Limits `next` to the first `count` loops, at least one. The other loops keep the work that they have.
+    package func use(first count: Int) { self.usedCountMax.store(max(1, count), ordering: .relaxed) }
+
     /// The next loop, round robin.
     package func next() -> EventLoop {
         let turn = self.turn.wrappingAdd(1, ordering: .relaxed).oldValue
-        return self.loops[Int(UInt(bitPattern: turn) % UInt(self.loops.count))]
+        let count = min(self.loops.count, self.usedCountMax.load(ordering: .relaxed))
+        return self.loops[Int(UInt(bitPattern: turn) % UInt(count))]
     }
 
     /// Stops all loops after their queued work and waits for them.

@@ -16,8 +16,8 @@ package final class WorkerThread: Sendable {
         }
     }
 
-    /// The number of processors that this process may use.
-    package static var processorCount: Int { max(1, Int(apus_processor_count())) }
+    /// The number of processors that this process may use, by its affinity and its CPU quota.
+    package static var processorCount: Int { max(1, min(Int(apus_processor_count()), ProcessorQuota.current ?? .max)) }
 
     /// - Parameter name: shown by tools such as `top`, truncated to 15 bytes.
     package init(name: String, _ run: @escaping @Sendable () -> Void) throws(SystemError) {

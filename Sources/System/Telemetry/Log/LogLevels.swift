@@ -36,9 +36,17 @@ package struct LogLevels: Hashable, Sendable {
         }
     }
 
-    /// The minimum level of `subsystem`.
+    /// The minimum level of a subsystem, or the level of one of `KafkaLoggers`.
+    ///
+    /// A subsystem without a level of its own has the lowest one that was set for its loggers in Kafka.
     package func level(of subsystem: String) -> LogLevel {
-        self.bySubsystem[subsystem] ?? self.standard
+        func set(_ names: [String]) -> LogLevel? { names.compactMap { self.bySubsystem[$0] }.min() }
+        let loggers = KafkaLoggers.bySubsystem[subsystem] ?? []
+        return set([subsystem]) ?? set(loggers)
+            ?? set(
+                KafkaLoggers.parents.filter { parent in (loggers + [subsystem]).contains { $0.hasPrefix("\(parent).") }
+                })
+            ?? self.standard
     }
 }
 
@@ -54,6 +62,8 @@ package enum LogLevel: Int, Hashable, Sendable, Comparable, CaseIterable {
     case warn
     /// A failure that an operator must handle.
     case error
+    /// No line has this level, so it silences a subsystem.
+    case fatal
 
     /// The level with this name, in upper or lower case.
     package init?(name: String) {

@@ -6,7 +6,12 @@ import Synchronization
 ///
 /// Each line is written with one `write(2)` and never buffered, so no line is lost when the process crashes.
 package final class LogSink: Sendable {
-    package let levels: LogLevels
+    private struct State {
+        var levels: LogLevels
+        var thresholds: [String: LogThreshold] = [:]
+    }
+
+    private let state: Mutex<State>
     package let format: LogFormat
     private let descriptor: CInt
     private let lost = Atomic<Int>(0)
@@ -15,7 +20,7 @@ package final class LogSink: Sendable {
     /// Writes to `descriptor`, which the caller owns and must keep open.
     package init(descriptor: CInt = STDERR_FILENO, levels: LogLevels = LogLevels(), format: LogFormat = .text) {
         self.descriptor = descriptor
-        self.levels = levels
+        self.state = Mutex(State(levels: levels))
         self.format = format
         self.receive = nil
     }
@@ -23,7 +28,7 @@ package final class LogSink: Sendable {
     /// Passes every line to `receive` on the thread that logs it.
     package init(levels: LogLevels, receive: @escaping @Sendable (LogLine) -> Void) {
         self.descriptor = -1
-        self.levels = levels
+        self.state = Mutex(State(levels: levels))
         self.format = .text
         self.receive = receive
     }
@@ -31,6 +36,30 @@ package final class LogSink: Sendable {
     /// The logger of `subsystem`.
     package func logger(_ subsystem: String) -> Logger {
         Logger(subsystem: subsystem, sink: self)
+    }
+
+    /// The current levels.
+    package var levels: LogLevels { self.state.withLock { $0.levels } }
+
+    /// The subsystems that have a logger, sorted.
+    package var subsystems: [String] { self.state.withLock { $0.thresholds.keys.sorted() } }
+
+    /// Changes the levels, also those of existing loggers.
+    package func changeLevels(_ change: (inout LogLevels) -> Void) {
+        self.state.withLock { state in
+            change(&state.levels)
+            for (subsystem, threshold) in state.thresholds {
+                threshold.rawLevel.store(state.levels.level(of: subsystem).rawValue, ordering: .relaxed)
+            }
+        }
+    }
+
+    func threshold(of subsystem: String) -> LogThreshold {
+        self.state.withLock { state in
+            let threshold = state.thresholds[subsystem] ?? LogThreshold(state.levels.level(of: subsystem))
+            state.thresholds[subsystem] = threshold
+            return threshold
+        }
     }
 
     /// The number of dropped lines that have not been reported yet.

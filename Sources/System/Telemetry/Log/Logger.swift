@@ -1,14 +1,25 @@
-/// The logger of a subsystem. A disabled level costs one comparison.
+import Synchronization
+
+/// The minimum level of a subsystem, which its loggers share.
+final class LogThreshold: Sendable {
+    let rawLevel: Atomic<Int>
+
+    init(_ level: LogLevel) {
+        self.rawLevel = Atomic(level.rawValue)
+    }
+}
+
+/// The logger of a subsystem. A disabled level costs one load and one comparison.
 package struct Logger: Sendable {
     package let subsystem: String
-    private let least: LogLevel?
+    private let least: LogThreshold?
     private let sink: LogSink?
 
     /// Logs to `sink` with the level of the subsystem.
     package init(subsystem: String, sink: LogSink) {
         self.subsystem = subsystem
         self.sink = sink
-        self.least = sink.levels.level(of: subsystem)
+        self.least = sink.threshold(of: subsystem)
     }
 
     private init() {
@@ -23,7 +34,7 @@ package struct Logger: Sendable {
     /// Whether lines of `level` are logged.
     package func isEnabled(_ level: LogLevel) -> Bool {
         guard let least else { return false }
-        return level >= least
+        return level.rawValue >= least.rawLevel.load(ordering: .relaxed)
     }
 
     /// Logs `event` with `fields`. Both are evaluated only if `level` is enabled.
