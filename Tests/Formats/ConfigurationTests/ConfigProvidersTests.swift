@@ -14,7 +14,9 @@ struct ConfigProvidersTests {
 
     private func resolved(_ value: String, _ declarations: String = Self.declarations) throws -> [String: String] {
         let providers = ConfigProviders(
-            file: { $0.hasSuffix("/token") ? "of a directory" : "one=1\\:2\nnested=${e:KAFKA_A}\na\\:b=colon" },
+            file: {
+                Array(($0.hasSuffix("/token") ? "of a directory" : "one=1\\:2\nnested=${e:KAFKA_A}\na\\:b=colon").utf8)
+            },
             environment: { ["KAFKA_A": "of the environment", "OTHER": "other"][$0] })
         return try providers.resolve(try PropertyFile.parse("key=\(value)\n\(declarations)", file: "f")).values
     }
@@ -45,10 +47,11 @@ struct ConfigProvidersTests {
     }
 
     @Test("need a provider with one of Kafka's classes")
-    func classes() {
-        #expect(throws: ConfigurationError(.missingKey, "")) { try self.resolved("a", "config.providers=v") }
+    func classes() throws {
+        #expect(try self.resolved("a", "config.providers=v\nconfig.providers.v.class=com.example.Vault")["key"] == "a")
+        #expect(throws: ConfigurationError(.missingKey, "")) { try self.resolved("${v:a}", "config.providers=v") }
         #expect(throws: ConfigurationError(.unsupported, "")) {
-            try self.resolved("a", "config.providers=v\nconfig.providers.v.class=com.example.Vault")
+            try self.resolved("${v:a}", "config.providers=v\nconfig.providers.v.class=com.example.Vault")
         }
     }
 }

@@ -42,7 +42,7 @@ struct ConfigTreatmentTests {
         let lines = """
             remote.log.storage.system.enable=true
             security.providers=a
-            queued.max.request.bytes=5
+            queued.max.request.bytes=500000000
             create.topic.policy.class.name=com.example.Policy
             cordoned.log.dirs=/elsewhere
             num.partitions=0
@@ -54,7 +54,6 @@ struct ConfigTreatmentTests {
                 "f:18: num.partitions=0: expected a 32-bit integer of at least 1",
                 "f:17: cordoned.log.dirs=/elsewhere: all directories must be in log.dirs; * means all of them",
                 "f:16: create.topic.policy.class.name=com.example.Policy: Java classes are not supported",
-                "f:15: queued.max.request.bytes=5: limiting the memory of queued requests is not supported",
                 "f:13: remote.log.storage.system.enable=true: tiered storage is not supported",
                 "f:14: security.providers=a: Java classes are not supported",
             ])
@@ -74,8 +73,8 @@ struct ConfigTreatmentTests {
             BrokerConfigValidator.refusal(of: ["config.providers": "file"], perBroker: false)
                 == "Cannot update these configs dynamically: [config.providers]")
         #expect(
-            BrokerConfigValidator.refusal(of: ["num.network.threads": "8"], perBroker: false)
-                == "Cannot update these configs dynamically: [num.network.threads]")
+            BrokerConfigValidator.refusal(of: ["num.network.threads": "8", "num.io.threads": "4"], perBroker: false)
+                == nil)
         #expect(BrokerConfigValidator.refusal(of: ["num.replica.fetchers": "8"], perBroker: false) == nil)
     }
 

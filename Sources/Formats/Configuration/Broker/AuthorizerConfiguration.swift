@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The configs of the authorizer. Kafka does not declare two of them.
 package struct AuthorizerConfiguration: Hashable, Sendable {
     /// `super.users`: principals as `Type:name` that may do everything.
@@ -17,7 +19,7 @@ package struct AuthorizerConfiguration: Hashable, Sendable {
     init?(
         _ layers: ConfigLayers, settings: ConfigSettings, listeners: ListenerPlan
     ) throws(ConfigurationError) {
-        guard let name = layers.text("authorizer.class.name"), !name.isEmpty else { return nil }
+        guard let name = layers.text("authorizer.class.name")?.trimmed, !name.isEmpty else { return nil }
         let key = "super.users"
         self.superUsers = (layers.text(key) ?? "").split(separator: ";").map { part in
             var user = part
@@ -32,7 +34,7 @@ package struct AuthorizerConfiguration: Hashable, Sendable {
                     + "expected Type:name entries separated by semicolons")
         }
         self.earlyStartListeners = try Self.earlyStartListeners(layers, settings, listeners)
-        self.allowsEveryoneWithoutACL = layers.text("allow.everyone.if.no.acl.found")?.lowercased() == "true"
+        self.allowsEveryoneWithoutACL = layers.text("allow.everyone.if.no.acl.found")?.trimmed.lowercased() == "true"
     }
 
     private static func earlyStartListeners(

@@ -35,6 +35,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
     ///
     /// - Throws: `ConfigurationError` with one line for each problem: origin, key, value and the expected value.
     package init(_ given: ConfigLayers) throws(ConfigurationError) {
+        try BrokerConfigurationCheck.requireKRaft(given.properties)
         let layers = Self.withNodeID(given)
         let settings = try ConfigSettings.load(layers, table: .broker)
         let check = BrokerConfigurationCheck(layers: layers, settings: settings)
@@ -51,7 +52,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
             settings, directory: settings.string("metadata.log.dir") ?? directories[0])
         self.liveness = LivenessConfiguration(settings)
         self.replication = ReplicationConfiguration(settings)
-        self.network = NetworkConfiguration(settings, properties: layers.properties)
+        self.network = NetworkConfiguration(settings)
         self.log = BrokerLogConfiguration(settings, directories: directories)
         self.topicCreation = TopicCreationConfiguration(settings)
         self.topicDefaults = TopicConfiguration(layers: layers, overrides: [:])

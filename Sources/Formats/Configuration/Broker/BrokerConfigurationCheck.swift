@@ -5,6 +5,24 @@ struct BrokerConfigurationCheck {
     var layers: ConfigLayers
     var settings: ConfigSettings
 
+    /// Rejects the configuration of a broker that uses ZooKeeper, whose other problems would only distract.
+    static func requireKRaft(_ properties: Properties) throws(ConfigurationError) {
+        guard properties["process.roles"]?.value.trimmed.isEmpty ?? true,
+            let property = properties["zookeeper.connect"]
+                ?? properties.effective.first(where: { $0.key.hasPrefix("zookeeper.") })
+        else { return }
+        throw ConfigurationError(
+            .unsupported,
+            """
+            \(property.origin): \(property.key): this configuration is for a broker with ZooKeeper. Apus, like Kafka 4, \
+            has a KRaft quorum of controllers instead.
+            For a new cluster, replace the zookeeper.* configs by process.roles, node.id, controller.listener.names and \
+            controller.quorum.bootstrap.servers, and run 'apus storage format'.
+            To keep the data, migrate the cluster to KRaft with Kafka 3.9 first, or copy it with MirrorMaker 2; see \
+            docs/migrating.md.
+            """)
+    }
+
     func roles() throws(ConfigurationError) -> NodeRoles {
         let names = self.settings.list("process.roles")
         guard !names.isEmpty else {
@@ -74,6 +92,7 @@ struct BrokerConfigurationCheck {
         for name in ["log.retention.ms", "log.retention.minutes", "log.retention.hours"] {
             guard let value = self.settings.optionalInteger(name) else { continue }
             if value == 0 { throw self.conflict(name, "it must be positive, or -1 to keep records forever") }
+            break
         }
         if self.settings.integer("log.cleaner.min.compaction.lag.ms")
             > self.settings.integer("log.cleaner.max.compaction.lag.ms")
@@ -101,7 +120,7 @@ struct BrokerConfigurationCheck {
             ],
         ]
         for name in known.keys.sorted() {
-            guard let text = self.layers.text(name), let classes = known[name], !classes.contains(text) else {
+            guard let text = self.layers.text(name)?.trimmed, let classes = known[name], !classes.contains(text) else {
                 continue
             }
             let names = classes.filter { !$0.isEmpty }.sorted().joined(separator: ", ")
@@ -113,11 +132,17 @@ struct BrokerConfigurationCheck {
     func warnings() -> [String] {
         var warnings: [String] = []
         for property in self.layers.properties.effective where !Self.isKnown(property.key) {
+            let key = FileText.escaped(property.key)
+            guard !key.hasPrefix("zookeeper.") else {
+                warnings.append("\(property.origin): \(key) is ignored: a KRaft cluster does not use ZooKeeper")
+                continue
+            }
             let near = NearestName.of(property.key, among: ConfigTable.broker.keys.map(\.name))
             let hint = near.map { "; did you mean \($0)?" } ?? ""
-            warnings.append("\(property.origin): \(property.key) is an unknown config and is ignored\(hint)")
+            warnings.append("\(property.origin): \(key) is an unknown config and is ignored\(hint)")
         }
-        if self.layers.text("authorizer.class.name")?.isEmpty == false, self.layers.text("super.users") == nil {
+        warnings += self.layers.properties.effective.compactMap(\.encodingWarning)
+        if self.layers.text("authorizer.class.name")?.trimmed.isEmpty == false, self.layers.text("super.users") == nil {
             warnings.append(
                 "super.users is not set: it must contain the principals of all nodes, because nodes connect to each "
                     + "other before the ACLs are loaded")

@@ -129,6 +129,16 @@ package struct ListenerPlan: Hashable, Sendable {
                 given.first { $0.name == listener.name } ?? listener
             }
         }
+        func named(_ listener: ListenerEndpoint) -> ListenerEndpoint {
+            var named = listener
+            if listener.host.isEmpty { named.host = source.layers.hostName }
+            return named
+        }
+        self.advertised = self.advertised.map(named)
+        // Static voters have their addresses in `controller.quorum.voters`.
+        if source.settings.list("controller.quorum.voters").isEmpty {
+            self.advertisedController = self.advertisedController.map(named)
+        }
     }
 
     private func isListening(on name: String) -> Bool {

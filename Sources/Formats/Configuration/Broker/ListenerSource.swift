@@ -35,7 +35,7 @@ struct ListenerSource {
     func securityProtocols(controllerNames: [String]) throws(ConfigurationError) -> [String: SecurityProtocol] {
         let key = "listener.security.protocol.map"
         var map: [String: SecurityProtocol] = [:]
-        for entry in (self.settings.string(key) ?? "").split(separator: ",") {
+        for entry in ConfigValue.entries(self.settings.string(key)) {
             let parts = entry.split(separator: ":", omittingEmptySubsequences: false).map(\.trimmed)
             guard parts.count == 2, !parts[0].isEmpty, let securityProtocol = SecurityProtocol(name: parts[1]) else {
                 let names = SecurityProtocol.allCases.map(\.name).joined(separator: ", ")

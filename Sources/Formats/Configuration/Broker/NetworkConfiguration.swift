@@ -1,11 +1,9 @@
 package import ApusCore
 
-/// Event loops, sockets, requests and connections.
+/// Sockets, requests and connections.
 package struct NetworkConfiguration: Hashable, Sendable {
-    /// The number of event loops; nil for one per processor.
-    package var loopCount: Int?
-    /// The number of threads for blocking I/O.
-    package var ioThreadCount: Int
+    /// The memory for requests that are being received; nil for no limit.
+    package var queuedRequestBytesMax: Int?
     /// Nil uses the default of the system.
     package var sendBufferBytes: Int?
     /// Nil lets the system adapt the size.
@@ -26,9 +24,9 @@ package struct NetworkConfiguration: Hashable, Sendable {
     package var controllerRequestTimeout: Interval
     package var fetchSessionSlots: Int
 
-    init(_ settings: ConfigSettings, properties: Properties) {
-        self.loopCount = properties["num.network.threads"] == nil ? nil : settings.int("num.network.threads")
-        self.ioThreadCount = settings.int("num.io.threads")
+    init(_ settings: ConfigSettings) {
+        let queued = settings.int("queued.max.request.bytes")
+        self.queuedRequestBytesMax = queued > 0 ? queued : nil
         // A small buffer is best: with larger ones, the records leave the caches of the processor before they are sent.
         let sendBuffer = settings.int("socket.send.buffer.bytes")
         self.sendBufferBytes = sendBuffer < 0 ? nil : sendBuffer

@@ -33,10 +33,11 @@ extension BrokerConfigs {
             "The number of threads for background tasks."),
         ConfigKey(
             "num.network.threads", .int, "3", valid: .atLeast(1), .high, update: .clusterWide,
-            "The number of event loops for requests; at most one per processor, and that many if it is not set."),
+            "With num.io.threads added, the number of event loops for connections; at most one for each usable "
+                + "processor, and that many if it is not set."),
         ConfigKey(
             "num.io.threads", .int, "8", valid: .atLeast(1), .high, update: .clusterWide,
-            "The number of threads for blocking disk I/O; at most 256."),
+            "The number of threads for blocking disk I/O, at most 256; also see num.network.threads."),
         ConfigKey(
             "unstable.api.versions.enable", .boolean, "false", .high, isInternal: true,
             "Enable API versions that are not stable yet."),

@@ -32,7 +32,7 @@ extension BrokerConfigs {
             "The name of the security provider."),
         ConfigKey(
             "ssl.keystore.type", .string, "JKS", .medium, update: .perBroker,
-            "The format of the key store: PEM, PKCS12 or JKS."),
+            "The format of the key store: PEM, PKCS12, JKS or JCEKS."),
         ConfigKey(
             "ssl.keystore.location", .string, nil, .medium, update: .perBroker,
             "The file of the key store."),
@@ -53,7 +53,7 @@ extension BrokerConfigs {
             "The algorithm of the key manager."),
         ConfigKey(
             "ssl.truststore.type", .string, "JKS", .medium, update: .perBroker,
-            "The format of the trust store: PEM, PKCS12 or JKS."),
+            "The format of the trust store: PEM, PKCS12, JKS or JCEKS."),
         ConfigKey(
             "ssl.truststore.location", .string, nil, .medium, update: .perBroker,
             "The file of the trust store."),

@@ -24,7 +24,7 @@ extension BrokerConfigs {
             "The maximum number of queued requests."),
         ConfigKey(
             "queued.max.request.bytes", .long, "-1", .medium,
-            "The maximum bytes of queued requests; -1 means no limit."),
+            "The memory for requests above 16 KiB that are being received; further ones wait. -1 means no limit."),
         ConfigKey(
             "request.timeout.ms", .int, "30000", .high,
             "The timeout of requests to other nodes."),

@@ -6,7 +6,7 @@ import JavaPatterns
 /// `config.providers` lists names, and `config.providers.NAME.class` has one of Kafka's three classes for each. A variable is
 /// `${NAME:PATH:KEY}` or `${NAME:KEY}`. Text with another name is left as it is.
 package struct ConfigProviders {
-    private let file: (_ path: String) throws(ConfigurationError) -> String
+    private let file: (_ path: String) throws(ConfigurationError) -> [UInt8]
     private let environment: (_ name: String) -> String?
 
     private struct Provider {
@@ -24,10 +24,10 @@ package struct ConfigProviders {
     }
 
     /// - Parameters:
-    ///   - file: returns the text of a file.
+    ///   - file: returns the bytes of a file. Kafka reads these files as UTF-8.
     ///   - environment: returns an environment variable.
     package init(
-        file: @escaping (_ path: String) throws(ConfigurationError) -> String,
+        file: @escaping (_ path: String) throws(ConfigurationError) -> [UInt8],
         environment: @escaping (_ name: String) -> String?
     ) {
         self.file = file
@@ -36,21 +36,26 @@ package struct ConfigProviders {
 
     /// The properties with the values of their variables, and without the configs of the providers.
     ///
-    /// - Throws: `ConfigurationError` for another class, and for a variable without a value. Kafka would use the text of that
-    ///   variable, also as a password.
+    /// - Throws: `ConfigurationError` for a variable whose provider has another class, and for a variable without a value.
+    ///   Kafka would use the text of that variable, also as a password.
     package func resolve(_ properties: Properties) throws(ConfigurationError) -> Properties {
-        var providers: [String: Provider] = [:]
+        var providers: [String: Result<Provider, ConfigurationError>] = [:]
         var ownKeys: Set<String> = []
         for name in ConfigValue.entries(properties["config.providers"]?.value) {
             let key = "config.providers.\(name).class"
-            guard let given = properties[key] else { throw ConfigurationError(.missingKey, "\(key) is missing") }
+            // Operators declare providers that the file does not use.
+            guard let given = properties[key] else {
+                providers[name] = .failure(ConfigurationError(.missingKey, "\(key) is missing"))
+                continue
+            }
             guard let kind = Kind(rawValue: given.value.trimmed) else {
-                throw ConfigurationError(
-                    .unsupported, "\(given.origin): \(key)=\(given.value): Java classes are not supported")
+                providers[name] = .failure(
+                    ConfigurationError(.unsupported, "\(key)=\(given.value): Java classes are not supported"))
+                continue
             }
             let restriction =
                 "config.providers.\(name).param.\(kind == .environment ? "allowlist.pattern" : "allowed.paths")"
-            providers[name] = Provider(kind: kind, restriction: properties[restriction]?.value.trimmed)
+            providers[name] = .success(Provider(kind: kind, restriction: properties[restriction]?.value.trimmed))
             ownKeys.formUnion([key, restriction])
         }
         guard !providers.isEmpty else { return properties }
@@ -58,6 +63,13 @@ package struct ConfigProviders {
         for var property in properties.effective where !ownKeys.contains(property.key) {
             do throws(ConfigurationError) {
                 property.value = try self.resolve(property.value, providers)
+                if case .java(let text) = property.otherReading {
+                    // The paths of variables exist only in the reading that was just resolved.
+                    let hasPlainVariables = text.split(separator: "${").dropFirst().allSatisfy { rest in
+                        rest.prefix { $0 != "}" }.allSatisfy(\.isASCII)
+                    }
+                    property.otherReading = hasPlainVariables ? .java(try self.resolve(text, providers)) : nil
+                }
             } catch {
                 throw ConfigurationError(error.code, "\(property.origin): \(property.key): \(error.message)")
             }
@@ -66,7 +78,9 @@ package struct ConfigProviders {
         return resolved
     }
 
-    private func resolve(_ text: String, _ providers: [String: Provider]) throws(ConfigurationError) -> String {
+    private func resolve(_ text: String, _ providers: [String: Result<Provider, ConfigurationError>])
+        throws(ConfigurationError) -> String
+    {
         var result = ""
         var rest = text[...]
         while let start = rest.firstRange(of: "${"), let end = rest[start.upperBound...].firstIndex(of: "}") {
@@ -74,7 +88,7 @@ package struct ConfigProviders {
                 separator: ":", maxSplits: 2, omittingEmptySubsequences: false
             )
             .map(String.init)
-            if parts.count > 1, let provider = providers[parts[0]] {
+            if parts.count > 1, let provider = try providers[parts[0]]?.get() {
                 let path = parts.count > 2 ? parts[1] : ""
                 guard let value = try self.value(of: parts[parts.count - 1], at: path, provider) else {
                     throw ConfigurationError(
@@ -93,10 +107,10 @@ package struct ConfigProviders {
         switch provider.kind {
         case .file:
             guard Self.isAllowed(path, by: provider.restriction) else { return nil }
-            return try PropertyFile.parse(try self.file(path), file: path)[key]?.value
+            return try PropertyFile.parse(FileText.unicode(try self.file(path)), file: path)[key]?.value
         case .directory:
             guard !path.isEmpty, !key.contains("/"), Self.isAllowed(path, by: provider.restriction) else { return nil }
-            return try self.file("\(path)/\(key)")
+            return FileText.unicode(try self.file("\(path)/\(key)"))
         case .environment:
             do {
                 let isAllowed = try provider.restriction.map { try JavaPattern($0).matches(key) } ?? true

@@ -53,6 +53,14 @@ package struct Property: Hashable, Sendable {
     package var key: String
     package var value: String
     package var origin: PropertyOrigin
+    /// The reading of a value in UTF-8 that was not chosen; nil if there is only one.
+    var otherReading: Reading?
+
+    enum Reading: Hashable, Sendable {
+        /// As ISO-8859-1.
+        case java(String)
+        case unicode(String)
+    }
 
     package init(key: String, value: String, origin: PropertyOrigin) {
         self.key = key
@@ -67,11 +75,17 @@ package enum PropertyOrigin: Hashable, Sendable, CustomStringConvertible {
     case file(String, line: Int)
     /// `--override` on the command line.
     case commandLine
+    /// A variable of the environment.
+    case variable(String)
+    /// A default of `apus server --from-environment`.
+    case imageDefault
 
     package var description: String {
         switch self {
         case .file(let file, let line): "\(file):\(line)"
         case .commandLine: "--override"
+        case .variable(let name): name
+        case .imageDefault: "default of --from-environment"
         }
     }
 }

@@ -8,6 +8,63 @@ package enum PropertyFile {
     /// The maximum size of a file: 1 MiB.
     package static let bytesMax = 1 << 20
 
+    /// Parses a file. It is ISO-8859-1, as in Java, unless it is UTF-16 or UTF-32. Byte order marks are skipped.
+    /// `Property.choosing` decides about values in UTF-8.
+    ///
+    /// - Parameter exists: whether a path exists.
+    /// - Throws: like the parser of text.
+    package static func parse(
+        _ bytes: [UInt8], file: String, exists: (String) -> Bool = { _ in false }
+    ) throws(ConfigurationError) -> Properties {
+        guard bytes.count <= self.bytesMax else {
+            throw ConfigurationError(.fileTooLarge, "\(file): larger than \(self.bytesMax) bytes")
+        }
+        if let text = FileText.wide(bytes) { return try self.parse(text, file: file) }
+        var properties = Properties()
+        for line in Self.logicalLines(of: FileText.latin1(FileText.withoutMarks(bytes))) {
+            let origin = PropertyOrigin.file(file, line: line.number)
+            properties.set(try Self.property(latin1: line.characters, origin: origin, exists: exists))
+        }
+        return properties
+    }
+
+    /// Parses the value of `key` as if it were in a file.
+    static func property(
+        _ key: String, written value: String, origin: PropertyOrigin, exists: (String) -> Bool
+    ) throws(ConfigurationError) -> Property {
+        // Line breaks that do not continue a line are part of the value.
+        let lines = Self.naturalLines(of: FileText.latin1(value.utf8))
+        var characters = Array("\(key)=".unicodeScalars)
+        var isContinued = false
+        for (index, line) in lines.enumerated() {
+            characters += isContinued ? line.drop(while: Self.isBlank) : line
+            isContinued = line.reversed().prefix { $0 == "\\" }.count % 2 == 1
+            if isContinued { characters.removeLast() } else if index < lines.count - 1 { characters.append("\n") }
+        }
+        return try Self.property(latin1: characters, origin: origin, exists: exists)
+    }
+
+    private static func property(
+        latin1 line: [Unicode.Scalar], origin: PropertyOrigin, exists: (String) -> Bool
+    ) throws(ConfigurationError) -> Property {
+        let java = try Self.property(line, origin: origin)
+        guard !line.allSatisfy(\.isASCII),
+            let text = String(validating: line.map { UInt8(truncatingIfNeeded: $0.value) }, as: UTF8.self)
+        else { return java }
+        let unicode = try Self.property(Array(text.unicodeScalars), origin: origin)
+        // No config has such a key, and a warning should show what an editor shows.
+        return unicode.key == java.key ? java.choosing(between: unicode.value, exists: exists) : unicode
+    }
+
+    private static func property(
+        _ line: [Unicode.Scalar], origin: PropertyOrigin
+    ) throws(ConfigurationError) -> Property {
+        let (key, value) = Self.split(line)
+        return Property(
+            key: try Self.unescape(key, origin: origin), value: try Self.unescape(value, origin: origin), origin: origin
+        )
+    }
+
     /// Parses `text`. Each property has the number of its first line.
     ///
     /// - Throws: `ConfigurationError` for an invalid `\u` escape or if the text is longer than `bytesMax`.
@@ -17,12 +74,7 @@ package enum PropertyFile {
         }
         var properties = Properties()
         for line in Self.logicalLines(of: text) {
-            let origin = PropertyOrigin.file(file, line: line.number)
-            let (key, value) = Self.split(line.characters)
-            properties.set(
-                Property(
-                    key: try Self.unescape(key, origin: origin), value: try Self.unescape(value, origin: origin),
-                    origin: origin))
+            properties.set(try Self.property(line.characters, origin: .file(file, line: line.number)))
         }
         return properties
     }
@@ -42,13 +94,14 @@ package enum PropertyFile {
         var open: LogicalLine?
         for (index, natural) in Self.naturalLines(of: text).enumerated() {
             var characters = natural.drop(while: Self.isBlank)
-            if open == nil {
+            if open?.characters.isEmpty ?? true {
+                open = nil
                 guard let first = characters.first, first != "#", first != "!" else { continue }
             }
             let backslashes = characters.reversed().prefix { $0 == "\\" }.count
             let continues = backslashes % 2 == 1
             if continues { characters = characters.dropLast() }
-            var line = open ?? LogicalLine(number: index + 1, characters: [])
+            var line = open.take() ?? LogicalLine(number: index + 1, characters: [])
             line.characters.append(contentsOf: characters)
             open = continues ? line : nil
             if !continues, !line.characters.isEmpty { lines.append(line) }
@@ -125,7 +178,7 @@ package enum PropertyFile {
                 continue
             }
             let digits = String(String.UnicodeScalarView(escaped[index...].prefix(4)))
-            guard digits.utf8.count == 4, let unit = UInt16(digits, radix: 16) else {
+            guard digits.utf8.count == 4, digits.allSatisfy(\.isHexDigit), let unit = UInt16(digits, radix: 16) else {
                 throw ConfigurationError(.malformedEscape, "\(origin): \\u requires four hexadecimal digits")
             }
             units.append(unit)

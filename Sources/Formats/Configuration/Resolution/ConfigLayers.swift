@@ -8,6 +8,8 @@ package struct ConfigLayers: Hashable, Sendable {
     package var dynamicDefault: [String: String]
     /// The properties read at startup.
     package var properties: Properties
+    /// The name of this machine, which is advertised for listeners without a host.
+    package var hostName = ""
 
     package init(
         properties: Properties, dynamicDefault: [String: String] = [:], dynamicBroker: [String: String] = [:]

@@ -76,6 +76,12 @@ extension ConfigSettings {
         return settings
     }
 
+    /// A list without empty and repeated entries, which Kafka 3 accepts in a file.
+    private static func tidied(_ list: String) -> String {
+        var seen: Set<String> = []
+        return ConfigValue.entries(list).filter { seen.insert($0).inserted }.joined(separator: ",")
+    }
+
     /// Parses the values and replaces invalid ones by their defaults.
     ///
     /// - Returns: the values, and one line for each invalid value.
@@ -85,7 +91,7 @@ extension ConfigSettings {
         func value(of name: String, _ key: ConfigKey) -> ConfigValue {
             guard let text = layers.text(name) else { return key.defaultValue }
             do throws(ConfigValueError) {
-                return try key.parse(text)
+                return try key.parse(key.type == .list ? Self.tidied(text) : text)
             } catch {
                 let shown = key.isSensitive ? "[hidden]" : text
                 let detail = error.detail.map { "; \($0)" } ?? ""

@@ -51,6 +51,8 @@ package enum ConfigSource: Int8, Hashable, Sendable {
     /// `server.properties`.
     case staticBroker = 4
     case defaultValue = 5
+    /// The level of a logger.
+    case dynamicBrokerLogger = 6
     /// Set for the group.
     case dynamicGroup = 8
 
@@ -62,7 +64,18 @@ package enum ConfigSource: Int8, Hashable, Sendable {
         case .dynamicDefaultBroker: "DYNAMIC_DEFAULT_BROKER_CONFIG"
         case .staticBroker: "STATIC_BROKER_CONFIG"
         case .defaultValue: "DEFAULT_CONFIG"
+        case .dynamicBrokerLogger: "DYNAMIC_BROKER_LOGGER_CONFIG"
         case .dynamicGroup: "DYNAMIC_GROUP_CONFIG"
         }
+    }
+}
+
+extension DescribedConfig {
+    /// The level of a logger.
+    package init(logger: String, level: String) {
+        self.init(
+            name: logger, value: level, source: .dynamicBrokerLogger, type: .unknown, isReadOnly: false,
+            isSensitive: false,
+            synonyms: [], documentation: nil)
     }
 }

@@ -26,7 +26,7 @@ extension BrokerConfiguration {
         if let text = self.layers.text(key) {
             let module: LoginModule
             do throws(ConfigurationError) {
-                module = try LoginModule(text)
+                module = try LoginModule(text, otherReading: self.layers.properties[key]?.otherReading)
             } catch {
                 throw ConfigurationError(error.code, "\(self.layers.origin(key)): \(key): \(error.message)")
             }

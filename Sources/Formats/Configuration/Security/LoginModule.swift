@@ -5,6 +5,8 @@
 package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
     package var className: String
     package var options: [String: String]
+    /// The options as Java reads them from a properties file in UTF-8; empty if they do not differ.
+    private var javaOptions: [String: String] = [:]
 
     private static let flags: Set<String> = ["required", "requisite", "sufficient", "optional"]
 
@@ -18,6 +20,18 @@ package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
             throw Self.malformed("JAAS config property contains \(modules.count) login modules, should be 1 module")
         }
         self = module
+    }
+
+    /// Parses `text`, and remembers how Java reads the same property.
+    init(_ text: String, otherReading: Property.Reading?) throws(ConfigurationError) {
+        try self.init(text)
+        guard case .java(let java) = otherReading else { return }
+        do throws(ConfigurationError) {
+            self.javaOptions = try LoginModule(java).options
+        } catch {
+            // Java cannot parse the entry either, so no Java client sends its reading.
+            return
+        }
     }
 
     /// Parses a module that begins with `first`. Returns nil if `first` is `end`.
@@ -62,6 +76,18 @@ package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
         return users
     }
 
+    /// For each of `users`, the name and the password that a Java client sends if its file has the same bytes as this
+    /// node's. Empty if they are the same for all.
+    package var usersOfJava: [String: (name: String, password: String)] {
+        var users: [String: (name: String, password: String)] = [:]
+        for user in self.users.keys {
+            for name in [user, FileText.latin1(user.utf8)] where users[user] == nil {
+                users[user] = self.javaOptions["user_\(name)"].map { (name, $0) }
+            }
+        }
+        return users
+    }
+
     /// The first component of the servers' Kerberos principals: the option `serviceName`, or `configured`, the value of
     /// `sasl.kerberos.service.name`.
     package func kerberosServiceName(configured: String?) throws(ConfigurationError) -> String {
@@ -85,6 +111,38 @@ package struct LoginFile: Hashable, Sendable {
 
     /// No sections.
     package init() {}
+
+    /// The path of the file that the options of Java name; nil if there is none.
+    package static func path(in javaOptions: String) -> String? {
+        guard var path = JavaOption.value(of: "java.security.auth.login.config", in: javaOptions)?[...] else {
+            return nil
+        }
+        // A second equals sign tells Java to read no other file. The value may be a URL.
+        for prefix in ["=", "file://", "file:"] where path.hasPrefix(prefix) { path = path.dropFirst(prefix.count) }
+        return String(path)
+    }
+
+    /// Parses a file. Java reads it as UTF-8, and replaces `${name}` in values by the system property of that name.
+    package init(bytes: [UInt8], javaOptions: String) throws(ConfigurationError) {
+        try self.init(FileText.unicode(bytes))
+        self.sections = self.sections.mapValues { modules in
+            modules.map { module in
+                var expanded = module
+                expanded.options = module.options.mapValues { Self.expanded($0, javaOptions) }
+                return expanded
+            }
+        }
+    }
+
+    private static func expanded(_ value: String, _ javaOptions: String) -> String {
+        var (result, rest) = ("", value[...])
+        while let start = rest.firstRange(of: "${"), let end = rest[start.upperBound...].firstIndex(of: "}") {
+            let property = JavaOption.value(of: String(rest[start.upperBound..<end]), in: javaOptions)
+            result += property.map { rest[..<start.lowerBound] + $0 } ?? String(rest[...end])
+            rest = rest[end...].dropFirst()
+        }
+        return result + rest
+    }
 
     package init(_ text: String) throws(ConfigurationError) {
         var scanner = LoginScanner(text)

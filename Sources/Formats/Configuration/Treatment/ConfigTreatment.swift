@@ -58,16 +58,13 @@ package enum ConfigTreatment: Hashable, Sendable {
     ///
     /// Changing them at runtime is rejected, as for read-only configs.
     static func isReadAtStartOnly(_ name: String) -> Bool {
-        let atStart: Set<String> = [
-            "config.providers", "listener.security.protocol.map", "listeners", "num.io.threads", "num.network.threads",
-        ]
+        let atStart: Set<String> = ["config.providers", "listener.security.protocol.map", "listeners"]
         return atStart.contains(name) || name.hasPrefix("sasl.")
     }
 
     private static let refused: [String: String] = [
         "controller.quorum.auto.join.enable": "a controller does not add itself to the voters; name it in "
             + "controller.quorum.voters",
-        "queued.max.request.bytes": "limiting the memory of queued requests is not supported",
         "remote.log.storage.system.enable": "tiered storage is not supported",
         "transaction.two.phase.commit.enable": "two-phase commit is not supported",
         "security.providers": "Java classes are not supported",

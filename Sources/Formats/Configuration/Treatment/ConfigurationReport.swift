@@ -7,6 +7,8 @@ package struct ConfigurationReport: Sendable {
     package private(set) var configuration: BrokerConfiguration?
 
     package init(_ properties: Properties) {
+        self.look { () throws(ConfigurationError) in try BrokerConfigurationCheck.requireKRaft(properties) }
+        guard self.problems.isEmpty else { return }
         let layers = BrokerConfiguration.withNodeID(ConfigLayers(properties: properties))
         let (settings, refused) = ConfigSettings.read(layers, table: .broker)
         self.problems = refused

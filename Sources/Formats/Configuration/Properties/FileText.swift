@@ -1,0 +1,57 @@
+/// The text of a file that a person has saved, in whatever encoding the editor has chosen.
+enum FileText {
+    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
+
+    /// The text of a file that Java reads as UTF-8. A line that is not valid UTF-8 is ISO-8859-1.
+    static func unicode(_ bytes: [UInt8]) -> String {
+        self.wide(bytes)
+            ?? self.withoutMarks(bytes).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+            .map { String(validating: $0, as: UTF8.self) ?? self.latin1($0) }.joined(separator: "\n")
+    }
+
+    /// One character for each byte: ISO-8859-1.
+    static func latin1(_ bytes: some Sequence<UInt8>) -> String {
+        String(decoding: bytes.map(UInt16.init), as: UTF16.self)
+    }
+
+    /// Removes the byte order mark of UTF-8 from the start of each line. Concatenated files have several.
+    static func withoutMarks(_ bytes: [UInt8]) -> [UInt8] {
+        var result: [UInt8] = []
+        var rest = bytes[...]
+        while let byte = rest.first {
+            let isLineStart = result.last.map { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") } ?? true
+            if isLineStart, rest.starts(with: self.byteOrderMark) {
+                rest = rest.dropFirst(self.byteOrderMark.count)
+            } else {
+                result.append(byte)
+                rest = rest.dropFirst()
+            }
+        }
+        return result
+    }
+
+    /// The text of a file in UTF-16 or UTF-32; nil for other files. Such a file begins with a byte order mark or with an
+    /// ASCII character.
+    static func wide(_ bytes: [UInt8]) -> String? {
+        for (width, isBigEndian) in [(4, false), (4, true), (2, false), (2, true)] where bytes.count >= width {
+            func unit(at start: Int) -> UInt32 {
+                let part = bytes[start..<start + width]
+                return (isBigEndian ? Array(part) : part.reversed()).reduce(0) { $0 << 8 | UInt32($1) }
+            }
+            guard unit(at: 0) == 0xFEFF || (1..<0x80).contains(unit(at: 0)) else { continue }
+            let units = stride(from: 0, through: bytes.count - width, by: width).map(unit).filter { $0 != 0xFEFF }
+            return width == 4
+                ? String(decoding: units, as: UTF32.self)
+                : String(decoding: units.map { UInt16(truncatingIfNeeded: $0) }, as: UTF16.self)
+        }
+        return nil
+    }
+
+    /// `text` with an escape of a properties file for each character that is not visible ASCII.
+    static func escaped(_ text: String) -> String {
+        text.utf16.map { unit in
+            guard !(0x20..<0x7F).contains(unit) else { return String(decoding: [unit], as: UTF16.self) }
+            return "\\u" + ("000" + String(unit, radix: 16)).suffix(4)
+        }.joined()
+    }
+}
