@@ -29,9 +29,11 @@ package struct FeatureChoice: Hashable, Sendable {
         }
     }
 
-    /// The level of a feature.
+    /// The level of a feature. A release does not enable share groups and streams groups, because nodes do not serve them.
     package func level(of feature: ClusterFeature) -> Int16 {
-        self.levels[feature] ?? self.release.features.first { $0.feature == feature }?.level ?? 0
+        if let level = self.levels[feature] { return level }
+        guard feature != .share, feature != .streams else { return 0 }
+        return self.release.features.first { $0.feature == feature }?.level ?? 0
     }
 
     private mutating func add(_ text: String, releaseGiven: Bool) throws(StorageFormatError) {
