@@ -261,17 +261,3 @@ def test_a_certificate_that_expires_soon_is_told(stores):
                     if line.startswith('apus_certificate_expiry_seconds{listener="SSL"}'))
     end = ssl.cert_time_to_seconds(shown_certificate(stores, 0, "notAfter"))
     assert float(line.split()[-1]) == end
-
-
-@pytest.mark.skipif(not shutil.which("keytool"), reason="there is no keytool")
-def test_a_store_in_javas_own_form_is_refused_with_the_way_out(stores, apus):
-    store = stores.folder / "own.jks"
-    subprocess.run(["keytool", "-genkeypair", "-keyalg", "RSA", "-alias", "a", "-dname", "CN=a", "-storetype", "JKS",
-                    "-keystore", store, "-storepass", "store-s3cret", "-keypass", "store-s3cret"], check=True,
-                   capture_output=True)
-    assert stores.leave(0) == 0
-    out = subprocess.run([apus, "server", str(stores.folder / "0" / "server.properties"), "--override",
-                          f"ssl.keystore.location={store}"], capture_output=True, text=True, timeout=10)
-    assert out.returncode == 1
-    assert f"keytool -importkeystore -srckeystore {store}" in out.stderr and "store-s3cret" not in out.stderr
-    stores.start(0)

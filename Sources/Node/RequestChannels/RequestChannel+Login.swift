@@ -5,6 +5,14 @@ import KafkaProtocol
 import Networking
 import SASL
 
+/// Java reads a password from a properties file as ISO-8859-1, and other programs as UTF-8. The peer may expect either.
+enum PasswordReading {
+    case asGiven
+    /// The channel connects again without telling its observer.
+    case rejectedAsGiven
+    case latin1
+}
+
 /// SASL authentication before the first request, and re-authentication before the session expires (KIP-368).
 extension RequestChannel {
     /// The part of the session lifetime after which the channel re-authenticates, in percent.
@@ -27,6 +35,7 @@ extension RequestChannel {
     }
 
     private func beginExchange(_ login: ClientLogin) {
+        let login = self.reading == .latin1 ? login.readAsLatin1 ?? login : login
         self.answer([], login.begin(host: self.configuration.host), lifetime: 0)
     }
 
@@ -66,7 +75,7 @@ extension RequestChannel {
             case .failure(.disconnected): return
             case .failure(let error): self?.fail("\(error)")
             case .success(let response) where response.errorCode != .noError:
-                self?.fail(response.errorMessage ?? "\(response.errorCode)")
+                self?.rejected(response.errorMessage ?? "\(response.errorCode)")
             case .success(let response):
                 self?.answer(response.authBytes.array, exchange, lifetime: response.sessionLifetimeMs)
             }
@@ -76,6 +85,12 @@ extension RequestChannel {
     private func finish(lifetime: Int64) {
         self.renew(after: lifetime)
         if self.isOpen { self.endRenewal() } else { self.opened() }
+    }
+
+    private func rejected(_ reason: String) {
+        let triesOther = self.reading == .asGiven && !self.isOpen && self.configuration.login?.readAsLatin1 != nil
+        self.reading = triesOther ? .rejectedAsGiven : .asGiven
+        self.fail(reason)
     }
 
     private func fail(_ reason: String) {

@@ -13,10 +13,10 @@ enum ConfigurationReader {
         let text = rest.text
         do {
             switch choice {
-            case 0: try self.readNode(ConfigLayers(properties: self.properties(text)))
+            case 0: try self.readNode(ConfigLayers(properties: PropertyFile.parse(rest.array, file: "f")))
             case 1: try self.readOverrides(text)
             case 2: _ = try LoginModule(text).users
-            case 3: _ = try LoginFile(text).sections.values.joined().map(\.users)
+            case 3: _ = try LoginFile(bytes: rest.array, javaOptions: "-Da=b").sections.values.joined().map(\.users)
             case 4: _ = try PrincipalMapping(text)
             case 5: _ = try PrincipalMapping(self.mapping).name(of: text)
             case 6: _ = try KerberosNameRules(text, defaultRealm: "A").name(of: "a/b@A")
@@ -39,10 +39,12 @@ enum ConfigurationReader {
             for mechanism in ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"] {
                 _ = try configuration.sessionMax(listener: listener, mechanism: mechanism)
                 _ = try configuration.loginModule(
-                    listener: listener, mechanism: mechanism, className: "PlainLoginModule", file: LoginFile())
+                    listener: listener, mechanism: mechanism, className: "PlainLoginModule", file: LoginFile())?
+                    .usersOfJava
             }
         }
         _ = ConfigResolver(layers: layers).broker()
+        _ = ThreadCounts(layers, processorCount: 4)
     }
 
     /// Judges overrides as those of a topic, a group and a node, and reads them where they are accepted.

@@ -19,13 +19,24 @@ typedef struct {
     int wants_keys;
     STACK_OF(X509) *certificates;
     EVP_PKEY *keys[APUS_PKCS12_KEYS_MAX];
+    /// The `localKeyID` of each key, which its certificate also has; NULL if it has none.
+    ASN1_OCTET_STRING *key_ids[APUS_PKCS12_KEYS_MAX];
     int key_count;
 } apus_pkcs12;
 
 static inline void apus_pkcs12_clear(apus_pkcs12 *contents) {
     sk_X509_pop_free(contents->certificates, X509_free);
     contents->certificates = NULL;
-    while (contents->key_count > 0) EVP_PKEY_free(contents->keys[--contents->key_count]);
+    while (contents->key_count > 0) {
+        EVP_PKEY_free(contents->keys[--contents->key_count]);
+        ASN1_OCTET_STRING_free(contents->key_ids[contents->key_count]);
+    }
+}
+
+/// The `localKeyID` of a bag; NULL if it has none.
+static inline const ASN1_OCTET_STRING *apus_pkcs12_key_id(const PKCS12_SAFEBAG *bag) {
+    const ASN1_TYPE *id = PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID);
+    return id != NULL && id->type == V_ASN1_OCTET_STRING ? id->value.octet_string : NULL;
 }
 
 static inline int apus_pkcs12_add_key(apus_pkcs12 *contents, const PKCS12_SAFEBAG *bag) {
@@ -41,8 +52,11 @@ static inline int apus_pkcs12_add_key(apus_pkcs12 *contents, const PKCS12_SAFEBA
         if (plain != NULL) key = EVP_PKCS82PKEY(plain);
         PKCS8_PRIV_KEY_INFO_free(plain);
     }
-    if (key != NULL) contents->keys[contents->key_count++] = key;
-    return key != NULL;
+    if (key == NULL) return 0;
+    const ASN1_OCTET_STRING *id = apus_pkcs12_key_id(bag);
+    contents->key_ids[contents->key_count] = id == NULL ? NULL : ASN1_OCTET_STRING_dup(id);
+    contents->keys[contents->key_count++] = key;
+    return 1;
 }
 
 /// The results of the functions below.
@@ -68,6 +82,8 @@ static inline int apus_pkcs12_add_bags(apus_pkcs12 *contents, const STACK_OF(PKC
                 X509_free(certificate);
                 return APUS_PKCS12_FAILED;
             }
+            const ASN1_OCTET_STRING *id = apus_pkcs12_key_id(bag);
+            if (id != NULL) X509_keyid_set1(certificate, ASN1_STRING_get0_data(id), ASN1_STRING_length(id));
         } else if (kind == NID_safeContentsBag && depth < APUS_PKCS12_DEPTH_MAX) {
             const int result = apus_pkcs12_add_bags(contents, PKCS12_SAFEBAG_get0_safes(bag), depth + 1);
             if (result != APUS_PKCS12_LOADED) return result;
@@ -150,6 +166,22 @@ static inline int apus_pkcs12_use_chain(SSL_CTX *context, X509 *certificate, STA
     return 1;
 }
 
+/// The certificate of a key: the one with its `localKeyID`, or else the first one for its public key. NULL if there is none.
+static inline X509 *apus_pkcs12_certificate(const apus_pkcs12 *contents, int key) {
+    const ASN1_OCTET_STRING *wanted = contents->key_ids[key];
+    X509 *first = NULL;
+    for (int index = 0; index < sk_X509_num(contents->certificates); index++) {
+        X509 *candidate = sk_X509_value(contents->certificates, index);
+        if (X509_check_private_key(candidate, contents->keys[key]) != 1) continue;
+        int count = 0;
+        const unsigned char *id = X509_keyid_get0(candidate, &count);
+        if (wanted != NULL && id != NULL && count > 0 && count == ASN1_STRING_length(wanted)
+            && memcmp(id, ASN1_STRING_get0_data(wanted), (size_t)count) == 0) return candidate;
+        if (first == NULL) first = candidate;
+    }
+    return first;
+}
+
 /// Loads the first key of each type from a store, with its certificate and its chain. `key_password` may be NULL.
 static inline int apus_tls_use_pkcs12(
     SSL_CTX *context, const void *bytes, int count, const char *password, const char *key_password) {
@@ -157,11 +189,7 @@ static inline int apus_tls_use_pkcs12(
     int result = apus_pkcs12_read(&contents, bytes, count), used = 0;
     // Backwards, because a key replaces an earlier one of its type.
     for (int index = contents.key_count - 1; result == APUS_PKCS12_LOADED && index >= 0; index--) {
-        X509 *certificate = NULL;
-        for (int other = 0; certificate == NULL && other < sk_X509_num(contents.certificates); other++) {
-            X509 *candidate = sk_X509_value(contents.certificates, other);
-            if (X509_check_private_key(candidate, contents.keys[index]) == 1) certificate = candidate;
-        }
+        X509 *certificate = apus_pkcs12_certificate(&contents, index);
         ERR_clear_error();
         if (certificate == NULL) continue;
         used++;

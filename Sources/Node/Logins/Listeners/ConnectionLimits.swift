@@ -15,6 +15,9 @@ final class ConnectionLimits: Sendable {
     let ofBroker: ConnectionBudget
     /// The limits shared by the listeners of the controller.
     let ofController: ConnectionBudget
+    /// `queued.max.request.bytes` applies to each role separately, as in Kafka.
+    let memoryOfBroker: RequestMemory?
+    let memoryOfController: RequestMemory?
     private let configuration: BrokerConfiguration
     private let log: Logger
     /// The newest settings in the metadata.
@@ -49,6 +52,8 @@ final class ConnectionLimits: Sendable {
     init(_ configuration: BrokerConfiguration, log: Logger) throws(StartError) {
         self.configuration = configuration
         self.log = log
+        self.memoryOfBroker = configuration.network.queuedRequestBytesMax.map(RequestMemory.init)
+        self.memoryOfController = configuration.network.queuedRequestBytesMax.map(RequestMemory.init)
         let windows = QuotaWindows.ofClients(configuration.settings)
         self.ofBroker = ConnectionBudget(try .init(configuration, controllers: false), windows: windows)
         self.ofController = ConnectionBudget(try .init(configuration, controllers: true), windows: windows)

@@ -1,7 +1,6 @@
 import ApusCore
 package import Configuration
 package import EventLoop
-import FileSystem
 import Glibc
 import KafkaPrimitives
 package import Networking
@@ -18,6 +17,8 @@ extension ListenerSecurity {
         var configuration = try ListenerConfiguration(listener, self)
         let isController = self.configuration.listeners.isController(listener)
         configuration.budget = isController ? self.connections.ofController : self.connections.ofBroker
+        configuration.requestMemory =
+            isController ? self.connections.memoryOfController : self.connections.memoryOfBroker
         if let tls = configuration.tls {
             registry.gauge(
                 "apus_certificate_expiry_seconds", "Expiry of the listener's certificate as a Unix time in seconds.",
@@ -95,6 +96,23 @@ extension ListenerSecurity {
         return ClientLogin(mechanism, user: user, password: password)
     }
 
+    /// Throws if the listener has PLAIN, and its users cannot be read. Blocks on the disk.
+    package func checkPasswords(of listener: ListenerEndpoint) throws(StartError) {
+        guard listener.securityProtocol.usesSASL else { return }
+        let file = try Self.loginFile()
+        let mechanisms = ConfigValue.entries(self.configuration.value("sasl.enabled.mechanisms", listener: listener))
+        guard mechanisms.contains(Mechanism.plain.rawValue) else { return }
+        let module: LoginModule?
+        do throws(ConfigurationError) {
+            module = try self.configuration.loginModule(
+                listener: listener, mechanism: Mechanism.plain.rawValue, className: Mechanism.plain.loginModule,
+                file: file)
+        } catch {
+            throw StartError(.listener, "listener \(listener.name): \(error)")
+        }
+        if module == nil { throw StartError.missingLogin(listener, .plain) }
+    }
+
     /// The options that Java would get in the environment of this process.
     static var javaOptions: String { JavaOption.options { getenv($0).map { String(cString: $0) } } }
 
@@ -102,18 +120,15 @@ extension ListenerSecurity {
 
     /// The JAAS file specified in KAFKA_OPTS; empty if there is none.
     private static func loginFile() throws(StartError) -> LoginFile {
-        guard let path = JavaOption.value(of: "java.security.auth.login.config", in: self.javaOptions) else {
-            return LoginFile()
-        }
-        let contents: ByteSlice?
-        do throws(FileSystemError) {
-            contents = try PosixFileSystem().contents(of: path, maxBytes: self.loginFileBytesMax)
+        guard let path = LoginFile.path(in: self.javaOptions) else { return LoginFile() }
+        let contents: [UInt8]
+        do throws(SystemError) {
+            contents = try InputFile.contents(of: path, bytesMax: self.loginFileBytesMax)
         } catch {
-            throw StartError(.listener, "\(path) cannot be read: \(error)")
+            throw StartError(.listener, error.number == ENOENT ? "\(path) is missing; KAFKA_OPTS names it" : "\(error)")
         }
-        guard let contents else { throw StartError(.listener, "\(path) is missing; KAFKA_OPTS names it") }
         do throws(ConfigurationError) {
-            return try LoginFile(contents.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
+            return try LoginFile(bytes: contents, javaOptions: self.javaOptions)
         } catch {
             throw StartError(.listener, "\(path): \(error.message)")
         }

@@ -2,7 +2,7 @@ import ApusCore
 import CCurl
 import Configuration
 import EventLoop
-import FileSystem
+import Glibc
 import KafkaPrimitives
 import Networking
 import Serving
@@ -68,7 +68,7 @@ struct IssuerEndpoint: Sendable {
         do {
             return try TLSConfiguration.Trust.pkcs12File(path: path, password: password).pemText()
         } catch {
-            // The option may be meant for other programs, and name a JKS file.
+            // The option may be meant for other programs.
             log.warn(
                 "cannot use the trust store of Java's options; the system's authorities are trusted",
                 ["error": LogValue(error.reason)])
@@ -141,14 +141,9 @@ struct IssuerEndpoint: Sendable {
 
     private static func read(file path: String) throws(StartError) -> [UInt8] {
         do {
-            guard let contents = try PosixFileSystem().contents(of: path, maxBytes: self.bytesMax) else {
-                throw StartError(.listener, "\(path) is missing")
-            }
-            return contents.array
-        } catch let error as StartError {
-            throw error
+            return try InputFile.contents(of: path, bytesMax: self.bytesMax)
         } catch {
-            throw StartError(.listener, "\(path) cannot be read: \(error)")
+            throw StartError(.listener, error.number == ENOENT ? "\(path) is missing" : "\(error)")
         }
     }
 }

@@ -97,7 +97,7 @@ extension LoginPolicy {
                 return entry
             }
             try PlainPasswords.prepare()
-            entry.passwords = PlainPasswords(module.users)
+            entry.passwords = PlainPasswords(module.users, spellings: module.usersOfJava)
             return entry
         } catch let error as StartError {
             throw error

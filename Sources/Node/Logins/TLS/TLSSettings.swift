@@ -65,14 +65,14 @@ struct TLSSettings {
 
     private enum StoreType {
         case pem
-        /// PKCS12 or JKS. The content of the file determines which of them.
+        /// PKCS12, JKS or JCEKS. The content of the file determines which of them.
         case binary
     }
 
     private func type(_ name: String) throws(StartError) -> StoreType {
         switch self[name]?.uppercased() ?? "JKS" {
         case "PEM": return .pem
-        case "PKCS12", "JKS": return .binary
+        case "PKCS12", "JKS", "JCEKS": return .binary
         case let other: throw self.error("\(name)=\(other): expected PEM, PKCS12 or JKS")
         }
     }

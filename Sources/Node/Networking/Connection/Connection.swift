@@ -80,6 +80,7 @@ package final class Connection: @unchecked Sendable {
                 frameBytesMax: configuration.security.usesSASL ? self.loginFrameBytesMax : self.frameBytesMax,
                 unsentBytesMax: configuration.unsentBytesMax, idleMax: configuration.idleMax),
             tls: accepted.tls)
+        self.socket.requestMemory = configuration.requestMemory
     }
 
     /// Starts to serve the peer. Call it once on the loop.

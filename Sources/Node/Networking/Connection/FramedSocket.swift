@@ -43,6 +43,8 @@ final class FramedSocket: @unchecked Sendable {
         static let order = Pauses(rawValue: 16)
         /// Data from the peer must be written to the disk first.
         static let disk = Pauses(rawValue: 32)
+        /// A large frame waits for `RequestMemory`.
+        static let memory = Pauses(rawValue: 64)
     }
 
     struct Limits {
@@ -58,6 +60,8 @@ final class FramedSocket: @unchecked Sendable {
     var tls: TLSSession?
     var laneIndex = 0
     var exitNotice = ExitNotice()
+    var requestMemory: RequestMemory?
+    var memoryClaim: RequestMemory.Claim?
     private(set) var owner: (any FramedSocketOwner)?
     private(set) var isClosed = false
     private(set) var bytesIn: UInt64 = 0
@@ -260,9 +264,11 @@ extension FramedSocket: ReadinessHandler {
                     return self.pause(.order)
                 }
                 let frame = self.receive.take(payload)
+                self.releaseMemory()
                 self.owner?.socketReceived(frame)
             case .incomplete(let total):
                 self.frameTotal = total
+                if self.requestMemory != nil { self.claimMemory(total, received: self.receive) }
                 return
             case .refused(let error):
                 guard self.owner?.mayReceive(key: nil) != false else { return self.pause(.order) }
@@ -373,6 +379,7 @@ extension FramedSocket {
         if let registration = self.registration { self.lane.loop.deregister(registration) }
         self.lane.remove(self)
         self.receive.giveBack(to: self.lane.buffers)
+        self.releaseMemory()
         self.output.removeAll()
         self.tls?.free(to: self.lane.buffers)
         self.tls = nil

@@ -38,6 +38,8 @@ package struct ListenerConfiguration: Sendable {
     package var unsentBytesMax = 4 * 1024 * 1024
     /// Limits of the number and the rate of connections, shared by the listeners of a broker.
     package var budget: (any ConnectionAdmission)?
+    /// Limits the memory of requests that are being received; nil for no limit.
+    package var requestMemory: RequestMemory?
 
     package init(name: String, host: String, port: UInt16) {
         self.name = name

@@ -1,3 +1,5 @@
+import COpenSSL
+
 /// Normalizes PEM text from a configuration. It may be on a single line, because properties files join lines that end
 /// with a backslash, or contain spaces. OpenSSL requires separate lines.
 enum PEMText {
@@ -24,6 +26,14 @@ enum PEMText {
             rest = rest[last.upperBound...]
         }
         return result
+    }
+
+    /// A PEM block with these bytes of DER.
+    static func block(_ label: String, _ bytes: [UInt8]) -> [UInt8] {
+        var letters = [UInt8](repeating: 0, count: bytes.count / 3 * 4 + 5)
+        let count = EVP_EncodeBlock(&letters, bytes, Int32(clamping: bytes.count))
+        let body = self.wrap(String(decoding: letters.prefix(Int(count)), as: UTF8.self))
+        return Array("-----BEGIN \(label)-----\n\(body)-----END \(label)-----\n".utf8)
     }
 
     private static func wrap(_ letters: String) -> String {

@@ -6,7 +6,7 @@ package struct TLSConfiguration: Sendable {
         case pem(chain: String, key: String, password: String?)
         /// A PEM file with both: `ssl.keystore.location` with type PEM.
         case pemFile(path: String, password: String?)
-        /// `ssl.keystore.location` with type PKCS12 or JKS. Java accepts PKCS12 files for both types. The
+        /// `ssl.keystore.location` with type PKCS12, JKS or JCEKS; the content of the file decides. The
         /// store may have a key of each type, such as RSA and EC.
         case pkcs12File(path: String, password: String, keyPassword: String? = nil)
     }

@@ -1,5 +1,4 @@
 import COpenSSL
-import CSystem
 import EventLoop
 import Glibc
 
@@ -31,14 +30,18 @@ final class TLSContext: @unchecked Sendable {
         self.checksHost = configuration.checksHost
         apus_tls_read_buffer(raw, Self.readBufferBytes)
         if isServer, configuration.identity == nil { throw TLSError(reason: "a TLS server needs a certificate") }
-        if let identity = configuration.identity { try self.use(identity) }
+        if let identity = configuration.identity {
+            try Self.inBothReadings { reading throws(TLSError) in try self.use(identity, reading) }
+        }
         switch configuration.clientAuthentication {
         case _ where !isServer: apus_tls_verify_peer(raw, 2)
         case .none: apus_tls_verify_peer(raw, 0)
         case .requested: apus_tls_verify_peer(raw, 1)
         case .required: apus_tls_verify_peer(raw, 2)
         }
-        if !isServer || configuration.clientAuthentication != .none { try self.trust(configuration.trust) }
+        if !isServer || configuration.clientAuthentication != .none {
+            try Self.inBothReadings { reading throws(TLSError) in try self.trust(configuration.trust, reading) }
+        }
         try self.setCiphers(of: configuration)
     }
 
@@ -72,20 +75,25 @@ final class TLSContext: @unchecked Sendable {
 // MARK: Keys and certificates
 
 extension TLSContext {
-    private func use(_ identity: TLSConfiguration.Identity) throws(TLSError) {
+    private func use(_ identity: TLSConfiguration.Identity, _ reading: (String) -> String) throws(TLSError) {
         switch identity {
         case .pem(let chain, let key, let password):
             try self.usePEM(
                 chain: Array(PEMText.lines(of: chain).utf8), key: Array(PEMText.lines(of: key).utf8),
-                password: password, what: "the certificate")
+                password: password.map(reading), what: "the certificate")
         case .pemFile(let path, let password):
             let text = try Self.readFile(path)
-            try self.usePEM(chain: text, key: text, password: password, what: path)
+            try self.usePEM(chain: text, key: text, password: password.map(reading), what: path)
         case .pkcs12File(let path, let password, let keyPassword):
             let bytes = try Self.readStore(path)
-            try Self.checkStore(
-                apus_tls_use_pkcs12(self.raw, bytes, Int32(bytes.count), password, keyPassword),
-                "loading the key and certificate of \(path)", kind: "keystore")
+            let (password, keyPassword) = (reading(password), keyPassword.map(reading))
+            if JavaKeyStore.matches(bytes) {
+                try self.useJavaStore(bytes, of: path, password: password, keyPassword: keyPassword)
+            } else {
+                try Self.checkStore(
+                    apus_tls_use_pkcs12(self.raw, bytes, Int32(bytes.count), password, keyPassword),
+                    "loading the key and certificate of \(path)", kind: "keystore")
+            }
         }
         self.firstExpirySeconds = apus_tls_first_expiry(self.raw)
     }
@@ -113,7 +121,7 @@ extension TLSContext {
         guard result == 1 else { throw Self.failure("loading the key and certificate of \(what)") }
     }
 
-    private func trust(_ trust: TLSConfiguration.Trust) throws(TLSError) {
+    private func trust(_ trust: TLSConfiguration.Trust, _ reading: (String) -> String) throws(TLSError) {
         let server: Int32 = self.isServer ? 1 : 0
         switch trust {
         case .system:
@@ -132,8 +140,11 @@ extension TLSContext {
             }
         case .pkcs12File(let path, let password):
             let bytes = try Self.readStore(path)
+            if JavaKeyStore.matches(bytes) {
+                return try self.trustJavaStore(bytes, of: path, password: reading(password))
+            }
             try Self.checkStore(
-                apus_tls_trust_pkcs12(self.raw, bytes, Int32(bytes.count), password, server),
+                apus_tls_trust_pkcs12(self.raw, bytes, Int32(bytes.count), reading(password), server),
                 "loading the trusted certificates of \(path)", kind: "truststore")
         }
     }
@@ -167,40 +178,99 @@ extension TLSContext {
         }
     }
 
-    /// Reads a PKCS12 or JKS store. Like Java, it determines the type from the first bytes, regardless of the
-    /// configured type.
+    /// Reads a PKCS12, JKS or JCEKS store. Like Java, the caller determines the type from the first bytes, regardless of
+    /// the configured type.
     private static func readStore(_ path: String) throws(TLSError) -> [UInt8] {
         let bytes = try self.readFile(path)
-        switch bytes.prefix(4) {
-        case [0xFE, 0xED, 0xFE, 0xED], [0xCE, 0xCE, 0xCE, 0xCE]:
-            throw TLSError(
-                reason: "\(path) has Java's proprietary JKS format, which is not supported; convert it to PKCS12: "
-                    + "keytool -importkeystore -srckeystore \(path) -destkeystore \(path).p12 -deststoretype PKCS12")
-        case let start where start.first == UInt8(ascii: "-"):
+        guard bytes.first != UInt8(ascii: "-") else {
             throw TLSError(reason: "\(path) contains PEM instead of PKCS12; set the type of the store to PEM")
-        default:
-            return bytes
         }
+        return bytes
     }
 
     private static func readFile(_ path: String) throws(TLSError) -> [UInt8] {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw TLSError(reason: "cannot open \(path): \(SystemError.text(of: errno))") }
-        defer { _ = apus_close(descriptor) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 16 * 1024)
-        while bytes.count <= Self.fileBytesMax {
-            let count = chunk.withUnsafeMutableBytes { room in
-                room.baseAddress.map { apus_pread(descriptor, $0, room.count, Int64(bytes.count)) } ?? 0
-            }
-            guard count >= 0 else {
-                throw TLSError(reason: "cannot read \(path): \(SystemError.text(of: Int32(-count)))")
-            }
-            if count == 0 { return bytes }
-            bytes += chunk[..<count]
+        do {
+            return try InputFile.contents(of: path, bytesMax: Self.fileBytesMax)
+        } catch {
+            throw TLSError(reason: "\(error)")
         }
-        throw TLSError(reason: "\(path) is too large for a key or certificate file")
     }
+}
+
+// MARK: Java's stores
+
+extension TLSContext {
+    /// Calls `load` again if it fails and Java reads the passwords differently from a properties file in UTF-8.
+    private static func inBothReadings(
+        _ load: (_ reading: (String) -> String) throws(TLSError) -> Void
+    ) throws(TLSError) {
+        var isSame = true
+        do throws(TLSError) {
+            try load { password in
+                if password.readAsLatin1 != password { isSame = false }
+                return password
+            }
+        } catch {
+            if isSame { throw error }
+            try load(\.readAsLatin1)
+        }
+    }
+
+    /// Loads the first key of each type, with its chain.
+    private func useJavaStore(_ bytes: [UInt8], of path: String, password: String, keyPassword: String?)
+        throws(TLSError)
+    {
+        var entries: [(chain: [UInt8], key: [UInt8])] = []
+        let what = "loading the key and certificate of \(path)"
+        do throws(JavaKeyStore.Failure) {
+            for entry in try JavaKeyStore(bytes, password: password).keys where !entry.chain.isEmpty {
+                let key = try JavaKeyStore.key(of: entry, password: keyPassword ?? password)
+                entries.append(
+                    (entry.chain.flatMap { PEMText.block("CERTIFICATE", $0) }, PEMText.block("PRIVATE KEY", key)))
+            }
+        } catch {
+            throw Self.failure(what, error, kind: "keystore")
+        }
+        guard !entries.isEmpty else { throw TLSError(reason: "\(what) failed: the store has none") }
+        // Backwards, because a key replaces an earlier one of its type.
+        for entry in entries.reversed() {
+            try self.usePEM(chain: entry.chain, key: entry.key, password: nil, what: path)
+        }
+    }
+
+    /// Like Java, it also trusts the certificate of each key, but not the rest of its chain.
+    private func trustJavaStore(_ bytes: [UInt8], of path: String, password: String) throws(TLSError) {
+        let what = "loading the trusted certificates of \(path)"
+        let store: JavaKeyStore
+        do throws(JavaKeyStore.Failure) {
+            store = try JavaKeyStore(bytes, password: password)
+        } catch {
+            throw Self.failure(what, error, kind: "truststore")
+        }
+        let text = (store.certificates + store.keys.compactMap(\.chain.first)).flatMap {
+            PEMText.block("CERTIFICATE", $0)
+        }
+        guard !text.isEmpty else { throw TLSError(reason: "\(what) failed: the store has none") }
+        guard apus_tls_trust_pem(self.raw, text, Int32(clamping: text.count), self.isServer ? 1 : 0) == 1 else {
+            throw Self.failure(what)
+        }
+    }
+
+    private static func failure(_ what: String, _ failure: JavaKeyStore.Failure, kind: String) -> TLSError {
+        let reason =
+            switch failure {
+            case .damaged: "the store is damaged or cut off"
+            case .wrongPassword: "ssl.\(kind).password is missing or wrong, or the store is damaged"
+            case .wrongKeyPassword: "ssl.key.password is missing or wrong"
+            case .hasSecretKey: "the store has a secret key; remove it with 'keytool -delete'"
+            }
+        return TLSError(reason: "\(what) failed: \(reason)")
+    }
+}
+
+extension String {
+    /// The text that Java reads from a properties file that has this text in UTF-8.
+    fileprivate var readAsLatin1: String { String(decoding: self.utf8.map(UInt16.init), as: UTF16.self) }
 }
 
 extension TLSConfiguration.Trust {

@@ -54,6 +54,16 @@ package final class ClientLogin: Sendable, CustomStringConvertible {
         return ClientLogin(bearer: .bearerMessage(try login.message()))
     }
 
+    /// The credentials as Java reads them from a properties file in UTF-8; nil if that makes no difference. Servers and SCRAM
+    /// credentials that were set up with Java expect these.
+    package var readAsLatin1: ClientLogin? {
+        guard case .password(let password) = self.credentials,
+            (self.user + password).utf8.contains(where: { $0 >= 0x80 })
+        else { return nil }
+        func read(_ text: String) -> String { String(decoding: text.utf8.map(UInt16.init), as: UTF16.self) }
+        return ClientLogin(self.mechanism, user: read(self.user), password: read(password), isToken: self.isToken)
+    }
+
     package var description: String { "\(self.mechanism.rawValue) as \(self.user)" }
 
     /// Starts an authentication to the server on `host`.

@@ -4,15 +4,31 @@ import CSASL
 package struct PlainPasswords: Sendable, CustomStringConvertible {
     /// By the bytes of the user name, because strings with different bytes may be equal. Otherwise a user could
     /// authenticate with an equivalent name to which no ACL applies.
-    private let passwords: [[UInt8]: [UInt8]]
+    private let accounts: [[UInt8]: Account]
+
+    private struct Account {
+        /// The name of the principal.
+        let user: String
+        var passwords: [[UInt8]]
+    }
 
     package var description: String { "PlainPasswords([hidden])" }
 
-    /// - Parameter passwords: the passwords by user name.
-    package init(_ passwords: [String: String]) {
-        var bytes: [[UInt8]: [UInt8]] = [:]
-        for (user, password) in passwords { bytes[Array(user.utf8)] = Array(password.utf8) }
-        self.passwords = bytes
+    /// - Parameters:
+    ///   - passwords: the passwords by user name.
+    ///   - spellings: a further name and password with which a client logs in as that user, unless another user has the name.
+    package init(_ passwords: [String: String], spellings: [String: (name: String, password: String)] = [:]) {
+        var accounts: [[UInt8]: Account] = [:]
+        for (user, password) in passwords {
+            accounts[Array(user.utf8)] = Account(user: user, passwords: [Array(password.utf8)])
+        }
+        for (user, spelling) in spellings {
+            var account = accounts[Array(spelling.name.utf8)] ?? Account(user: user, passwords: [])
+            guard account.user.utf8.elementsEqual(user.utf8) else { continue }
+            account.passwords.append(Array(spelling.password.utf8))
+            accounts[Array(spelling.name.utf8)] = account
+        }
+        self.accounts = accounts
     }
 
     /// Initializes the SASL library once per process. Call it before the first authentication, and preferably before
@@ -28,30 +44,30 @@ package struct PlainPasswords: Sendable, CustomStringConvertible {
 
     /// The result of a password check. Exists during one call of the library.
     private final class Finding {
-        let passwords: [[UInt8]: [UInt8]]
+        let accounts: [[UInt8]: Account]
         var user: String?
         var isEmpty = false
 
-        init(_ passwords: [[UInt8]: [UInt8]]) {
-            self.passwords = passwords
+        init(_ accounts: [[UInt8]: Account]) {
+            self.accounts = accounts
         }
 
         func check(_ name: UnsafePointer<CChar>, _ password: UnsafeRawBufferPointer) -> Bool {
             let name = String(cString: name)
             self.isEmpty = name.isEmpty || password.isEmpty
-            guard !self.isEmpty, let expected = self.passwords[Array(name.utf8)],
-                areEqualSecrets(expected, Array(password))
+            guard !self.isEmpty, let account = self.accounts[Array(name.utf8)],
+                account.passwords.contains(where: { areEqualSecrets($0, Array(password)) })
             else {
                 return false
             }
-            self.user = name
+            self.user = account.user
             return true
         }
     }
 
     /// Processes the whole exchange, which is one token with user name and password.
     func check(_ token: [UInt8]) -> ServerStep {
-        let finding = Finding(self.passwords)
+        let finding = Finding(self.accounts)
         let result = withExtendedLifetime(finding) {
             token.withUnsafeBytes { token in
                 apus_sasl_login_plain(

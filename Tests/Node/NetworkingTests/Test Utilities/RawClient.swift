@@ -39,6 +39,12 @@ final class RawClient: @unchecked Sendable {
         self.disconnect()
     }
 
+    /// Whether bytes have arrived that were not read yet.
+    var hasReceived: Bool {
+        var byte: UInt8 = 0
+        return recv(self.descriptor, &byte, 1, Int32(MSG_PEEK | MSG_DONTWAIT)) > 0
+    }
+
     func finishSending() { shutdown(self.descriptor, Int32(SHUT_WR)) }
 
     func send(_ bytes: [UInt8]) {
