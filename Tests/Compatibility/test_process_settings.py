@@ -11,7 +11,7 @@ import subprocess
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import Cluster, create_topic, free_port, wait_until
+from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
 from test_logins import Raw
 from test_processes import Node, lead_or_none
 from test_sessions import HANDLER, Issuer
@@ -48,7 +48,14 @@ def test_the_numbers_of_threads_are_configured(apus, tmp_path, network, io):
         return found
 
     with serving(Node(apus, tmp_path, free_port(), [f"num.network.threads={network}", f"num.io.threads={io}"])) as node:
-        assert (count("data-"), count("io-")) == (min(network, len(os.sched_getaffinity(0))), io)
+        assert count("io-") == io and count("data-") == count("compute-") <= len(os.sched_getaffinity(0))
+        alter_broker(node, "num.io.threads", str(2 * io))
+        wait_until(lambda: count("io-") == 2 * io, 10, "the pool grows")
+        alter_broker(node, "num.io.threads", "1")
+        wait_until(lambda: count("io-") == 1, 10, "the pool shrinks")
+        alter_broker(node, "num.network.threads", "4")
+        log = tmp_path / "server.log"
+        wait_until(lambda: f"loops={min(5, count('data-'))} io_threads=1" in log.read_text(), 10, "the loops follow")
 
 
 @pytest.mark.parametrize("has_log_dirs", [True, False])

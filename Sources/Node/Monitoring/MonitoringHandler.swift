@@ -11,6 +11,7 @@ final class MonitoringHandler: Sendable {
     private let registry: MetricRegistry
     private let logger: Logger
     private let health: @Sendable () -> HealthReport
+    private let readiness: @Sendable () -> HealthReport
     private let reader: BlockingPool
     /// Responses with metrics that the server's thread has not sent yet, with the addresses of their exchanges.
     private let finished = Mutex<[(exchange: UInt, response: HTTPResponse)]>([])
@@ -18,12 +19,14 @@ final class MonitoringHandler: Sendable {
     /// The maximum number of waiting requests for metrics. A node has only a few scrapers.
     private static let waitingMax = 32
 
-    init(registry: MetricRegistry, logger: Logger, health: @escaping @Sendable () -> HealthReport)
-        throws(MonitoringServerError)
-    {
+    init(
+        registry: MetricRegistry, logger: Logger, health: @escaping @Sendable () -> HealthReport,
+        readiness: @escaping @Sendable () -> HealthReport
+    ) throws(MonitoringServerError) {
         self.registry = registry
         self.logger = logger
         self.health = health
+        self.readiness = readiness
         do throws(SystemError) {
             self.reader = try BlockingPool(threadCount: 1, capacity: Self.waitingMax, name: "metrics")
         } catch {
@@ -40,7 +43,8 @@ final class MonitoringHandler: Sendable {
         switch Self.path(of: exchange) {
         case "/metrics" where isRead: self.readMetrics(for: exchange, of: server)
         case "/health" where isRead: self.send(.health(self.health()), to: exchange)
-        case "/metrics", "/health": self.send(.methodNotAllowed, to: exchange)
+        case "/ready" where isRead: self.send(.health(self.readiness()), to: exchange)
+        case "/metrics", "/health", "/ready": self.send(.methodNotAllowed, to: exchange)
         default: self.send(.notFound, to: exchange)
         }
     }
@@ -100,7 +104,7 @@ struct HTTPResponse: Hashable, Sendable {
     }
 
     static let notFound = HTTPResponse(
-        status: 404, reason: "Not Found", contentType: Self.text, body: "Not found. Use /metrics or /health.\n")
+        status: 404, reason: "Not Found", contentType: Self.text, body: "Not found. Use /metrics, /health or /ready.\n")
 
     static let busy = HTTPResponse(
         status: 503, reason: "Service Unavailable", contentType: Self.text, body: "Too many requests for metrics.\n")

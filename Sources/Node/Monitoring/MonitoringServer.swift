@@ -27,13 +27,16 @@ package final class MonitoringServer: Sendable {
 
     /// Listens on `address` and starts to serve requests.
     ///
-    /// - Parameter health: returns the health of the node. It is called on the server's thread and must not block.
+    /// - Parameters:
+    ///   - readiness: returns whether the node has caught up with the cluster; nil if that is its health.
+    ///   - health: returns the health of the node. Both are called on the server's thread and must not block.
     /// - Throws: `MonitoringServerError`.
     package init(
         _ address: HTTPListenerAddress, registry: MetricRegistry, logger: Logger = .disabled,
-        health: @escaping @Sendable () -> HealthReport
+        readiness: (@Sendable () -> HealthReport)? = nil, health: @escaping @Sendable () -> HealthReport
     ) throws(MonitoringServerError) {
-        let handler = try MonitoringHandler(registry: registry, logger: logger, health: health)
+        let handler = try MonitoringHandler(
+            registry: registry, logger: logger, health: health, readiness: readiness ?? health)
         let server = try Self.listen(address, handler)
         do {
             // Starting a thread is a memory barrier, so the thread sees everything written before.

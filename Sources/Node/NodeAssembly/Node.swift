@@ -26,6 +26,7 @@ package final class Node: @unchecked Sendable {
 
     package let metrics: MetricRegistry
     package let configuration: BrokerConfiguration
+    let clusterID: String
     private let platform: NodePlatform
     package let parts: NodeBuilder.Parts
     private let ended: @Sendable (_ clean: Bool) -> Void
@@ -45,7 +46,9 @@ package final class Node: @unchecked Sendable {
         self.platform = platform
         self.ended = ended
         let builder = NodeBuilder(configuration: configuration, logs: logs, metrics: metrics, platform: platform)
-        self.parts = try builder.build(try builder.openDirectories(), ended: ended)
+        let directories = try builder.openDirectories()
+        self.clusterID = directories.clusterID
+        self.parts = try builder.build(directories, ended: ended)
         _ = MetadataMetrics(
             registry: metrics, metadata: self.parts.metadata, nodeID: configuration.nodeID, clock: platform.clock)
     }

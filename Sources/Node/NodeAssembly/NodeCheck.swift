@@ -26,6 +26,7 @@ package enum NodeCheck {
         }
         for listener in configuration.listeners.listeners {
             look { () throws(StartError) in _ = try ListenerConfiguration(listener, security) }
+            look { () throws(StartError) in try security.checkPasswords(of: listener) }
         }
         for name in [configuration.listeners.interBrokerName, configuration.listeners.controllerNames.first] {
             guard let name else { continue }

@@ -1,4 +1,5 @@
 import ApusCore
+import Broker
 import ClusterMetadata
 import Configuration
 import Controller
@@ -51,7 +52,7 @@ final class NodeListeners: NodeComponent {
         let forwardable = node.components.apis(at: .forwarded)
         let envelope = EnvelopeHandler(forwardable: forwardable, access: node.access, metadata: node.metadata)
         let table = Self.table(
-            forwardable + node.components.apis(at: .controller) + [
+            forwardable.map(node.loggers.added) + node.components.apis(at: .controller) + [
                 ServedAPI(.envelope, EnvelopeRequest.validVersions) { try envelope.handle($0) }
             ])
         let asksForLogin = self.endpoints.contains(where: \.securityProtocol.usesSASL)

@@ -21,6 +21,7 @@ package final class NodeServer: Sendable {
     private let quorumFlushes: BlockingPool
     private let node: Node
     private let ending: NodeEnding
+    private let watch: StandingWatch
 
     package var metrics: MetricRegistry { self.node.metrics }
 
@@ -31,17 +32,19 @@ package final class NodeServer: Sendable {
         self.configuration = configuration
         self.log = logs.logger("node")
         FreedMemory.returnToSystem()
+        let processorCount = WorkerThread.processorCount
+        let counts = ThreadCounts(configuration.layers, processorCount: processorCount)
         do throws(SystemError) {
             // Before any thread is created, because threads inherit the signal mask.
             try ProcessSignal.takeOver()
             self.controlLoops = try EventLoopGroup(count: 1, name: "control")
-            self.dataLoops = try EventLoopGroup(
-                count: min(configuration.network.loopCount ?? .max, WorkerThread.processorCount), name: "data")
+            // Those beyond `counts.loopCount` get no connections until the configuration changes.
+            self.dataLoops = try EventLoopGroup(count: processorCount, name: "data")
+            self.dataLoops.use(first: counts.loopCount)
             self.storage = try EventLoop(name: "storage")
             self.largeRequests = try EventLoop(name: "large")
-            self.pool = try BlockingPool(
-                threadCount: min(configuration.network.ioThreadCount, Self.ioThreadsMax), name: "io")
-            self.computing = try BlockingPool(threadCount: WorkerThread.processorCount, name: "compute")
+            self.pool = try BlockingPool(threadCount: counts.ioThreadCount, name: "io")
+            self.computing = try BlockingPool(threadCount: processorCount, name: "compute")
             self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
         } catch {
             throw StartError(.system, "cannot create the node's threads: \(error)")
@@ -65,10 +68,18 @@ package final class NodeServer: Sendable {
         self.node = try Node(configuration: configuration, logs: logs, platform: platform) {
             ending.reached(clean: $0)
         }
+        // Simulated nodes have neither threads nor an operator.
+        let components = self.node.parts.components
+        self.watch = components.add(StandingWatch(self.node, platform: platform, log: self.log))
+        let sizing = components.add(
+            ThreadSizing(configuration, counts: counts, loops: self.dataLoops, pool: pool, log: self.log))
+        self.node.metrics.gauge("apus_event_loops", "Event loops that get new connections.") {
+            Double(sizing.counts.loopCount)
+        }
+        self.node.metrics.gauge("apus_io_threads", "Threads for blocking disk I/O.") {
+            Double(sizing.counts.ioThreadCount)
+        }
     }
-
-    /// More threads would not speed up disk access.
-    private static let ioThreadsMax = 256
 
     /// Starts serving requests and returns immediately.
     package func start() throws(StartError) {
@@ -135,6 +146,9 @@ package final class NodeServer: Sendable {
     /// code.
     package func waitUntilEnded() -> Int32 {
         let clean = self.ending.wait()
+        if !clean, let cause = self.watch.standing.joinProblem {
+            self.log.error("cannot join the cluster", ["cause": LogValue(cause)])
+        }
         let stopped = ThreadSignal()
         self.node.stop { stopped.signal() }
         stopped.wait()
@@ -154,10 +168,14 @@ package final class NodeServer: Sendable {
     /// The health of the node. Thread-safe.
     package var health: NodeHealth { self.node.health }
 
+    /// Why the node is not healthy or not ready. Thread-safe.
+    package var standing: NodeStanding { self.watch.standing }
+
     private func receive(_ signal: ProcessSignal) {
         switch signal {
         case .terminate, .interrupt:
             self.log.info("shutdown requested", ["signal": LogValue("\(signal)")])
+            self.watch.shutdownRequested()
             self.node.requestShutdown()
         case .hangUp:
             self.log.info("reload requested", ["signal": LogValue("\(signal)")])

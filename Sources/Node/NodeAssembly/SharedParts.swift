@@ -1,3 +1,4 @@
+import Broker
 import Configuration
 import EventLoop
 import Logins
@@ -17,6 +18,8 @@ struct SharedParts: Sendable {
     let access: AccessControl
     /// Nil if delegation tokens are disabled.
     let tokens: DelegationTokens?
+
+    var loggers: NodeLoggers { NodeLoggers(nodeID: self.configuration.nodeID, logs: self.logs) }
 
     init(
         configuration: BrokerConfiguration, clusterID: String, platform: NodePlatform, metrics: MetricRegistry,

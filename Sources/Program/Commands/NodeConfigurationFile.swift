@@ -1,5 +1,6 @@
 package import CommandLineArguments
 package import Configuration
+import Glibc
 
 /// Reads the `server.properties` of a node for commands.
 package enum NodeConfigurationFile {
@@ -9,13 +10,37 @@ package enum NodeConfigurationFile {
     package static func load(
         _ path: String, overrides: [String] = [], terminal: Terminal
     ) throws(CommandFailure) -> BrokerConfiguration {
-        let properties = try Properties(file: path, overrides: overrides)
+        try self.load(try Properties(file: path, overrides: overrides), terminal: terminal)
+    }
+
+    /// The same for properties that are already read.
+    static func load(_ properties: Properties, terminal: Terminal) throws(CommandFailure) -> BrokerConfiguration {
         do {
-            let configuration = try BrokerConfiguration(properties: properties)
+            var configuration = try BrokerConfiguration(properties: properties)
+            let plan = configuration.listeners
+            let advertised = plan.advertised + (configuration.quorum.voters.isEmpty ? plan.advertisedController : [])
+            if advertised.contains(where: \.host.isEmpty) {
+                var layers = ConfigLayers(properties: properties)
+                layers.hostName = self.hostName
+                configuration = try BrokerConfiguration(layers)
+            }
             for warning in configuration.warnings { terminal.complain("warning: \(warning)") }
             return configuration
         } catch {
             throw CommandFailure(lines: "\(error)")
         }
+    }
+
+    /// The canonical name of this machine. Blocks on DNS.
+    private static var hostName: String {
+        var bytes = [CChar](repeating: 0, count: 256)
+        guard gethostname(&bytes, bytes.count - 1) == 0 else { return "localhost" }
+        let name = String(decoding: bytes.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
+        var hints = addrinfo()
+        hints.ai_flags = AI_CANONNAME
+        var found: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(name, nil, &hints, &found) == 0 else { return name }
+        defer { freeaddrinfo(found) }
+        return found?.pointee.ai_canonname.map { String(cString: $0) } ?? name
     }
 }

@@ -1,30 +1,48 @@
 import CommandLineArguments
 import Configuration
-import FileSystem
+import EventLoop
 import Glibc
-import KafkaPrimitives
 
 extension Properties {
-    /// Reads a file, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.
+    /// Reads a file or a pipe, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.
     init(file: String, overrides: [String] = []) throws(CommandFailure) {
+        try self.init(overrides: overrides) { () throws(ConfigurationError) in try Self.parse(file) }
+    }
+
+    /// The same with the variables and the defaults of a container image.
+    ///
+    /// - Parameter file: nil for the file of the image, which may be missing.
+    init(_ image: ImageEnvironment, file: String?, overrides: [String]) throws(CommandFailure) {
+        let file = file ?? (Self.exists(ImageEnvironment.file) ? ImageEnvironment.file : nil)
+        let given = try Properties(overrides: overrides) { () throws(ConfigurationError) in
+            try image.added(to: try file.map(Self.parse) ?? Properties(), file: Self.bytes, exists: Self.exists)
+        }
+        self = ImageEnvironment.completed(given)
+    }
+
+    private init(overrides: [String], _ read: () throws(ConfigurationError) -> Properties) throws(CommandFailure) {
         do throws(ConfigurationError) {
-            var properties = try PropertyFile.parse(try Self.text(of: file), file: file)
+            var properties = try read()
             for override in overrides { try properties.override(override) }
-            let providers = ConfigProviders(file: Self.text, environment: { getenv($0).map { String(cString: $0) } })
+            let providers = ConfigProviders(file: Self.bytes, environment: { getenv($0).map { String(cString: $0) } })
             self = try providers.resolve(properties)
         } catch {
             throw CommandFailure("\(error)")
         }
     }
 
-    private static func text(of path: String) throws(ConfigurationError) -> String {
-        let bytes: ByteSlice?
+    private static func parse(_ file: String) throws(ConfigurationError) -> Properties {
+        try PropertyFile.parse(try Self.bytes(of: file), file: file, exists: Self.exists)
+    }
+
+    private static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+
+    private static func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {
         do {
-            bytes = try PosixFileSystem().contents(of: path, maxBytes: PropertyFile.bytesMax)
+            return try InputFile.contents(of: path, bytesMax: PropertyFile.bytesMax)
         } catch {
-            throw ConfigurationError(.unreadableFile, "\(path): \(error)")
+            throw ConfigurationError(
+                .unreadableFile, error.number == ENOENT ? "\(path): the file does not exist" : "\(error)")
         }
-        guard let bytes else { throw ConfigurationError(.unreadableFile, "\(path): the file does not exist") }
-        return bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     }
 }

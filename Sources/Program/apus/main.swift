@@ -2,4 +2,4 @@ import Commands
 import Glibc
 
 ApusProgram.adoptJavaOptions()
-exit(ApusProgram.run(Array(CommandLine.arguments.dropFirst())))
+exit(ApusProgram.run(ProcessArguments.all))

@@ -27,7 +27,8 @@ struct ServerCheckTests {
             let made = StorageCommandTests.run("storage", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file)
             #expect(made.status == 0)
         }
-        try Data((text + "\n" + lines).utf8).write(to: URL(fileURLWithPath: file))
+        try Data((text + "\n" + lines.replacing("FOLDER", with: folder.path)).utf8).write(
+            to: URL(fileURLWithPath: file))
         var result = StorageCommandTests.run("server", "--check", file)
         result.output = result.output.replacingOccurrences(of: "\(folder.path)/", with: "")
         return result
@@ -47,6 +48,17 @@ struct ServerCheckTests {
                         """, errors: ""))
     }
 
+    @Test("one unusable log directory of several is a warning, and a missing one is an error")
+    func directories() throws {
+        #expect(
+            try Self.check("log.dirs=FOLDER/data,FOLDER/f").output
+                == "warning: log.dirs: f is not a directory; the node starts with this directory offline\n"
+                + "The configuration is valid.\n")
+        #expect(try Self.check("log.dirs=FOLDER/f,FOLDER/data").status == 1)
+        #expect(
+            try Self.check("log.dirs=FOLDER/data,FOLDER/new").output.hasPrefix("error: log.dirs: new is not formatted"))
+    }
+
     @Test("all errors that prevent the start are reported at once")
     func bad() throws {
         #expect(
@@ -62,8 +74,10 @@ struct ServerCheckTests {
         #expect(
             try Self.check("ssl.keystore.type=PEM", formatted: false)
                 == .init(
-                    status: 1,
-                    output: "error: log.dirs: data does not exist\nThe node cannot start with this configuration.\n",
+                    status: 0,
+                    output:
+                        "The configuration is valid.\nThe log directories are not formatted yet. Mount their disks, or "
+                        + "format a new node with 'apus storage format -t CLUSTER_ID -c f'.\n",
                     errors: ""))
         #expect(
             try Self.check("node.id=2\ncontroller.quorum.voters=2@localhost:9094")

@@ -12,6 +12,7 @@ import Serving
 struct DescribeConfigsHandler: Sendable {
     let configuration: BrokerConfiguration
     let metadata: PublishedMetadata
+    let loggers: NodeLoggers
 
     /// The maximum number of groups in a request. Every group name has configurations, even if there is no such group, so
     /// that a small request could have a response of any size.
@@ -106,7 +107,11 @@ struct DescribeConfigsHandler: Sendable {
             }
             let overrides = image.configuration(of: ConfigResource(kind: .group, name: resource.resourceName))
             return .success(self.resolver(image).group(overrides: overrides, names: names))
-        case .brokerLogger, .clientMetrics:
+        case .brokerLogger:
+            let refusal = self.loggers.refusal(ofResource: resource.resourceName)
+            return refusal.map { .failure(Refusal(code: .invalidRequest, message: $0)) }
+                ?? .success(self.loggers.describe(names))
+        case .clientMetrics:
             return .failure(Refusal(code: .unsupportedVersion, message: "this resource type is not supported"))
         default:
             return .failure(

@@ -2,7 +2,7 @@ import ApusCore
 import Authorization
 import Configuration
 import KafkaPrimitives
-import KafkaProtocol
+package import KafkaProtocol
 import KafkaStoredMessages
 import Networking
 import Replicas
@@ -34,7 +34,10 @@ package struct ForwardedHandler: Sendable {
         ServedAPI(message.apiKey, message.validVersions) { try self.handle($0, message) }
     }
 
-    package func handle<Message: RefusableRequest>(_ request: Request, _: Message.Type) throws {
+    /// - Parameter amend: changes the response of the controller.
+    package func handle<Message: RefusableRequest>(
+        _ request: Request, _: Message.Type, amend: (@Sendable (inout Message.Response) -> Void)? = nil
+    ) throws {
         // A request above the limit would make the controller close the connection, which all requests of this broker
         // share.
         guard request.frame.count <= self.requestBytesMax - Self.envelopeBytesMax else {
@@ -50,7 +53,7 @@ package struct ForwardedHandler: Sendable {
                 // DescribeQuorum changes nothing, and is how an operator examines a node that lags.
                 let end = request.apiKey == .describeQuorum ? 0 : response.metadataEndOffset
                 metadata.whenPublished(upTo: end, on: queue.channel.loop) {
-                    Self.pass(response.envelope, to: request, Message.self)
+                    Self.pass(response.envelope, to: request, Message.self, amend)
                 }
             case .failure(let failure):
                 request.connection.close(.requested("cannot forward \(request.apiKey): \(failure)"))
@@ -59,10 +62,10 @@ package struct ForwardedHandler: Sendable {
     }
 
     private static func pass<Message: RefusableRequest>(
-        _ response: EnvelopeResponse, to request: Request, _: Message.Type
+        _ response: EnvelopeResponse, to request: Request, _: Message.Type, _ amend: ((inout Message.Response) -> Void)?
     ) {
         if response.errorCode == .noError, let data = response.responseData {
-            request.respond(forwarded: data, Message.Response.self)
+            request.respond(forwarded: data, Message.Response.self, amend)
             return
         }
         do {
@@ -96,13 +99,20 @@ extension Request {
     /// Sends the response of the controller to a forwarded request. The frame contains the header and the body.
     ///
     /// The controller sets the throttle time, and this broker stops reading from the connection.
-    fileprivate func respond<Response: KafkaResponse>(forwarded frame: ByteSlice, _: Response.Type) {
+    fileprivate func respond<Response: KafkaResponse>(
+        forwarded frame: ByteSlice, _: Response.Type, _ amend: ((inout Response) -> Void)?
+    ) {
         guard let throttled = Response.self as? any ThrottledResponse.Type else { return self.respond(frame: frame) }
         var reader = ByteReader(frame)
         do throws(DecodeError) {
             _ = try reader.readInt32()
             if APITable.responseHeaderVersion(for: self.apiKey, version: self.apiVersion) >= 1 {
                 try reader.skipTaggedFields()
+            }
+            if let amend {
+                var response = try Response(from: &reader, version: self.apiVersion)
+                amend(&response)
+                return self.respond(response)
             }
             guard let since = throttled.beginsWithThrottleTimeFrom else {
                 return self.respond(try Response(from: &reader, version: self.apiVersion))

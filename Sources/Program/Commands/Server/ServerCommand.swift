@@ -1,10 +1,8 @@
 import ApusCore
 import CommandLineArguments
 import Configuration
-import FileSystem
 import Monitoring
 import NodeAssembly
-import StorageFormat
 import Telemetry
 
 /// `apus server`
@@ -16,12 +14,17 @@ enum ServerCommand {
                 On SIGTERM and SIGINT the node moves its leaders to other nodes and exits. It logs to standard error. \
                 Its log directories must be formatted with \
                 'apus storage format'.
+
+                With --from-environment, the node is configured like the container image of Apache Kafka: \
+                KAFKA_NUM_PARTITIONS sets num.partitions, and new directories are formatted with CLUSTER_ID. For a new \
+                controller of a dynamic quorum, KAFKA_INITIAL_CONTROLLERS is standalone, none, or the first voters.
                 """,
             options: [
                 .flag(
                     "--check",
                     "Only check the file, and print errors and warnings. Exits with 1 if the "
-                        + "node cannot start."),
+                        + "node cannot start once it is formatted."),
+                .flag("--from-environment", "Add the KAFKA_* variables to the file, and format new directories."),
                 OptionDeclaration(
                     "--override", value: "KEY=VALUE", repeated: true,
                     "Set a config, which takes precedence over the file."),
@@ -32,71 +35,109 @@ enum ServerCommand {
                 OptionDeclaration(
                     "--log-format", value: "FORMAT", "text or json; default: text."),
             ],
-            operands: [OperandDeclaration("FILE", "The server.properties of the node.")],
+            operands: [
+                OperandDeclaration(
+                    "FILE", required: false, "The server.properties of the node; optional with --from-environment.")
+            ],
             examples: [
                 "apus server --check server.properties",
                 "apus server server.properties",
+                "apus server --from-environment",
                 "apus server server.properties --override log.retention.hours=24 --log-level info,replica=debug",
             ]),
         run: Self.run)
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        if parsed.has("--check") { return try ServerCheck.run(parsed, terminal) }
-        let configuration = try NodeConfigurationFile.load(
-            parsed.operands[0], overrides: parsed.values("--override"), terminal: terminal)
-        let levels = try LogLevels(parsing: parsed.value("--log-level") ?? "info")
+        let (file, overrides) = (parsed.operands.first, parsed.values("--override"))
+        let image =
+            parsed.has("--from-environment")
+            ? ImageStart(image: ImageEnvironment(ProcessArguments.environment), terminal: terminal) : nil
+        let properties: Properties
+        if let image {
+            properties = try Properties(image.image, file: file, overrides: overrides)
+        } else {
+            guard let file else { throw CommandLineError(missingOperand: "FILE", of: ["apus"] + parsed.path) }
+            properties = try Properties(file: file, overrides: overrides)
+        }
+        if parsed.has("--check") { return ServerCheck.run(properties, file: file, image: image, terminal) }
+        let configuration = try NodeConfigurationFile.load(properties, terminal: terminal)
+        let levels =
+            try parsed.value("--log-level").map { try LogLevels(parsing: $0) } ?? image?.logLevels ?? LogLevels()
         let name = parsed.value("--log-format") ?? "text"
         guard let format = LogFormat(rawValue: name) else {
             throw CommandFailure("--log-format is \(name); expected text or json")
         }
+        try image?.format(configuration)
         let logs = LogSink(levels: levels, format: format)
         let node = try NodeServer(configuration: configuration, logs: logs)
         ProcessMetrics.register(in: node.metrics)
         let monitoring = try configuration.httpListener.map { address in
-            try MonitoringServer(address, registry: node.metrics, logger: logs.logger("http")) { Self.health(of: node) }
+            try MonitoringServer(
+                address, registry: node.metrics, logger: logs.logger("http"),
+                readiness: { Self.report(node.health, problem: node.standing.readinessProblem) },
+                health: {
+                    let health = node.health
+                    guard health.isServing else { return Self.report(health, problem: node.standing.healthProblem) }
+                    var report = Self.report(health, problem: nil)
+                    if let warning = node.standing.joinProblem {
+                        report.facts.append(JSONValue.Member(name: "warning", value: .string(warning)))
+                    }
+                    return report
+                })
         }
         defer { monitoring?.stop() }
         try node.start()
         return node.waitUntilEnded()
     }
 
-    private static func health(of node: NodeServer) -> HealthReport {
-        let health = node.health
-        return HealthReport(
-            isHealthy: health.isServing,
+    private static func report(_ health: NodeHealth, problem: String?) -> HealthReport {
+        var report = HealthReport(
+            isHealthy: problem == nil,
             facts: [
                 "node": .integer(Int64(health.nodeID.rawValue)),
                 "controller": .integer(Int64(health.controller.rawValue)),
                 "metadataOffset": .integer(health.metadataOffset.rawValue),
             ])
+        if let problem { report.facts.append(JSONValue.Member(name: "reason", value: .string(problem))) }
+        return report
     }
 }
 
-/// `apus server --check`: checks a configuration file.
+/// `apus server --check`: checks a configuration.
 ///
 /// Does not change anything or open ports, so it can be used while the node is running.
 enum ServerCheck {
-    static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let properties = try Properties(file: parsed.operands[0], overrides: parsed.values("--override"))
+    static func run(_ properties: Properties, file: String?, image: ImageStart?, _ terminal: Terminal) -> Int32 {
         let report = ConfigurationReport(properties)
-        var problems = report.problems
+        var (problems, warnings) = (report.problems, report.warnings)
+        var isNew = false
         if let configuration = report.configuration {
-            problems += NodeCheck.problems(of: configuration)
-            problems += try Self.directories(of: configuration)
+            let survey = DirectorySurvey(configuration)
+            problems += NodeCheck.problems(of: configuration) + survey.problems.map { "log.dirs: \($0)" }
+            warnings += survey.warnings.map { "log.dirs: \($0)" }
+            if let image {
+                do {
+                    try image.check(configuration)
+                } catch {
+                    problems.append("\(error)")
+                }
+            } else if survey.formatted.isEmpty {
+                isNew = true
+            } else {
+                problems += survey.unformatted.map {
+                    "log.dirs: \($0) is not formatted; mount its disk, or run 'apus storage format --ignore-formatted'"
+                }
+            }
         }
         for problem in problems { terminal.line("error: \(problem)") }
-        for warning in report.warnings { terminal.line("warning: \(warning)") }
+        for warning in warnings { terminal.line("warning: \(warning)") }
         terminal.line(
             problems.isEmpty ? "The configuration is valid." : "The node cannot start with this configuration.")
-        return problems.isEmpty ? 0 : 1
-    }
-
-    private static func directories(of configuration: BrokerConfiguration) throws -> [String] {
-        let found = try FormattedDirectories.read(configuration.allDirectories, fileSystem: PosixFileSystem())
-        var problems = found.problems.map { "log.dirs: \($0)" }
-        if let id = found.first?["node.id"], id != "\(configuration.nodeID)" {
-            problems.append("log.dirs: the directories belong to node \(id), not \(configuration.nodeID)")
+        if isNew, problems.isEmpty {
+            terminal.line(
+                "The log directories are not formatted yet. Mount their disks, or format a new node with "
+                    + "'apus storage format -t CLUSTER_ID -c \(file ?? "FILE")'.")
         }
-        return problems
+        return problems.isEmpty ? 0 : 1
     }
 }
