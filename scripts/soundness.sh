@@ -21,6 +21,7 @@ fi
 step "repository rules" python3 scripts/tidy.py
 step "imports against the manifest" python3 scripts/imports.py
 step "settings" python3 scripts/settings.py
+step "table of metrics" python3 scripts/metrics.py --check
 step "mutants" python3 scripts/mutants.py --check
 step "scripts" python3 scripts/lint.py
 [ "$generates" -eq 0 ] || step "generated code" swift run generate-messages --check
