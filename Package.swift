@@ -178,7 +178,7 @@ let targets: [Target] =
                 "Logins",
                 [
                     "ApusCore", "Authorization", "CCurl", "ClusterMetadata", "Configuration", "Controller",
-                    "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL",
+                    "EventLoop", "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL",
                     "Serving", "Telemetry",
                 ]),
             target(
@@ -210,7 +210,8 @@ let targets: [Target] =
                 [
                     "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller", "ControllerRole",
                     "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "LogStorage",
-                    "Logins", "Networking", "Quotas", "Replicas", "Replication", "Serving", "Telemetry",
+                    "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels", "Serving",
+                    "Telemetry",
                 ]),
             target("Monitoring", ["ApusCore", "CHTTP", "Configuration", "EventLoop", "Telemetry"]),
         ])

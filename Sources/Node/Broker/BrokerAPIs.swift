@@ -10,22 +10,25 @@ package enum BrokerAPIs {
     /// The APIs of the broker role, for clients and other brokers.
     package static func ofBroker(
         _ services: BrokerServices, _ store: LogStore, _ transactions: TransactionService,
-        producerIDs: ProducerIDBlocks, forwarded: ForwardedHandler
+        producerIDs: ProducerIDBlocks, forwarded: ForwardedHandler, loggers: NodeLoggers
     ) -> ServedAPIs {
         ServedAPIs { place in
-            place == .broker ? Self.rows(services, store, transactions, producerIDs) + Self.rows(forwarded) : []
+            guard place == .broker else { return [] }
+            return Self.rows(services, store, transactions, producerIDs, loggers) + Self.rows(forwarded) + [
+                loggers.api(forwarded)
+            ]
         }
     }
 
     /// The APIs with which controllers describe the metadata.
     package static func ofController(
-        configuration: BrokerConfiguration, metadata: PublishedMetadata, clusterID: String
+        configuration: BrokerConfiguration, metadata: PublishedMetadata, clusterID: String, loggers: NodeLoggers
     ) -> ServedAPIs {
         ServedAPIs { place in
             guard place == .controller else { return [] }
             let controllers = DescribeControllersHandler(metadata: metadata, clusterID: clusterID)
             let acls = DescribeAclsHandler(metadata: metadata)
-            let configs = DescribeConfigsHandler(configuration: configuration, metadata: metadata)
+            let configs = DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers)
             return [
                 ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions) { try configs.handle($0) },
                 ServedAPI(.describeCluster, DescribeClusterRequest.validVersions) { try controllers.handle($0) },
@@ -36,7 +39,7 @@ package enum BrokerAPIs {
 
     private static func rows(
         _ services: BrokerServices, _ store: LogStore, _ transactions: TransactionService,
-        _ producerIDs: ProducerIDBlocks
+        _ producerIDs: ProducerIDBlocks, _ loggers: NodeLoggers
     ) -> [ServedAPI] {
         let interBroker = services.configuration.listeners.interBrokerName ?? ""
         let produce = ProduceHandler(services: services, gate: transactions.gate)
@@ -61,8 +64,10 @@ package enum BrokerAPIs {
                 try OffsetForLeaderEpochHandler(services: services).handle($0)
             },
             ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions, largeRequests: demanding) {
-                try DescribeConfigsHandler(configuration: services.configuration, metadata: services.metadata)
-                    .handle($0)
+                try DescribeConfigsHandler(
+                    configuration: services.configuration, metadata: services.metadata, loggers: loggers
+                )
+                .handle($0)
             },
             ServedAPI(.listConfigResources, ListConfigResourcesRequest.validVersions, largeRequests: whole) {
                 try ListConfigResourcesHandler(metadata: services.metadata).handle($0)
@@ -88,7 +93,7 @@ package enum BrokerAPIs {
         let apis: [any RefusableRequest.Type] = [
             CreateTopicsRequest.self, DeleteTopicsRequest.self, CreateAclsRequest.self, DeleteAclsRequest.self,
             CreatePartitionsRequest.self, ElectLeadersRequest.self, AlterPartitionReassignmentsRequest.self,
-            ListPartitionReassignmentsRequest.self, IncrementalAlterConfigsRequest.self, AlterConfigsRequest.self,
+            ListPartitionReassignmentsRequest.self, AlterConfigsRequest.self,
             UpdateFeaturesRequest.self, UnregisterBrokerRequest.self, DescribeQuorumRequest.self,
             AlterUserScramCredentialsRequest.self, AlterClientQuotasRequest.self,
         ]

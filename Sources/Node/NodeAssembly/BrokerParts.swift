@@ -70,7 +70,8 @@ package struct BrokerParts: Sendable {
         self.components = [
             ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle, self.coordinators,
             BrokerAPIs.ofBroker(
-                self.services, store, self.coordinators.transactions, producerIDs: producerIDs, forwarded: forwarded),
+                self.services, store, self.coordinators.transactions, producerIDs: producerIDs, forwarded: forwarded,
+                loggers: node.loggers),
             ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
             BrokerMetrics(registry: node.metrics, services: self.services, store: store),
             ZoneRiskMonitor(

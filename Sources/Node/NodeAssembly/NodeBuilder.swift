@@ -76,7 +76,9 @@ package struct NodeBuilder {
         components.add(ControllerLink(channel))
         components.add(ServedAPIs.logins(metadata: metadata, tokens: node.tokens))
         components.add(
-            BrokerAPIs.ofController(configuration: self.configuration, metadata: metadata, clusterID: disks.clusterID))
+            BrokerAPIs.ofController(
+                configuration: self.configuration, metadata: metadata, clusterID: disks.clusterID, loggers: node.loggers
+            ))
         let brokerSeed = seeds.next()
         var controller: ControllerRuntime?
         if self.configuration.roles.contains(.controller) {

@@ -71,6 +71,8 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
     /// Requests that are delayed during a re-authentication; nil if there is none.
     var held: [() -> Void]?
     var renewal: TimerID?
+    /// Which reading of a password that is not ASCII the next login uses.
+    var reading = PasswordReading.asGiven
 
     package init(
         to peer: NodeID, _ configuration: OutgoingConfiguration, network: Network, loop: EventLoop, clientID: String,
@@ -330,6 +332,10 @@ extension RequestChannel {
         self.pending = []
         for pending in failed { self.complete(pending, with: .failure(.disconnected(reason))) }
         self.endRenewal()
+        if self.reading == .rejectedAsGiven, !self.isClosed {
+            self.reading = .latin1
+            return self.open()
+        }
         if !self.isClosed {
             let wait = self.backoff.failed(using: &self.random)
             self.retry = self.loop.schedule(after: wait) { [weak self] in self?.open() }

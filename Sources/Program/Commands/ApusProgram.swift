@@ -11,7 +11,8 @@ package enum ApusProgram {
     /// All commands, in the order of the help.
     package static var commands: [Command] {
         [
-            ServerCommand.command, SettingsCommand.command, StorageCommand.command, ClusterCommand.command,
+            ServerCommand.command, HealthCommand.command, SettingsCommand.command, StorageCommand.command,
+            ClusterCommand.command,
             TopicsCommand.command, AclsCommand.command, TokensCommand.command, QuotasCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, ProduceCommand.command,
             ConsumeCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,

@@ -10,7 +10,7 @@ package import Replicas
 import Replication
 package import RequestChannels
 package import Serving
-import Synchronization
+package import Synchronization
 package import Telemetry
 
 /// The broker role of a node: registers with the controller, opens the logs of its replicas, publishes the metadata
@@ -26,6 +26,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private let control: EventLoop
     private let storage: EventLoop
     package let store: LogStore
+    /// The error of the latest registration.
+    package let refusal = Mutex(ErrorCode.noError)
     private let assigner: ReplicaAssigner
     private let fetchers: FetcherPool
     private let housekeeping: Housekeeping
@@ -289,6 +291,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.channel?.send(request, timeout: self.configuration.network.controllerRequestTimeout) {
             [weak self] result in
             guard let self, case .success(let response) = result else { return }
+            self.refusal.withLock { $0 = response.errorCode }
             self.perform(
                 self.lifecycle.registrationAnswered(
                     response.errorCode, epoch: response.brokerEpoch, now: self.control.now))

@@ -12,6 +12,8 @@ package import Telemetry
 package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
     // Unchecked: the service runs on the control loop, like the controller's listeners and the components; it asserts that.
 
+    /// The id of this process in its registration.
+    package let incarnationID: KafkaUUID
     private let service: ControllerService
     private let quorum: QuorumRuntime
     private let registrar: ControllerRegistrar
@@ -32,8 +34,9 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
                 listener: configuration.listeners.interBrokerName ?? ""),
             log: log, seed: seeds.next())
         var random = SeededRandom(seed: seeds.next())
+        self.incarnationID = .random(using: &random)
         self.registrar = ControllerRegistrar(
-            registration: ControllerRegistration(of: configuration, incarnationID: .random(using: &random)),
+            registration: ControllerRegistration(of: configuration, incarnationID: self.incarnationID),
             channel: channel, log: log)
         self.handlers = ControllerHandlers(service: self.service, metadata: metadata)
         self.quorum = quorum

@@ -14,6 +14,8 @@ package struct ApiVersionsHandler: Sendable {
     let nodeID: NodeID
 
     package static let versions: ClosedRange<Int16> = 0...5
+    /// Features that the metadata of a cluster from Kafka may enable, and whose APIs a node does not serve.
+    private static let unserved = [FeatureName.share, FeatureName.streams]
 
     package init(
         metadata: PublishedMetadata, supportedFeatures: [String: FeatureRange], clusterID: String, nodeID: NodeID
@@ -62,7 +64,8 @@ package struct ApiVersionsHandler: Sendable {
         }
         let snapshot = self.metadata.current
         response.finalizedFeaturesEpoch = max(-1, snapshot.endOffset.rawValue - 1)
-        for (name, level) in snapshot.image.features.sorted(by: { $0.key < $1.key }) where level > 0 {
+        for (name, level) in snapshot.image.features.sorted(by: { $0.key < $1.key })
+        where level > 0 && !Self.unserved.contains(name) {
             var feature = ApiVersionsResponse.FinalizedFeatureKey()
             feature.name = name
             feature.minVersionLevel = level

@@ -163,6 +163,11 @@ package struct CommandLineError: Error, Equatable, Sendable, CustomStringConvert
         self.message = "\(name): \(message); see '\(name) --help'"
     }
 
+    /// The error for an operand that `command` requires with the given options.
+    package init(missingOperand name: String, of command: [String]) {
+        self.init(.missingOperand, command, "\(name) is required")
+    }
+
     package static func == (lhs: CommandLineError, rhs: CommandLineError) -> Bool { lhs.code == rhs.code }
 
     package var description: String { self.message }
