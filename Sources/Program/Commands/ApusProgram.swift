@@ -11,12 +11,12 @@ package enum ApusProgram {
     /// All commands, in the order of the help.
     package static var commands: [Command] {
         [
-            ServerCommand.command, SettingsCommand.command, StorageCommand.command, ClusterCommand.command,
-            TopicsCommand.command, GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command,
-            ConsumeCommand.command, AclsCommand.command, TokensCommand.command, QuotasCommand.command,
-            ZonesCommand.command, QuorumCommand.command, PerfCommand.command, DumpLogCommand.command,
-            DemoCommand.command, ZoneDemoCommand.command, SecureDemoCommand.command, ChaosCommand.command,
-            SimulateCommand.command, CompletionCommand.command, ManualCommand.command,
+            ServerCommand.command, HealthCommand.command, SettingsCommand.command, StorageCommand.command,
+            ClusterCommand.command, TopicsCommand.command, GroupsCommand.command, TransactionsCommand.command,
+            ProduceCommand.command, ConsumeCommand.command, AclsCommand.command, TokensCommand.command,
+            QuotasCommand.command, ZonesCommand.command, QuorumCommand.command, PerfCommand.command,
+            DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command, SecureDemoCommand.command,
+            ChaosCommand.command, SimulateCommand.command, CompletionCommand.command, ManualCommand.command,
         ]
     }
 
