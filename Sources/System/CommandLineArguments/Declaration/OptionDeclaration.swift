@@ -44,6 +44,9 @@ package struct OptionDeclaration: Hashable, Sendable {
         return option
     }
 
+    /// The unit of a value that is named `MS`, `SECONDS`, `BYTES` or `BYTES_PER_SECOND`.
+    var unit: QuantityUnit? { self.value.flatMap { QuantityUnit(valueName: $0) } }
+
     /// `-c, --config FILE`
     var title: String {
         let names = self.short.map { "\($0), \(self.name)" } ?? "    \(self.name)"

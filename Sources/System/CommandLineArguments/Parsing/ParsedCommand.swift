@@ -1,9 +1,12 @@
+package import ApusCore
+
 /// A parsed command line.
 package struct ParsedCommand: Hashable, Sendable {
     /// The names of the subcommands, such as `["storage", "format"]`.
     package var path: [String]
     private let program: String
     private var values: [String: [String]] = [:]
+    private var units: [String: QuantityUnit] = [:]
     private var flags: Set<String> = []
     /// The positional arguments.
     package private(set) var operands: [String] = []
@@ -28,16 +31,48 @@ package struct ParsedCommand: Hashable, Sendable {
         return value
     }
 
-    /// The value of an option as an integer from `least` to `most`.
+    /// The value of an option as an integer from `least` to `most`. If the option has a unit, the value may be a
+    /// duration or a size such as `7d` or `10MB`, and is converted to that unit.
     ///
     /// - Throws: `CommandLineError` if it is something else.
     package func integer(_ option: String, least: Int = 0, most: Int = .max) throws(CommandLineError) -> Int? {
         guard let text = self.value(option) else { return nil }
-        guard let number = Int(text), number >= least, number <= most else {
-            throw self.invalid(
-                option, "an integer " + (most == .max ? "of at least \(least)" : "from \(least) to \(most)"))
+        var number = Int(text)
+        let unit = self.units[option]
+        if let unit {
+            do {
+                number = Int(try unit.count(in: text))
+            } catch {
+                throw self.invalid(option, unit.expectation(after: error))
+            }
+        }
+        guard let number, number >= least, number <= most else {
+            let range = most == .max ? "of at least \(least)" : "from \(least) to \(most)"
+            throw self.invalid(option, "an integer \(range)" + (unit.map { " (\($0.name))" } ?? ""))
         }
         return number
+    }
+
+    /// The value of an option whose unit is a duration, exact to the millisecond.
+    ///
+    /// - Throws: `CommandLineError` if it is something else, less than `least`, or more than an `Interval` holds.
+    package func interval(_ option: String, least: Interval = .milliseconds(1)) throws(CommandLineError) -> Interval? {
+        guard let text = self.value(option) else { return nil }
+        guard let unit = self.units[option], unit.isDuration else { preconditionFailure("\(option) is not a duration") }
+        let milliseconds: Int128
+        do {
+            milliseconds = try unit.smallestUnits(in: text)
+        } catch {
+            throw self.invalid(option, (error == .fractional ? .milliseconds : unit).expectation(after: error))
+        }
+        guard milliseconds <= Int64.max / 1_000_000 else { throw self.invalid(option, "less than 292 years") }
+        guard milliseconds >= least.milliseconds else { throw self.invalid(option, "at least \(least.milliseconds)ms") }
+        return .milliseconds(Int64(milliseconds))
+    }
+
+    /// Creates the error for options or arguments that are missing or do not fit together.
+    package func misuse(_ message: String) -> CommandLineError {
+        CommandLineError(.invalidValue, [self.program] + self.path, message)
     }
 
     /// Creates the error for an invalid value. The message ends with `expected`.
@@ -47,8 +82,9 @@ package struct ParsedCommand: Hashable, Sendable {
             "\(option) \(self.value(option) ?? ""): expected \(expected)")
     }
 
-    mutating func add(_ value: String, to option: String) {
+    mutating func add(_ value: String, to option: String, unit: QuantityUnit? = nil) {
         self.values[option, default: []].append(value)
+        self.units[option] = unit
     }
 
     mutating func add(flag: String) {
@@ -59,7 +95,8 @@ package struct ParsedCommand: Hashable, Sendable {
         self.operands.append(operand)
     }
 
-    func isGiven(_ option: String) -> Bool {
+    /// Whether the option was given, with a value or as a flag.
+    package func isGiven(_ option: String) -> Bool {
         self.flags.contains(option) || self.values[option] != nil
     }
 }
