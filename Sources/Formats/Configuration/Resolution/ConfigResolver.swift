@@ -73,10 +73,9 @@ package struct ConfigResolver: Sendable {
         }
     }
 
-    /// The declaration of a broker config. Like Kafka, this hides configs that can only be set dynamically, except
-    /// those with the prefix `apus.`.
+    /// The declaration of a broker config, also of one that can only be set dynamically.
     private static func shownKey(_ name: String) -> ConfigKey? {
-        ConfigTable.broker[name] ?? (name.hasPrefix("apus.") ? ConfigTable.dynamicBroker[name] : nil)
+        ConfigTable.broker[name] ?? ConfigTable.dynamicBroker[name]
     }
 
     private static func isWanted(_ key: ConfigKey, _ names: Set<String>?) -> Bool {
