@@ -21,26 +21,62 @@ extension Admin {
         try await self.describe([.allBrokers], names: nil).first ?? []
     }
 
-    /// Changes configs of a topic or of all brokers, atomically.
+    /// The configs of each owner by name, including inherited ones, in the order of `owners`.
+    ///
+    /// - Throws: the errors of `ClusterClient.request` if no broker responds.
+    package func settings(
+        of owners: [SettingOwner]
+    ) async throws(ClientError) -> [AdminOutcome<SettingOwner, [DescribedSetting]>] {
+        try await self.outcomes(of: owners, names: nil)
+    }
+
+    /// The groups that have configs or members, sorted.
+    package func configurableGroups() async throws(ClientError) -> [String] {
+        var request = ListConfigResourcesRequest()
+        request.resourceTypes = [SettingOwner.group("").resourceType]
+        let response = try await self.cluster.request(request, timeout: self.timeout)
+        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, "listing group configs") }
+        let configured = response.configResources.filter { request.resourceTypes.contains($0.resourceType) }
+        return Set(try await self.groups().map(\.id)).union(configured.map(\.resourceName)).sorted()
+    }
+
+    /// Changes configs of one owner, atomically.
     ///
     /// - Throws: `refused`, or the errors of `ClusterClient.request`. In the latter case the change may have been made.
-    package func alter(_ owner: SettingOwner, _ changes: [SettingChange]) async throws(ClientError) {
-        var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
-        resource.resourceType = owner.resourceType
-        resource.resourceName = owner.resourceName
-        resource.configs = changes.map { change in
-            var config = IncrementalAlterConfigsRequest.AlterableConfig()
-            config.name = change.name
-            config.configOperation = change.operation.rawValue
-            config.value = change.value
-            return config
-        }
-        var request = IncrementalAlterConfigsRequest()
-        request.resources = [resource]
-        let final = request
-        try await self.repeating("altering settings of \(owner)") { () async throws(ClientError) in
-            let answer = try await self.cluster.request(final, timeout: self.timeout).responses.first
-            return (answer?.errorCode ?? .unknownServerError, answer?.errorMessage)
+    package func alter(
+        _ owner: SettingOwner, _ changes: [SettingChange], validateOnly: Bool = false
+    ) async throws(ClientError) {
+        for outcome in try await self.alter([(owner, changes)], validateOnly: validateOnly) { try outcome.result.get() }
+    }
+
+    /// Changes configs of several distinct owners. The changes of each owner are atomic.
+    ///
+    /// - Throws: the errors of `ClusterClient.request` if no broker responds. Changes may have been made.
+    package func alter(
+        _ changes: [(owner: SettingOwner, changes: [SettingChange])], validateOnly: Bool = false
+    ) async throws(ClientError) -> [AdminOutcome<SettingOwner, Void>] {
+        let byOwner = Dictionary(changes.map { ($0.owner, $0.changes) }, uniquingKeysWith: +)
+        return try await self.inBatches(changes.map(\.owner)) { (owners, target) async throws(ClientError) in
+            var request = IncrementalAlterConfigsRequest()
+            request.validateOnly = validateOnly
+            request.resources = owners.map { owner in
+                var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
+                (resource.resourceType, resource.resourceName) = (owner.resourceType, owner.resourceName)
+                resource.configs = byOwner[owner, default: []].map { change in
+                    var config = IncrementalAlterConfigsRequest.AlterableConfig()
+                    config.name = change.name
+                    config.configOperation = change.operation.rawValue
+                    config.value = change.value
+                    return config
+                }
+                return resource
+            }
+            let response = try await self.askController(request, through: target) { $0.responses.map(\.errorCode) }
+            let answers = Dictionary(response.responses.map { ($0.resourceName, $0) }, uniquingKeysWith: { $1 })
+            return owners.map { owner in
+                let answer = answers[owner.resourceName]
+                return AdminOutcome(owner, answer?.errorCode, answer?.errorMessage, "altering settings of \(owner)", ())
+            }
         }
     }
 
@@ -48,34 +84,65 @@ extension Admin {
     private func describe(
         _ owners: [SettingOwner], names: [String]?
     ) async throws(ClientError) -> [[DescribedSetting]] {
-        var request = DescribeConfigsRequest()
-        request.resources = owners.map { owner in
-            var resource = DescribeConfigsRequest.DescribeConfigsResource()
-            resource.resourceType = owner.resourceType
-            resource.resourceName = owner.resourceName
-            resource.configurationKeys = names
-            return resource
+        try await self.outcomes(of: owners, names: names).map { outcome throws(ClientError) in
+            if owners.count > 1, outcome.error?.code == .refused(.unknownTopicOrPartition) { return [] }
+            return try outcome.result.get()
         }
-        let response = try await self.cluster.request(request, timeout: self.timeout)
-        // The response may have another order.
-        let results = Dictionary(
-            response.results.map { ($0.resourceName, $0) }, uniquingKeysWith: { first, _ in first })
-        var settings: [[DescribedSetting]] = []
-        for owner in owners {
-            let result = results[owner.resourceName]
-            guard let result, result.errorCode == .noError else {
-                let code = result?.errorCode ?? .unknownServerError
-                if owners.count > 1, code == .unknownTopicOrPartition {
-                    settings.append([])
-                    continue
-                }
-                throw .refused(code, result?.errorMessage, "describing \(owner)")
+    }
+
+    /// - Parameter names: nil for all configs.
+    func outcomes(
+        of owners: [SettingOwner], names: [String]?
+    ) async throws(ClientError) -> [AdminOutcome<SettingOwner, [DescribedSetting]>] {
+        try await self.inBatches(owners) { (owners, target) async throws(ClientError) in
+            var request = DescribeConfigsRequest()
+            request.resources = owners.map { owner in
+                var resource = DescribeConfigsRequest.DescribeConfigsResource()
+                (resource.resourceType, resource.resourceName) = (owner.resourceType, owner.resourceName)
+                resource.configurationKeys = names
+                return resource
             }
-            settings.append(
-                result.configs.map {
-                    DescribedSetting(name: $0.name, value: $0.value, isOwn: $0.configSource == owner.ownSource)
-                }.sorted { $0.name < $1.name })
+            let response = try await self.cluster.request(request, to: target, timeout: self.timeout)
+            let results = Dictionary(response.results.map { ($0.resourceName, $0) }, uniquingKeysWith: { $1 })
+            return owners.map { owner in
+                let result = results[owner.resourceName]
+                let settings = (result?.configs ?? []).map { config in
+                    DescribedSetting(
+                        name: config.name, value: config.value, isOwn: config.configSource == owner.ownSource.rawValue,
+                        source: .init(rawValue: config.configSource) ?? .unknown, isSensitive: config.isSensitive,
+                        isReadOnly: config.readOnly)
+                }
+                return AdminOutcome(
+                    owner, result?.errorCode, result?.errorMessage, "describing \(owner)",
+                    settings.sorted { $0.name < $1.name })
+            }
         }
-        return settings
+    }
+
+    /// Calls `send` with owners of one type that the same broker handles. Returns the outcomes in the order of
+    /// `owners`. A broker that is down fails only its own.
+    private func inBatches<Value>(
+        _ owners: [SettingOwner],
+        _ send: ([SettingOwner], RequestTarget) async throws(ClientError) -> [AdminOutcome<SettingOwner, Value>]
+    ) async throws(ClientError) -> [AdminOutcome<SettingOwner, Value>] {
+        var outcomes: [AdminOutcome<SettingOwner, Value>] = []
+        let shared = Dictionary(grouping: owners.filter { $0.target == .anyBroker }, by: \.resourceType)
+        for type in shared.keys.sorted() {
+            for batch in Self.batches(of: shared[type, default: []]) { outcomes += try await send(batch, .anyBroker) }
+        }
+        let single = owners.filter { $0.target != .anyBroker }
+        let running = single.isEmpty ? [] : try await self.describeCluster().brokers.map(\.node)
+        for owner in single {
+            do throws(ClientError) {
+                if case .broker(let node) = owner.target, !running.contains(node) {
+                    throw .absentBroker(node, among: running)
+                }
+                outcomes += try await send([owner], owner.target)
+            } catch {
+                outcomes.append(AdminOutcome(owner, .failure(error)))
+            }
+        }
+        let byOwner = Dictionary(outcomes.map { ($0.subject, $0) }, uniquingKeysWith: { $1 })
+        return owners.compactMap { byOwner[$0] }
     }
 }

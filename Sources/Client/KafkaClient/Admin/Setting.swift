@@ -1,29 +1,50 @@
+package import ApusCore
+
 /// The entity that has configs.
 package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
     case topic(String)
     /// The dynamic defaults of all brokers.
     case allBrokers
+    case broker(NodeID)
+    /// The log levels of a broker. They last until it restarts.
+    case brokerLoggers(NodeID)
+    case group(String)
 
     /// Kafka's resource type.
     var resourceType: Int8 {
         switch self {
         case .topic: 2
-        case .allBrokers: 4
+        case .allBrokers, .broker: 4
+        case .brokerLoggers: 8
+        case .group: 32
         }
     }
 
-    var resourceName: String {
+    /// The name in requests; empty for all brokers.
+    package var resourceName: String {
         switch self {
-        case .topic(let name): name
+        case .topic(let name), .group(let name): name
         case .allBrokers: ""
+        case .broker(let node), .brokerLoggers(let node): node.description
         }
     }
 
-    /// Kafka's config source for values that are set for this entity.
-    var ownSource: Int8 {
+    /// The source of values that are set for this entity.
+    var ownSource: DescribedSetting.Source {
         switch self {
-        case .topic: 1
-        case .allBrokers: 3
+        case .topic: .topic
+        case .allBrokers: .allBrokers
+        case .broker: .broker
+        case .brokerLoggers: .logger
+        case .group: .group
+        }
+    }
+
+    /// Only a broker itself knows its configs and loggers.
+    var target: RequestTarget {
+        switch self {
+        case .topic, .allBrokers, .group: .anyBroker
+        case .broker(let node), .brokerLoggers(let node): .broker(node)
         }
     }
 
@@ -31,6 +52,9 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .topic(let name): "topic '\(name)'"
         case .allBrokers: "all brokers"
+        case .broker(let node): "broker \(node)"
+        case .brokerLoggers(let node): "the loggers of broker \(node)"
+        case .group(let name): "group '\(name)'"
         }
     }
 }
@@ -42,6 +66,25 @@ package struct DescribedSetting: Hashable, Sendable {
     package var value: String?
     /// Whether the value is set for this entity and not inherited.
     package var isOwn: Bool
+    package var source: Source
+    /// Whether the broker hides the value.
+    package var isSensitive: Bool
+    /// Whether only a restart can change the value.
+    package var isReadOnly: Bool
+
+    /// Where a value is set. The raw value is the same as in DescribeConfigs.
+    package enum Source: Int8, Sendable {
+        case unknown = 0
+        case topic = 1
+        case broker = 2
+        case allBrokers = 3
+        /// The broker's `server.properties`.
+        case file = 4
+        case builtIn = 5
+        case logger = 6
+        case clientMetrics = 7
+        case group = 8
+    }
 }
 
 /// A change of a config.

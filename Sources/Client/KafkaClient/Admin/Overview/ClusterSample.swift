@@ -1,0 +1,121 @@
+package import ApusCore
+import EventLoop
+import KafkaProtocol
+
+/// The offsets and sizes of a cluster at one time. `ClusterActivity` derives rates from two samples.
+package struct ClusterSample: Hashable, Sendable {
+    /// What one broker has reported. It lacks what the user may not see.
+    package struct Report: Hashable, Sendable {
+        /// The high watermarks of the partitions that it leads.
+        package var ends: [TopicPartition: Offset] = [:]
+        package var disks: BrokerDisks?
+        /// The groups that it coordinates.
+        package var groups: [String: Group] = [:]
+
+        package init() {}
+    }
+
+    package struct Group: Hashable, Sendable {
+        package var state: String
+        package var committed: [TopicPartition: Offset]
+
+        package init(state: String, committed: [TopicPartition: Offset]) {
+            self.state = state
+            self.committed = committed
+        }
+    }
+
+    /// When the brokers were asked, on a monotonic clock.
+    package var time: Instant
+    package var overview: ClusterOverview
+    package var moves: [RunningMove]
+    /// The brokers that have responded.
+    package var reports: [NodeID: Report]
+
+    package init(time: Instant, overview: ClusterOverview, moves: [RunningMove], reports: [NodeID: Report]) {
+        self.time = time
+        self.overview = overview
+        self.moves = moves
+        self.reports = reports
+    }
+}
+
+extension Admin {
+    /// Takes a sample with a few requests to each running broker, however many topics there are.
+    ///
+    /// - Throws: the errors of `ClusterClient.request` if no broker responds.
+    package func sample() async throws(ClientError) -> ClusterSample {
+        let (overview, moves) = try await self.overview()
+        let led = Dictionary(grouping: overview.topics.flatMap(\.namedPartitions), by: \.state.leader)
+            .mapValues { $0.map(\.name) }
+        let time = MonotonicClock.now()
+        let running = overview.brokers.filter { !$0.isFenced }.map(\.endpoint.node)
+        let outcomes = await self.onEach(of: running) { node async throws(ClientError) in
+            var report = ClusterSample.Report()
+            report.ends = try await self.ends(of: led[node] ?? [], on: node)
+            do throws(ClientError) {
+                report.disks = try await self.disks(of: node, nil)
+            } catch {
+                guard error.code == .refused(.clusterAuthorizationFailed) else { throw error }
+            }
+            report.groups = try await self.groupOffsets(on: node)
+            return report
+        }
+        var reports: [NodeID: ClusterSample.Report] = [:]
+        for outcome in outcomes { reports[outcome.subject] = outcome.value }
+        return ClusterSample(time: time, overview: overview, moves: moves, reports: reports)
+    }
+
+    private func ends(
+        of partitions: [TopicPartition], on node: NodeID
+    ) async throws(ClientError) -> [TopicPartition: Offset] {
+        guard !partitions.isEmpty else { return [:] }
+        var request = ListOffsetsRequest()
+        (request.replicaId, request.timeoutMs) = (.none, self.requestTimeoutMs)
+        request.topics = Self.byTopic(partitions, \.topic).map { name, partitions in
+            var topic = ListOffsetsRequest.ListOffsetsTopic()
+            topic.name = name
+            topic.partitions = partitions.map { partition in
+                var entry = ListOffsetsRequest.ListOffsetsPartition()
+                (entry.partitionIndex, entry.currentLeaderEpoch, entry.timestamp) = (partition.partition, -1, -1)
+                return entry
+            }
+            return topic
+        }
+        var ends: [TopicPartition: Offset] = [:]
+        for topic in try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).topics {
+            for answer in topic.partitions where answer.errorCode == .noError && answer.offset >= 0 {
+                ends[TopicPartition(topic: topic.name, partition: answer.partitionIndex)] = answer.offset
+            }
+        }
+        return ends
+    }
+
+    /// The groups of a coordinator. Those that it is still loading are missing.
+    private func groupOffsets(on node: NodeID) async throws(ClientError) -> [String: ClusterSample.Group] {
+        let listed = try await self.cluster.request(ListGroupsRequest(), to: .broker(node), timeout: self.timeout)
+        var groups: [String: ClusterSample.Group] = [:]
+        for batch in Self.batches(of: listed.groups) {
+            let states = Dictionary(batch.map { ($0.groupId, $0.groupState) }, uniquingKeysWith: { $1 })
+            var request = OffsetFetchRequest()
+            request.groups = batch.map { group in
+                var entry = OffsetFetchRequest.OffsetFetchRequestGroup()
+                (entry.groupId, entry.topics) = (group.groupId, nil)
+                return entry
+            }
+            let response = try await self.cluster.request(
+                request, newest: OffsetFetchRequest.newestByName, to: .broker(node), timeout: self.timeout)
+            for group in response.groups where group.errorCode == .noError {
+                var committed: [TopicPartition: Offset] = [:]
+                for topic in group.topics {
+                    for answer in topic.partitions where answer.committedOffset >= 0 {
+                        committed[TopicPartition(topic: topic.name, partition: answer.partitionIndex)] =
+                            answer.committedOffset
+                    }
+                }
+                groups[group.groupId] = ClusterSample.Group(state: states[group.groupId] ?? "", committed: committed)
+            }
+        }
+        return groups
+    }
+}

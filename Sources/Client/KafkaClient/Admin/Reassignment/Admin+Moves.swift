@@ -1,0 +1,246 @@
+package import ApusCore
+import KafkaProtocol
+
+/// How a plan is executed.
+package struct ReassignmentOptions: Hashable, Sendable {
+    /// The bytes per second that each broker may send and receive for the moves; nil sets no limit.
+    package var throttle: Int64?
+    /// The bytes per second that each broker may copy between its log directories; nil sets no limit.
+    package var directoryThrottle: Int64?
+    /// Whether to begin although other reassignments are running.
+    package var isAdditional = false
+    package var mayChangeReplicationFactor = true
+
+    package init() {}
+}
+
+/// The result of executing a plan.
+package struct StartedReassignment: Sendable {
+    /// The plan that restores the previous replicas.
+    package var rollback: ReassignmentPlan
+    /// Sorted by partition. The value is false if the partition was as planned already.
+    package var outcomes: [AdminOutcome<TopicPartition, Bool>]
+}
+
+extension Admin {
+    /// How long a broker's metadata may lag behind the controller before a partition counts as different.
+    private static let metadataLagMax = Duration.seconds(2)
+
+    /// Plans the replicas of partitions with `ReassignmentPlanner`. Running moves count as done.
+    ///
+    /// - Parameter brokers: nil changes only the replication factor, and adds replicas on running brokers.
+    /// - Throws: `refused` for a partition or broker that does not exist, or the errors of the planner.
+    package func proposeReassignment(
+        of partitions: [TopicPartition], brokers: [NodeID]?, replicationFactor: Int?, usesZones: Bool = true
+    ) async throws(ClientError) -> (current: ReassignmentPlan, proposed: ReassignmentPlan) {
+        let cluster = try await self.describeCluster(includesFenced: true)
+        try Self.check(brokers ?? [], in: cluster)
+        let moves = try await self.runningMoves()
+        var states = try await self.existingStates(of: partitions)
+        for move in moves { states[move.partition]?.replicas = move.target }
+        var zones: [NodeID: String] = [:]
+        for broker in cluster.brokers where usesZones { zones[broker.node] = broker.rack }
+        let planner = ReassignmentPlanner(
+            brokers: brokers.map(Set.init) ?? Set(cluster.brokers.map(\.node)).subtracting(cluster.fenced),
+            zones: zones, replicationFactor: replicationFactor, rebalances: brokers != nil)
+        return (ReassignmentPlan(states.map { .init($0.key, $0.value.replicas) }), try planner.plan(states))
+    }
+
+    /// Checks a plan, sets the throttles and begins the moves. The controller completes them without this client.
+    /// `removeIdleThrottles` ends the throttles.
+    ///
+    /// - Throws: `refused` or `invalidArgument` before anything is changed, or the errors of `ClusterClient.request`.
+    package func execute(
+        _ plan: ReassignmentPlan, _ options: ReassignmentOptions
+    ) async throws(ClientError) -> StartedReassignment {
+        try Self.check(plan.entries.flatMap(\.replicas), in: try await self.describeCluster(includesFenced: true))
+        var moves = Dictionary(try await self.runningMoves().map { ($0.partition, $0) }, uniquingKeysWith: { $1 })
+        guard moves.isEmpty || options.isAdditional else {
+            throw ClientError(
+                .refused(.reassignmentInProgress),
+                "\(moves.count) reassignments are running; wait for them ('apus reassign list'), or use --additional")
+        }
+        let states = try await self.existingStates(of: plan.entries.map(\.partition))
+        var rollback: [ReassignmentPlan.Entry] = []
+        var targets: [TopicPartition: [NodeID]?] = [:]
+        for entry in plan.entries {
+            let source = moves[entry.partition]?.source ?? states[entry.partition]?.replicas ?? []
+            guard options.mayChangeReplicationFactor || source.count == entry.replicas.count else {
+                throw ClientError(
+                    .refused(.invalidReplicationFactor),
+                    "the plan changes the replication factor of \(entry.partition) from \(source.count) to "
+                        + "\(entry.replicas.count), which is disallowed")
+            }
+            rollback.append(.init(entry.partition, source))
+            guard source != entry.replicas || moves[entry.partition] != nil else { continue }
+            targets[entry.partition] = entry.replicas
+            let adding = entry.replicas.filter { !source.contains($0) }
+            moves[entry.partition] = RunningMove(
+                entry.partition, replicas: source + adding, adding: adding,
+                removing: source.filter { !entry.replicas.contains($0) })
+        }
+        if let rate = options.throttle {
+            try await self.throttle(moves.values.sorted { $0.partition < $1.partition }, to: rate)
+        }
+        if let rate = options.directoryThrottle {
+            try await self.throttleDirectories(of: Set(plan.entries.flatMap(\.directories.keys)), to: rate)
+        }
+        var errors = try await self.setTargets(targets)
+        let placed = plan.entries.filter { errors[$0.partition] == nil && !$0.directories.isEmpty }
+        errors.merge(await self.setDirectories(placed)) { $1 }
+        let outcomes = plan.entries.map { entry in
+            let isChanged = targets[entry.partition] != nil || !entry.directories.isEmpty
+            return AdminOutcome(entry.partition, errors[entry.partition].map { .failure($0) } ?? .success(isChanged))
+        }
+        return StartedReassignment(rollback: ReassignmentPlan(rollback), outcomes: outcomes)
+    }
+
+    /// The progress of a plan, or of all running reassignments.
+    package func progress(of plan: ReassignmentPlan?) async throws(ClientError) -> ReassignmentProgress {
+        let deadline = ContinuousClock.now + Self.metadataLagMax
+        while true {
+            let moves = try await self.runningMoves()
+            let placed = (plan?.entries ?? []).map { ($0.partition, Array($0.directories.keys)) }
+            let disks = try await self.disks(of: moves.map { ($0.partition, $0.replicas) } + placed)
+            guard let plan else { return ReassignmentProgress(moves.map { $0.measured(by: disks) }) }
+            let states = try await self.partitionStates(of: plan.topics)
+            let progress = ReassignmentProgress(plan, moves: moves, states: states, disks: disks)
+            // A broker that has not seen the end of a move yet lists the old replicas after the new ones.
+            let mayLag = progress.rows.contains { $0.state == .different && $0.replicas.starts(with: $0.target) }
+            guard mayLag, ContinuousClock.now < deadline else { return progress }
+            await self.pause()
+        }
+    }
+
+    /// Cancels the running moves of partitions, or all. Their replicas become what they were before.
+    ///
+    /// - Parameter plan: its moves between log directories are cancelled too.
+    /// - Returns: the outcomes of the partitions that were moving, sorted.
+    package func cancelMoves(
+        of partitions: Set<TopicPartition>?, plan: ReassignmentPlan? = nil
+    ) async throws(ClientError) -> [AdminOutcome<TopicPartition, Void>] {
+        let moving = try await self.runningMoves().map(\.partition).filter { partitions?.contains($0) ?? true }
+        var errors = try await self.setTargets(Dictionary(moving.map { ($0, nil) }, uniquingKeysWith: { $1 }))
+        let entries = plan?.entries ?? []
+        let disks = try await self.disks(of: entries.map { ($0.partition, Array($0.directories.keys)) })
+        let reverted = entries.map { entry in
+            var entry = entry
+            for node in entry.directories.keys {
+                let isMoving = disks[node]?.futureReplicas[entry.partition] != nil
+                entry.directories[node] = isMoving ? disks[node]?.replicas[entry.partition]?.directory : nil
+            }
+            return entry
+        }.filter { !$0.directories.isEmpty }
+        errors.merge(await self.setDirectories(reverted)) { $1 }
+        // A move may have ended in the meantime.
+        return Set(moving + reverted.map(\.partition)).sorted()
+            .filter { errors[$0]?.code != .refused(.noReassignmentInProgress) }
+            .map { AdminOutcome($0, errors[$0].map { .failure($0) } ?? .success(())) }
+    }
+
+    /// Removes the throttles of a plan, or of all topics, unless a move is running. All moves share the brokers' rates.
+    ///
+    /// - Returns: nil if a move is running.
+    package func removeIdleThrottles(of plan: ReassignmentPlan?) async throws(ClientError) -> RemovedThrottles? {
+        let placed = (plan?.entries ?? []).map { ($0.partition, Array($0.directories.keys)) }
+        guard try await self.runningMoves().isEmpty,
+            try await self.disks(of: placed).values.allSatisfy(\.futureReplicas.isEmpty)
+        else { return nil }
+        return try await self.removeThrottles(of: plan?.topics)
+    }
+
+    private static func check(_ brokers: [NodeID], in cluster: DescribedCluster) throws(ClientError) {
+        let known = cluster.brokers.map(\.node)
+        if let node = Set(brokers).subtracting(known).min() { throw .absentBroker(node, among: known) }
+    }
+
+    private func existingStates(
+        of partitions: [TopicPartition]
+    ) async throws(ClientError) -> [TopicPartition: DescribedPartition] {
+        let wanted = Set(partitions)
+        let states = try await self.partitionStates(of: Set(partitions.map(\.topic)))
+        if let missing = partitions.first(where: { states[$0] == nil }) {
+            throw .explained(.unknownTopicOrPartition, "it does not exist", "reassigning \(missing)")
+        }
+        return states.filter { wanted.contains($0.key) }
+    }
+
+    /// Begins moves, and cancels those whose target is nil. Returns the errors.
+    private func setTargets(
+        _ targets: [TopicPartition: [NodeID]?]
+    ) async throws(ClientError) -> [TopicPartition: ClientError] {
+        var errors: [TopicPartition: ClientError] = [:]
+        for batch in Self.batches(of: targets.sorted { $0.key < $1.key }) {
+            var request = AlterPartitionReassignmentsRequest()
+            request.timeoutMs = self.requestTimeoutMs
+            request.topics = Self.byTopic(batch, \.key.topic).map { name, targets in
+                var topic = AlterPartitionReassignmentsRequest.ReassignableTopic()
+                topic.name = name
+                topic.partitions = targets.map { partition, replicas in
+                    var entry = AlterPartitionReassignmentsRequest.ReassignablePartition()
+                    (entry.partitionIndex, entry.replicas) = (partition.partition, replicas)
+                    return entry
+                }
+                return topic
+            }
+            let response = try await self.askController(request) { [$0.errorCode] }
+            guard response.errorCode == .noError else {
+                throw .explained(response.errorCode, response.errorMessage, "reassigning partitions")
+            }
+            for topic in response.responses {
+                for answer in topic.partitions where answer.errorCode != .noError {
+                    let partition = TopicPartition(topic: topic.name, partition: answer.partitionIndex)
+                    errors[partition] = .explained(answer.errorCode, answer.errorMessage, "reassigning \(partition)")
+                }
+            }
+        }
+        return errors
+    }
+
+    /// Moves replicas to the log directories of their entries. Returns the errors.
+    private func setDirectories(_ entries: [ReassignmentPlan.Entry]) async -> [TopicPartition: ClientError] {
+        let brokers = Set(entries.flatMap(\.directories.keys)).sorted()
+        let outcomes = await self.onEach(of: brokers) { node async throws(ClientError) in
+            try await self.setDirectories(entries.filter { $0.directories[node] != nil }, on: node)
+        }
+        var errors: [TopicPartition: ClientError] = [:]
+        for outcome in outcomes {
+            for entry in entries where entry.directories[outcome.subject] != nil {
+                if let error = outcome.error ?? outcome.value?[entry.partition] { errors[entry.partition] = error }
+            }
+        }
+        return errors
+    }
+
+    /// Repeats the request for new replicas until the broker has created them.
+    private func setDirectories(
+        _ entries: [ReassignmentPlan.Entry], on node: NodeID
+    ) async throws(ClientError) -> [TopicPartition: ClientError] {
+        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        var request = AlterReplicaLogDirsRequest()
+        request.dirs = Dictionary(grouping: entries) { $0.directories[node] ?? "" }.map { path, entries in
+            var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
+            directory.path = path
+            directory.topics = Self.byTopic(entries, \.partition.topic).map { name, entries in
+                var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
+                (topic.name, topic.partitions) = (name, entries.map(\.partition.partition))
+                return topic
+            }
+            return directory
+        }
+        while true {
+            var errors: [TopicPartition: ClientError] = [:]
+            for topic in try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).results {
+                for answer in topic.partitions where answer.errorCode != .noError {
+                    let partition = TopicPartition(topic: topic.topicName, partition: answer.partitionIndex)
+                    let words = answer.errorCode == .logDirNotFound ? "the path must be one of its log.dirs" : nil
+                    errors[partition] = .explained(
+                        answer.errorCode, words, "moving \(partition) to another log directory of broker \(node)")
+                }
+            }
+            let isEarly = errors.values.contains { $0.code == .refused(.replicaNotAvailable) }
+            guard isEarly, ContinuousClock.now < deadline else { return errors }
+            await self.pause()
+        }
+    }
+}

@@ -1,0 +1,126 @@
+package import ApusCore
+import KafkaProtocol
+
+/// A partition whose replicas are being reassigned (KIP-455).
+package struct RunningMove: Hashable, Sendable {
+    package var partition: TopicPartition
+    /// The old and the new replicas.
+    package var replicas: [NodeID]
+    package var adding: [NodeID]
+    package var removing: [NodeID]
+    /// The bytes that the new replicas have and need, in total; nil if the sizes are unknown.
+    package var bytes: (copied: Int64, total: Int64)? {
+        self.totalBytes.map { (self.copiedBytes, $0) }
+    }
+    private var copiedBytes: Int64 = 0
+    private var totalBytes: Int64?
+
+    package init(_ partition: TopicPartition, replicas: [NodeID], adding: [NodeID], removing: [NodeID]) {
+        self.partition = partition
+        self.replicas = replicas
+        self.adding = adding
+        self.removing = removing
+    }
+
+    /// The replicas before the move.
+    package var source: [NodeID] { self.replicas.filter { !self.adding.contains($0) } }
+
+    /// The replicas after the move.
+    package var target: [NodeID] { self.replicas.filter { !self.removing.contains($0) } }
+
+    /// The move with its progress. The largest of the old replicas tells the size of the partition.
+    package func measured(by disks: [NodeID: BrokerDisks]) -> RunningMove {
+        func size(_ node: NodeID) -> Int64? { disks[node]?.replicas[self.partition]?.bytes }
+        guard let full = self.source.compactMap(size).max() else { return self }
+        var move = self
+        move.totalBytes = self.adding.reduce(0) { sum, _ in sum.addingClamped(full) }
+        move.copiedBytes = self.adding.reduce(0) { $0.addingClamped(min(size($1) ?? 0, full)) }
+        return move
+    }
+}
+
+/// The replicas in the log directories of a broker.
+package struct BrokerDisks: Hashable, Sendable {
+    package struct Replica: Hashable, Sendable {
+        package var directory: String
+        package var bytes: Int64
+
+        package init(directory: String, bytes: Int64) {
+            self.directory = directory
+            self.bytes = max(bytes, 0)
+        }
+    }
+
+    package var replicas: [TopicPartition: Replica] = [:]
+    /// The copies of replicas that are moving to another directory.
+    package var futureReplicas: [TopicPartition: Replica] = [:]
+    /// The free bytes of the fullest directory; nil if the broker does not report them.
+    package var freeBytes: Int64?
+
+    package init() {}
+}
+
+extension Admin {
+    /// The running reassignments, sorted by partition, without their progress.
+    package func runningMoves() async throws(ClientError) -> [RunningMove] {
+        var request = ListPartitionReassignmentsRequest()
+        request.timeoutMs = self.requestTimeoutMs
+        let response = try await self.askController(request) { [$0.errorCode] }
+        guard response.errorCode == .noError else {
+            throw .explained(response.errorCode, response.errorMessage, "listing reassignments")
+        }
+        return response.topics.flatMap { topic in
+            topic.partitions.map {
+                RunningMove(
+                    TopicPartition(topic: topic.name, partition: $0.partitionIndex), replicas: $0.replicas,
+                    adding: $0.addingReplicas, removing: $0.removingReplicas)
+            }
+        }.sorted { $0.partition < $1.partition }
+    }
+
+    /// The replicas of these partitions, or of all, on a broker.
+    func disks(of node: NodeID, _ partitions: [TopicPartition]?) async throws(ClientError) -> BrokerDisks {
+        var request = DescribeLogDirsRequest()
+        request.topics = partitions.map { partitions in
+            Self.byTopic(partitions, \.topic).map { name, partitions in
+                var topic = DescribeLogDirsRequest.DescribableLogDirTopic()
+                (topic.topic, topic.partitions) = (name, partitions.map(\.partition))
+                return topic
+            }
+        }
+        let response = try await self.cluster.request(request, to: .broker(node), timeout: self.timeout)
+        guard response.errorCode == .noError else {
+            throw .explained(response.errorCode, nil, "describing the log directories of broker \(node)")
+        }
+        var disks = BrokerDisks()
+        disks.freeBytes = response.results.map(\.usableBytes).filter { $0 >= 0 }.min()
+        for directory in response.results {
+            for topic in directory.topics {
+                for entry in topic.partitions {
+                    let partition = TopicPartition(topic: topic.name, partition: entry.partitionIndex)
+                    let replica = BrokerDisks.Replica(directory: directory.logDir, bytes: entry.partitionSize)
+                    if entry.isFutureKey {
+                        disks.futureReplicas[partition] = replica
+                    } else {
+                        disks.replicas[partition] = replica
+                    }
+                }
+            }
+        }
+        return disks
+    }
+
+    /// The replicas of partitions on those of their brokers that run and respond.
+    func disks(of replicas: [(TopicPartition, [NodeID])]) async throws(ClientError) -> [NodeID: BrokerDisks] {
+        var grouped: [NodeID: [TopicPartition]] = [:]
+        for (partition, nodes) in replicas { for node in nodes { grouped[node, default: []].append(partition) } }
+        guard !grouped.isEmpty else { return [:] }
+        let wanted = grouped
+        let running = try await self.describeCluster().brokers.map(\.node).filter { wanted[$0] != nil }
+        let outcomes = await self.onEach(of: running) { node async throws(ClientError) in
+            try await self.disks(of: node, wanted[node])
+        }
+        return Dictionary(
+            outcomes.compactMap { outcome in outcome.value.map { (outcome.subject, $0) } }, uniquingKeysWith: { $1 })
+    }
+}
