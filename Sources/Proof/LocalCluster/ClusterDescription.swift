@@ -7,12 +7,15 @@ struct ClusterDescription: Codable {
     var clusterID: String
     /// The number of zones; nil for one zone per node.
     var zones: Int?
+    /// The number of nodes that are controllers; nil for all.
+    var controllers: Int?
 
     init(layout: ClusterLayout) {
         self.nodes = layout.nodeCount
         self.firstPort = layout.firstPort
         self.clusterID = layout.clusterID
         self.zones = layout.zoneCount == layout.nodeCount ? nil : layout.zoneCount
+        self.controllers = layout.controllerCount == layout.nodeCount ? nil : layout.controllerCount
     }
 
     /// Nil where `json` is not such a file or holds numbers no cluster can have.
@@ -23,13 +26,15 @@ struct ClusterDescription: Codable {
             return nil
         }
         guard (1...99).contains(self.nodes), (1...65_000).contains(self.firstPort),
-            (1...self.nodes).contains(self.zones ?? 1)
+            (1...self.nodes).contains(self.zones ?? 1), (1...self.nodes).contains(self.controllers ?? 1)
         else { return nil }
     }
 
     var layout: ClusterLayout {
-        ClusterLayout(
+        var layout = ClusterLayout(
             nodeCount: self.nodes, firstPort: self.firstPort, clusterID: self.clusterID, zoneCount: self.zones)
+        layout.controllerCount = self.controllers ?? self.nodes
+        return layout
     }
 
     var json: Data {

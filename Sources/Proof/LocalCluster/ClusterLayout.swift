@@ -1,4 +1,4 @@
-/// The shape of a local cluster of combined nodes in zones: ports, folders and configuration.
+/// The shape of a local cluster in zones: ports, folders and configuration.
 ///
 /// Node `i` serves clients on `firstPort + i`, the quorum on `firstPort + 100 + i` and other brokers on
 /// `firstPort + 200 + i`.
@@ -12,6 +12,8 @@ package struct ClusterLayout: Equatable, Sendable {
     package var extraProperties: [String]
     /// How many zones the nodes are in, in turn: 1 to as many as there are nodes.
     package var zoneCount: Int
+    /// The first nodes, this many, are brokers and controllers. The others are brokers.
+    package var controllerCount: Int
 
     /// - Parameter zoneCount: nil for one zone per node.
     package init(
@@ -21,6 +23,7 @@ package struct ClusterLayout: Equatable, Sendable {
         self.zoneCount = zoneCount ?? nodeCount
         precondition((1...nodeCount).contains(self.zoneCount))
         self.nodeCount = nodeCount
+        self.controllerCount = nodeCount
         self.firstPort = firstPort
         self.clusterID = clusterID
         self.extraProperties = extraProperties
@@ -40,6 +43,12 @@ package struct ClusterLayout: Equatable, Sendable {
 
     package func brokerPort(of node: Int) -> Int { self.firstPort + 200 + node }
 
+    /// The ports that a node listens on.
+    package func ports(of node: Int) -> [Int] {
+        [self.clientPort(of: node), self.brokerPort(of: node)]
+            + (node < self.controllerCount ? [self.controllerPort(of: node)] : [])
+    }
+
     /// What a client is given as `bootstrap.servers`.
     package var bootstrapServers: String {
         (0..<self.nodeCount).map { "\(Self.host):\(self.clientPort(of: $0))" }.joined(separator: ",")
@@ -47,16 +56,18 @@ package struct ClusterLayout: Equatable, Sendable {
 
     /// The text of a node's `server.properties`.
     package func properties(of node: Int, dataFolder: String) -> String {
-        let voters = (0..<self.nodeCount).map { "\($0)@\(Self.host):\(self.controllerPort(of: $0))" }
-        let replicas = min(self.nodeCount, 3)
+        let voters = (0..<self.controllerCount).map { "\($0)@\(Self.host):\(self.controllerPort(of: $0))" }
+        let replicas = min(self.controllerCount, 3)
         let client = "PLAINTEXT://\(Self.host):\(self.clientPort(of: node))"
         let internalListener = "INTERNAL://\(Self.host):\(self.brokerPort(of: node))"
+        let isController = node < self.controllerCount
+        let controller = isController ? ",CONTROLLER://\(Self.host):\(self.controllerPort(of: node))" : ""
         let lines = [
-            "process.roles=broker,controller",
+            "process.roles=\(isController ? "broker,controller" : "broker")",
             "node.id=\(node)",
             "broker.rack=\(self.zone(of: node))",
             "controller.quorum.voters=\(voters.joined(separator: ","))",
-            "listeners=\(client),\(internalListener),CONTROLLER://\(Self.host):\(self.controllerPort(of: node))",
+            "listeners=\(client),\(internalListener)\(controller)",
             "advertised.listeners=\(client),\(internalListener)",
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
             "controller.listener.names=CONTROLLER",
@@ -69,5 +80,25 @@ package struct ClusterLayout: Equatable, Sendable {
             "transaction.state.log.min.isr=\(max(1, replicas - 1))",
         ]
         return (lines + self.extraProperties).joined(separator: "\n") + "\n"
+    }
+
+    /// The lines of node 0's `server.properties` that a new node takes over: those that this layout does not write,
+    /// except the configs that each node needs for itself.
+    package func sharedProperties(in text: String) -> [String] {
+        let own: Set<Substring> = [
+            "process.roles", "node.id", "broker.id", "broker.rack", "listeners", "advertised.listeners", "log.dir",
+            "log.dirs", "metadata.log.dir", "cordoned.log.dirs", "apus.http.listener",
+        ]
+        let written = Set(self.properties(of: 0, dataFolder: "").split(separator: "\n").map(String.init))
+        var entries: [String] = []
+        for line in text.split(whereSeparator: \.isNewline) {
+            // A backslash at the end continues the value in the next line.
+            let continues = entries.last.map { !$0.reversed().prefix { $0 == "\\" }.count.isMultiple(of: 2) } ?? false
+            if continues { entries[entries.count - 1] += "\n\(line)" } else { entries.append(String(line)) }
+        }
+        return entries.filter { entry in
+            let key = entry.drop(while: \.isWhitespace).prefix { !$0.isWhitespace && $0 != "=" && $0 != ":" }
+            return !written.contains(entry) && !own.contains(key)
+        }
     }
 }

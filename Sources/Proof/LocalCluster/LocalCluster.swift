@@ -4,7 +4,7 @@ import Glibc
 /// The nodes of a cluster in a directory: formats, starts, kills, restarts and stops them.
 package struct LocalCluster: Sendable {
     package let folder: String
-    package let layout: ClusterLayout
+    package private(set) var layout: ClusterLayout
     /// The broker program: `PROGRAM storage format ...` and `PROGRAM server FILE`.
     package let program: String
 
@@ -52,6 +52,40 @@ package struct LocalCluster: Sendable {
         }
     }
 
+    /// Adds brokers until the cluster has `count` nodes, at most 99. They have the configs of node 0 and
+    /// `extraProperties`, and are formatted but not started.
+    ///
+    /// `cluster.json` is replaced last and atomically. After an error or a crash the cluster has its old nodes, and the
+    /// next call continues with the directories that exist.
+    package mutating func grow(to count: Int, extraProperties: [String]) throws(LocalClusterError) {
+        precondition((self.layout.nodeCount...99).contains(count))
+        guard let first = FileManager.default.contents(atPath: self.propertiesFile(of: 0)) else {
+            throw LocalClusterError(.folder, "cannot read \(self.propertiesFile(of: 0)), whose configs new nodes get")
+        }
+        var grown = self
+        grown.layout.nodeCount = count
+        grown.layout.extraProperties =
+            self.layout.sharedProperties(in: String(decoding: first, as: UTF8.self)) + extraProperties
+        for node in self.layout.nodeCount..<count {
+            try grown.checkPorts(of: node)
+            do {
+                try FileManager.default.createDirectory(atPath: self.path(of: node), withIntermediateDirectories: true)
+                try grown.layout.properties(of: node, dataFolder: "\(self.path(of: node))/data")
+                    .write(toFile: self.propertiesFile(of: node), atomically: true, encoding: .utf8)
+            } catch {
+                throw LocalClusterError(.folder, "cannot write \(self.propertiesFile(of: node)): \(error)")
+            }
+            try grown.format(node)
+        }
+        do {
+            try ClusterDescription(layout: grown.layout).json
+                .write(to: URL(fileURLWithPath: "\(self.folder)/cluster.json"), options: .atomic)
+        } catch {
+            throw LocalClusterError(.folder, "cannot write \(self.folder)/cluster.json: \(error)")
+        }
+        self = grown
+    }
+
     private func remove(_ paths: [String]) throws(LocalClusterError) {
         for path in paths where FileManager.default.fileExists(atPath: path) {
             do {
@@ -86,13 +120,7 @@ package struct LocalCluster: Sendable {
     package func start(_ node: Int) throws(LocalClusterError) -> NodeProcess {
         try self.checkKnown(node)
         if let running = self.process(of: node) { return running }
-        let ports = [
-            self.layout.clientPort(of: node), self.layout.controllerPort(of: node), self.layout.brokerPort(of: node),
-        ]
-        for port in ports where Self.accepts(port: port) {
-            throw LocalClusterError(
-                .portInUse, "node \(node) cannot start, because another process uses port \(port)")
-        }
+        try self.checkPorts(of: node)
         let process = try NodeProcess.start(
             program: self.program, arguments: ["server", self.propertiesFile(of: node)], logFile: self.logFile(of: node)
         )
@@ -145,6 +173,13 @@ package struct LocalCluster: Sendable {
         let lines = String(decoding: log.suffix(4096), as: UTF8.self).split(separator: "\n")
         return LocalClusterError(
             .notReady, "node \(node) has exited; see \(self.logFile(of: node)), which ends with: \(lines.last ?? "")")
+    }
+
+    private func checkPorts(of node: Int) throws(LocalClusterError) {
+        for port in self.layout.ports(of: node) where Self.accepts(port: port) {
+            throw LocalClusterError(
+                .portInUse, "node \(node) cannot start, because another process uses port \(port)")
+        }
     }
 
     private func checkKnown(_ node: Int) throws(LocalClusterError) {
