@@ -32,7 +32,7 @@ enum AclsCommand {
 
     private static let addDeclaration = CommandDeclaration(
         "add", "Add ACLs.",
-        options: AclOptions.resources + AclOptions.rules + [ClientSession.timeoutOption] + ClientSession.options,
+        options: AclOptions.resources + AclOptions.rules + AdminOutput.options,
         examples: [
             "apus acls add --allow-principal User:bob --producer --topic orders",
             "apus acls add --allow-principal User:eve --consumer --topic orders --group reports",
@@ -40,7 +40,7 @@ enum AclsCommand {
 
     private static let removeDeclaration = CommandDeclaration(
         "remove", "Remove the ACLs that match the options.",
-        options: AclOptions.resources + AclOptions.rules + [ClientSession.timeoutOption] + ClientSession.options)
+        options: AclOptions.resources + AclOptions.rules + AdminOutput.options)
 
     private static let explainDeclaration = CommandDeclaration(
         "explain", "Show whether an operation is allowed, and which ACL applies.",
@@ -86,15 +86,15 @@ enum AclsCommand {
     private static func add(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let entries = try AclOptions(parsed).entries()
         try ClientSession.administer(parsed) { try await $0.createAccessControlEntries(entries) }
-        for entry in entries { terminal.line("Added: \(entry)") }
+        AdminOutput.show(.array(entries.map(self.json)), or: entries.map { "Added: \($0)" }, parsed, terminal)
         return 0
     }
 
     private static func remove(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let filters = try AclOptions(parsed).removalFilters()
         let removed = try ClientSession.administer(parsed) { try await $0.deleteAccessControlEntries(filters) }
-        for entry in removed { terminal.line("Removed: \(entry)") }
-        if removed.isEmpty { terminal.line("No ACLs match.") }
+        let lines = removed.isEmpty ? ["No ACLs match."] : removed.map { "Removed: \($0)" }
+        AdminOutput.show(.array(removed.map(self.json)), or: lines, parsed, terminal)
         return 0
     }
 

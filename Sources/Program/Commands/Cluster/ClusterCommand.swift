@@ -5,21 +5,24 @@ import Glibc
 import KafkaClient
 import LocalCluster
 
-/// `apus cluster`: runs a local cluster.
+/// `apus cluster`: runs a local cluster, and shows the state of any cluster.
 enum ClusterCommand {
     static var command: Command {
         Command(
             CommandDeclaration(
-                "cluster", "Run a cluster of several nodes on this machine.",
+                "cluster", "Run a cluster on this machine, or show the state of any cluster.",
                 discussion: """
-                    Each node is a process in its own zone. Its configuration, logs and data are in the cluster's \
+                    Each node of a local cluster is a process. Its configuration, logs and data are in the cluster's \
                     directory and are kept when the cluster is stopped.
                     """,
-                examples: ["apus cluster up --nodes 3", "apus cluster kill 1", "apus cluster restart 1"]),
+                examples: [
+                    "apus cluster up --nodes 3", "apus cluster kill 1", "apus cluster restart 1",
+                    "apus cluster status -b broker1:9092",
+                ]),
             subcommands: [
                 Command(self.upDeclaration) { try self.up($0, $1) },
                 Command(self.downDeclaration) { try self.down($0, $1) },
-                Command(self.statusDeclaration) { try ClusterStatus.show(self.open($0), $0, $1) },
+                Command(self.statusDeclaration) { try self.status($0, $1) },
                 Command(self.killDeclaration) { try self.kill($0, $1) },
                 Command(self.restartDeclaration) { try self.restart($0, $1) },
             ])
@@ -38,37 +41,51 @@ enum ClusterCommand {
     private static let node = OperandDeclaration("NODE", "The node's number, from 0.")
 
     private static let upDeclaration = CommandDeclaration(
-        "up", "Start the cluster. Create it if it does not exist.",
+        "up", "Start the cluster. Create it if it does not exist, or add nodes.",
+        discussion: """
+            The nodes of a new cluster are brokers and controllers, each in its own zone. Nodes that are added later \
+            are brokers, which join these zones in turn and have the configs of node 0. They are empty until \
+            partitions are created or reassigned. A lower --nodes removes no node.
+            """,
         options: [
-            OptionDeclaration(
-                "--nodes", short: "-n", value: "COUNT", "The number of nodes of a new cluster; default: 3."),
+            OptionDeclaration("--nodes", short: "-n", value: "COUNT", "The number of nodes; default: 3 if new."),
             OptionDeclaration(
                 "--port", value: "PORT",
                 "The first port of a new cluster; default: 19092. Node i uses PORT + i, PORT + 100 + i "
                     + "and PORT + 200 + i."),
             OptionDeclaration(
-                "--config", short: "-c", value: "NAME=VALUE", repeated: true, "A broker config of a new cluster."),
-            ClusterCommand.directoryOption, ClusterCommand.programOption,
+                "--config", short: "-c", value: "NAME=VALUE", repeated: true, "A broker config of the new nodes."),
+            ClusterCommand.directoryOption, ClusterCommand.programOption, ClientSession.jsonOption,
         ])
 
     private static let downDeclaration = CommandDeclaration(
-        "down", "Shut down all nodes. Their data is kept.", options: [ClusterCommand.directoryOption])
-
-    private static let statusDeclaration = CommandDeclaration(
-        "status", "Show the nodes, their resource usage and the leaders of their zones.",
-        discussion: """
-            'At risk' is the number of partitions that would reject acks=all after the loss of the node's zone. The \
-            columns of the zones are empty if no broker responds.
-            """,
+        "down", "Shut down all nodes. Their data is kept.",
         options: [ClusterCommand.directoryOption, ClientSession.jsonOption])
 
+    private static let statusDeclaration = CommandDeclaration(
+        "status", "Show the nodes of a cluster, and fail if it is down.",
+        discussion: """
+            With --bootstrap-server, or if there is no local cluster, it asks the brokers over the network. For a \
+            local cluster it shows the processes. 'At risk' is the number of partitions that would reject acks=all \
+            after the loss of the node's zone. The columns of the zones are empty if no broker responds.
+
+            Exits with 1 if no broker responds, no controller is active or no partition has a leader, and with 3 if \
+            some partitions have no leader.
+            """,
+        options: [
+            ClusterCommand.directoryOption, ClientSession.jsonOption,
+            OptionDeclaration("--timeout", value: "SECONDS", "How long to wait for an answer; default: 3."),
+        ] + ClientSession.options,
+        exclusive: [["--dir", "--bootstrap-server"]])
+
     private static let killDeclaration = CommandDeclaration(
-        "kill", "Kill a node with kill -9.", options: [ClusterCommand.directoryOption],
+        "kill", "Kill a node with kill -9.", options: [ClusterCommand.directoryOption, ClientSession.jsonOption],
         operands: [ClusterCommand.node])
 
     private static let restartDeclaration = CommandDeclaration(
         "restart", "Restart a node.",
-        options: [ClusterCommand.directoryOption, ClusterCommand.programOption], operands: [ClusterCommand.node])
+        options: [ClusterCommand.directoryOption, ClusterCommand.programOption, ClientSession.jsonOption],
+        operands: [ClusterCommand.node])
 
     /// The program of the nodes: this one, unless --program is given.
     static func program(_ parsed: ParsedCommand) throws -> String {
@@ -105,39 +122,93 @@ enum ClusterCommand {
         try LocalCluster(opening: self.folder(parsed), program: self.program(parsed))
     }
 
+    private static func exists(_ parsed: ParsedCommand) -> Bool {
+        FileManager.default.fileExists(atPath: "\(self.folder(parsed))/cluster.json")
+    }
+
+    private static func status(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        guard parsed.isGiven("--dir") || (self.exists(parsed) && !parsed.isGiven("--bootstrap-server")) else {
+            return try ClusterStatus.showRemote(parsed, terminal)
+        }
+        return try ClusterStatus.show(self.open(parsed), parsed, terminal)
+    }
+
     private static func up(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let folder = self.folder(parsed)
-        let cluster: LocalCluster
-        if FileManager.default.fileExists(atPath: "\(folder)/cluster.json") {
+        let nodes = try parsed.integer("--nodes", least: 1, most: 99)
+        let port = try parsed.integer("--port", least: 1024, most: 65_000)
+        let configs = try parsed.values("--config").map { text in
+            guard let (name, value) = try ConfigText.pair(text) else { throw parsed.invalid("--config", "NAME=VALUE") }
+            return "\(name)=\(value)"
+        }
+        var cluster: LocalCluster
+        var added: [Int] = []
+        if self.exists(parsed) {
             cluster = try self.open(parsed)
+            let count = cluster.layout.nodeCount
+            for warning in self.warnings(cluster, nodes: nodes ?? count, port: port, hasConfigs: !configs.isEmpty) {
+                terminal.complain("warning: \(warning)")
+            }
+            if let nodes, nodes > count {
+                try cluster.grow(to: nodes, extraProperties: configs)
+                added = Array(count..<nodes)
+            }
         } else {
-            let nodes = try parsed.integer("--nodes", least: 1) ?? 3
-            let port = try parsed.integer("--port", least: 1024) ?? 19092
-            guard nodes <= 99 else { throw parsed.invalid("--nodes", "1 to 99") }
-            guard port <= 65_000 else { throw parsed.invalid("--port", "1024 to 65000") }
             let layout = ClusterLayout(
-                nodeCount: nodes, firstPort: port, clusterID: RandomUUID.next(),
-                extraProperties: parsed.values("--config"))
-            cluster = try LocalCluster(creating: layout, in: folder, program: self.program(parsed))
+                nodeCount: nodes ?? 3, firstPort: port ?? 19092, clusterID: RandomUUID.next(), extraProperties: configs)
+            cluster = try LocalCluster(creating: layout, in: self.folder(parsed), program: self.program(parsed))
         }
         for node in cluster.nodes { try cluster.start(node) }
         try ClusterReadiness.wait(for: cluster, started: cluster.nodes)
-        terminal.line(
-            "\(cluster.layout.nodeCount) nodes are running; bootstrap servers: \(cluster.layout.bootstrapServers)")
+        let layout = cluster.layout
+        var lines = added.map { "node \($0) was added as a broker in \(layout.zone(of: $0))" }
+        if !added.isEmpty {
+            lines.append("new brokers are empty until partitions move there; see 'apus reassign --help'")
+        }
+        lines.append("\(layout.nodeCount) nodes are running; bootstrap servers: \(layout.bootstrapServers)")
+        let json = JSONValue.object([
+            "nodes": .integer(Int64(layout.nodeCount)), "added": .array(added.map { .integer(Int64($0)) }),
+            "bootstrapServers": .string(layout.bootstrapServers), "clusterId": .string(layout.clusterID),
+            "directory": .string(cluster.folder),
+        ])
+        AdminOutput.show(json, or: lines, parsed, terminal)
         return 0
+    }
+
+    /// What the options of `up` ask for, but cannot change in an existing cluster.
+    private static func warnings(_ cluster: LocalCluster, nodes: Int, port: Int?, hasConfigs: Bool) -> [String] {
+        let layout = cluster.layout
+        var warnings: [String] = []
+        if nodes < layout.nodeCount {
+            warnings.append(
+                "the cluster keeps its \(layout.nodeCount) nodes, because they may hold replicas and votes; for a "
+                    + "cluster of \(nodes), specify a new directory with --dir")
+        }
+        if let port, port != layout.firstPort {
+            warnings.append("the cluster keeps its first port \(layout.firstPort); --port is for a new cluster")
+        }
+        if hasConfigs {
+            warnings.append(
+                "--config does not change existing nodes; use 'apus configs set', or edit "
+                    + "\(cluster.folder)/NODE/server.properties and restart them")
+        }
+        return warnings
     }
 
     private static func down(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let cluster = try self.open(parsed)
         cluster.stop(cluster.nodes)
-        terminal.line("all nodes were stopped")
+        AdminOutput.show(
+            .object(["stopped": .array(cluster.nodes.map { .integer(Int64($0)) })]), or: ["all nodes were stopped"],
+            parsed, terminal)
         return 0
     }
 
     private static func kill(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let (cluster, node) = (try self.open(parsed), try self.node(parsed))
         try cluster.kill(node)
-        terminal.line("node \(node) was killed")
+        AdminOutput.show(
+            .object(["node": .integer(Int64(node)), "up": .boolean(false)]), or: ["node \(node) was killed"], parsed,
+            terminal)
         return 0
     }
 
@@ -146,7 +217,9 @@ enum ClusterCommand {
         if cluster.process(of: node) != nil { cluster.stop([node]) }
         try cluster.start(node)
         try ClusterReadiness.wait(for: cluster, started: [node])
-        terminal.line("node \(node) is running")
+        AdminOutput.show(
+            .object(["node": .integer(Int64(node)), "up": .boolean(true)]), or: ["node \(node) is running"], parsed,
+            terminal)
         return 0
     }
 

@@ -46,15 +46,16 @@ enum GroupsCommand {
             OptionDeclaration(
                 "--topic", short: "-t", value: "NAME[:PARTITION,...]", required: true, repeated: true,
                 "The topic, optionally with partitions."),
-            ClientSession.timeoutOption,
+            ClientSession.jsonOption, ClientSession.timeoutOption,
         ] + ClientSession.options)
 
     private static let deleteDeclaration = CommandDeclaration(
         "delete", "Delete groups without members, and their offsets.",
+        discussion: "Exits with 3 if only some of the groups were deleted.",
         options: [
             OptionDeclaration(
                 "--group", short: "-g", value: "NAME", required: true, repeated: true, "The group to delete."),
-            ClientSession.timeoutOption,
+            ClientSession.jsonOption, ClientSession.timeoutOption,
         ] + ClientSession.options)
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -83,16 +84,24 @@ enum GroupsCommand {
             try await admin.deleteOffsets(partitions, of: group)
             return partitions
         }
-        for partition in deleted { terminal.line("Deleted the offset of \(partition) in group \(group).") }
+        AdminOutput.show(
+            .object(["group": .string(group), "deleted": .array(deleted.map { AdminOutput.json($0) })]),
+            or: deleted.map { "Deleted the offset of \($0) in group \(group)." }, parsed, terminal)
         return 0
     }
 
     private static func delete(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        for group in parsed.values("--group") {
-            try ClientSession.administer(parsed) { try await $0.deleteGroup(group) }
-            terminal.line("Deleted group \(group).")
+        let outcomes = try ClientSession.administer(parsed) { admin in
+            try await AdminOutput.each(of: parsed.values("--group"), admin.deleteGroup)
         }
-        return 0
+        let values = outcomes.map {
+            JSONValue.object([
+                "group": .string($0.subject), "deleted": .boolean($0.error == nil), "error": AdminOutput.json($0.error),
+            ])
+        }
+        let lines = outcomes.filter { $0.error == nil }.map { "Deleted group \($0.subject)." }
+        AdminOutput.show(.array(values), or: lines, parsed, terminal)
+        return AdminOutput.finish(outcomes, terminal)
     }
 }
 

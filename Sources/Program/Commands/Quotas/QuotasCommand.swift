@@ -43,12 +43,12 @@ enum QuotasCommand {
 
     private static let setDeclaration = CommandDeclaration(
         "set", "Set the quotas of a user, a client id, both, or an IP address.", discussion: Self.keys,
-        options: Self.entity + [ClientSession.timeoutOption] + ClientSession.options,
-        operands: [OperandDeclaration("KEY=VALUE", repeated: true, "Such as producer_byte_rate=1048576.")])
+        options: Self.entity + AdminOutput.options,
+        operands: [OperandDeclaration("KEY=VALUE", repeated: true, "Such as producer_byte_rate=1MiB.")])
 
     private static let removeDeclaration = CommandDeclaration(
         "remove", "Remove quotas of a user, a client id, both, or an IP address.",
-        options: Self.entity + [ClientSession.timeoutOption] + ClientSession.options,
+        options: Self.entity + AdminOutput.options,
         operands: [OperandDeclaration("KEY", repeated: true, "Such as producer_byte_rate.")])
 
     // MARK: - Commands
@@ -78,16 +78,16 @@ enum QuotasCommand {
         let entity = try self.entity(parsed)
         var values: [String: Double?] = [:]
         for operand in parsed.operands {
-            let parts = operand.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-            guard parts.count == 2, let value = Double(parts[1]) else {
+            guard let (key, text) = try ConfigText.pair(operand), let value = Double(text) else {
                 throw CommandFailure(
                     "'\(operand)' is not a quota; expected KEY=VALUE, such as producer_byte_rate=1048576")
             }
-            values[parts[0]] = value
+            values[key] = value
         }
         let final = values
         try ClientSession.administer(parsed) { try await $0.alterClientQuotas(of: entity, to: final) }
-        for operand in parsed.operands { terminal.line("Set: \(operand)") }
+        let set = ClientQuota(entity: entity, values: values.compactMapValues(\.self))
+        AdminOutput.show(self.json(set), or: parsed.operands.map { "Set: \($0)" }, parsed, terminal)
         return 0
     }
 
@@ -95,7 +95,10 @@ enum QuotasCommand {
         let entity = try self.entity(parsed)
         let values = Dictionary(parsed.operands.map { ($0, Double?.none) }, uniquingKeysWith: { $1 })
         try ClientSession.administer(parsed) { try await $0.alterClientQuotas(of: entity, to: values) }
-        for key in parsed.operands { terminal.line("Removed: \(key)") }
+        let names = self.json(ClientQuota(entity: entity, values: [:]))["entity"] ?? .null
+        AdminOutput.show(
+            .object(["entity": names, "removed": .array(parsed.operands.map { .string($0) })]),
+            or: parsed.operands.map { "Removed: \($0)" }, parsed, terminal)
         return 0
     }
 

@@ -14,8 +14,10 @@ enum StorageCommand {
                 Command(StorageInspectionCommand.declaration) { try StorageInspectionCommand.run($0, $1) },
                 Command(StorageFormatCommand.declaration) { try StorageFormatCommand.run($0, $1) },
                 Command(VersionMappingCommand.declaration) { try VersionMappingCommand.run($0, $1) },
-                Command(CommandDeclaration("random-uuid", "Print a random UUID.")) { _, terminal in
-                    terminal.line(RandomUUID.next())
+                Command(CommandDeclaration("random-uuid", "Print a random UUID.", options: [ClientSession.jsonOption]))
+                {
+                    let id = RandomUUID.next()
+                    AdminOutput.show(.object(["uuid": .string(id)]), or: [id], $0, $1)
                     return 0
                 },
             ])
@@ -31,11 +33,16 @@ enum StorageInspectionCommand {
     static let declaration = CommandDeclaration(
         "info", "Show the state of the log directories of a node.",
         discussion: "Can be used while the node is running. Exits with 1 if there is a problem.",
-        options: [StorageCommand.configOption])
+        options: [StorageCommand.configOption, ClientSession.jsonOption])
 
     static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let configuration = try NodeConfigurationFile.load(parsed.required("--config"), terminal: terminal)
         let found = try FormattedDirectories.read(configuration.allDirectories, fileSystem: PosixFileSystem())
+        let status: Int32 = found.problems.isEmpty ? 0 : 1
+        guard !parsed.has("--json") else {
+            terminal.line(self.json(found).text)
+            return status
+        }
         if !found.existing.isEmpty {
             self.list(
                 found.existing, found.existing.count == 1 ? "Found log directory:" : "Found log directories:", terminal)
@@ -47,7 +54,18 @@ enum StorageInspectionCommand {
         if !found.problems.isEmpty {
             self.list(found.problems, found.problems.count == 1 ? "Found problem:" : "Found problems:", terminal)
         }
-        return found.problems.isEmpty ? 0 : 1
+        return status
+    }
+
+    private static func json(_ found: FormattedDirectories) -> JSONValue {
+        let directories = found.existing.map { path in
+            let metadata = found.properties[path].map { properties in
+                JSONValue.object(
+                    properties.sorted { $0.key < $1.key }.map { .init(name: $0.key, value: .string($0.value)) })
+            }
+            return JSONValue.object(["path": .string(path), "metadata": metadata ?? .null])
+        }
+        return .object(["directories": .array(directories), "problems": .array(found.problems.map { .string($0) })])
     }
 
     private static func list(_ lines: [String], _ title: String, _ terminal: Terminal) {
@@ -64,16 +82,21 @@ enum VersionMappingCommand {
         options: [
             OptionDeclaration(
                 "--release-version", short: "-r", value: "RELEASE",
-                "The release, from 3.3-IV3 on; default: the latest.")
+                "The release, from 3.3-IV3 on; default: the latest."),
+            ClientSession.jsonOption,
         ])
 
     static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let name = parsed.value("--release-version")
         let release = try FeatureChoice(release: name, features: []).release
-        terminal.line("metadata.version=\(release.level) (\(name ?? release.name))")
+        var members = [JSONValue.Member(name: "metadata.version", value: .integer(Int64(release.level)))]
+        var lines = ["metadata.version=\(release.level) (\(name ?? release.name))"]
         for feature in release.features {
-            terminal.line("\(feature.feature.rawValue)=\(feature.level)")
+            members.append(.init(name: feature.feature.rawValue, value: .integer(Int64(feature.level))))
+            lines.append("\(feature.feature.rawValue)=\(feature.level)")
         }
+        AdminOutput.show(
+            .object(["release": .string(release.name), "features": .object(members)]), or: lines, parsed, terminal)
         return 0
     }
 }

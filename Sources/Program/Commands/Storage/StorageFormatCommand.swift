@@ -1,3 +1,4 @@
+import ApusCore
 import CommandLineArguments
 import Configuration
 import EventLoop
@@ -38,6 +39,7 @@ enum StorageFormatCommand {
                 "--add-scram", short: "-S", value: "CREDENTIAL", repeated: true,
                 "An initial SCRAM user: "
                     + "SCRAM-SHA-256=[name=alice,password=secret], the same for all nodes."),
+            ClientSession.jsonOption,
         ],
         exclusive: [["--standalone", "--no-initial-controllers", "--initial-controllers"]],
         examples: ["apus storage format -t $(apus storage random-uuid) -c server.properties"])
@@ -53,12 +55,13 @@ enum StorageFormatCommand {
         formatter.credentials = try parsed.values("--add-scram").map { text in try ScramCredentialOption.record(text) }
         var random = SystemRandomNumberGenerator()
         let formatted = try formatter.format(now: WallClock.now(), using: &random)
-        if formatted.isEmpty { terminal.line("All of the log directories are already formatted.") }
-        for directory in formatted {
-            terminal.line(
-                "Formatting \(directory.kind.rawValue) \(directory.path) with metadata.version "
-                    + "\(features.release.name).")
+        let lines = formatted.map {
+            "Formatting \($0.kind.rawValue) \($0.path) with metadata.version \(features.release.name)."
         }
+        AdminOutput.show(
+            .object([
+                "formatted": .array(formatted.map { .string($0.path) }), "release": .string(features.release.name),
+            ]), or: lines.isEmpty ? ["All of the log directories are already formatted."] : lines, parsed, terminal)
         return 0
     }
 

@@ -58,7 +58,7 @@ enum TokensCommand {
             OptionDeclaration(
                 "--renew-time-period", value: "MS",
                 "The validity from now, in milliseconds; default: delegation.token.expiry.time.ms."),
-            ClientSession.timeoutOption,
+            ClientSession.jsonOption, ClientSession.timeoutOption,
         ] + ClientSession.options, operands: [Self.idOperand])
 
     private static let expireDeclaration = CommandDeclaration(
@@ -71,7 +71,7 @@ enum TokensCommand {
             OptionDeclaration(
                 "--expiry-time-period", value: "MS",
                 "The validity from now, in milliseconds; default: the token is removed."),
-            ClientSession.timeoutOption,
+            ClientSession.jsonOption, ClientSession.timeoutOption,
         ] + ClientSession.options, operands: [Self.idOperand])
 
     private static let idOperand = OperandDeclaration("ID", "The id of the token; see 'apus tokens list'.")
@@ -125,7 +125,9 @@ enum TokensCommand {
         let end = try ClientSession.administer(parsed) { admin in
             try await admin.renewToken(try await self.hmac(of: id, admin), for: period)
         }
-        terminal.line("Renewed: \(id) expires at \(self.text(end))")
+        AdminOutput.show(
+            .object(["id": .string(id), "expiresMs": .integer(end.rawValue)]),
+            or: ["Renewed: \(id) expires at \(self.text(end))"], parsed, terminal)
         return 0
     }
 
@@ -134,7 +136,9 @@ enum TokensCommand {
         let end = try ClientSession.administer(parsed) { admin in
             try await admin.expireToken(try await self.hmac(of: id, admin), in: period)
         }
-        terminal.line(period == nil ? "Removed: \(id)" : "Changed: \(id) expires at \(self.text(end))")
+        AdminOutput.show(
+            .object(["id": .string(id), "removed": .boolean(period == nil), "expiresMs": .integer(end.rawValue)]),
+            or: [period == nil ? "Removed: \(id)" : "Changed: \(id) expires at \(self.text(end))"], parsed, terminal)
         return 0
     }
 

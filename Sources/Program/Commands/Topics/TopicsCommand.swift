@@ -18,6 +18,7 @@ enum TopicsCommand {
                 Command(self.describeDeclaration) { try TopicDescription.run($0, $1) },
                 Command(self.alterDeclaration) { try self.alter($0, $1) },
                 Command(self.deleteDeclaration) { try self.delete($0, $1) },
+                Command(DeleteRecordsCommand.declaration) { try DeleteRecordsCommand.run($0, $1) },
             ])
     }
 
@@ -33,7 +34,7 @@ enum TopicsCommand {
                 "The replication factor; default: default.replication.factor of the cluster."),
             OptionDeclaration(
                 "--config", short: "-c", value: "NAME=VALUE", repeated: true,
-                "A config of the topic, such as min.insync.replicas=2."),
+                "A config of the topic, such as min.insync.replicas=2 or retention.ms=7d."),
             .flag("--if-not-exists", "Succeed if the topic already exists."),
             .flag("--validate-only", "Only validate the request."),
             ClientSession.jsonOption, ClientSession.timeoutOption,
@@ -64,26 +65,38 @@ enum TopicsCommand {
         ] + ClientSession.options)
 
     private static let alterDeclaration = CommandDeclaration(
-        "alter", "Change configs of a topic.",
+        "alter", "Add partitions to a topic, or change its configs.",
+        discussion: """
+            With more partitions, keys go to other partitions than before. 'apus reassign' changes the replication \
+            factor. Exits with 3 if the configs were changed but the partitions were not added.
+            """,
         options: [
             OptionDeclaration("--topic", short: "-t", value: "NAME", required: true, "The name of the topic."),
+            OptionDeclaration("--partitions", short: "-p", value: "COUNT", "The new number of partitions."),
+            OptionDeclaration(
+                "--replica-assignment", value: "LIST",
+                "The replicas of all partitions, such as 0:1,1:2,2:0. Those of existing partitions are ignored."),
             OptionDeclaration(
                 "--config", short: "-c", value: "NAME=VALUE", repeated: true,
                 "A config of the topic, such as apus.leader.zones=zone-a,zone-b."),
             OptionDeclaration(
                 "--delete-config", value: "NAME", repeated: true,
                 "A config to reset to the default."),
-            ClientSession.timeoutOption,
-        ] + ClientSession.options,
-        examples: ["apus topics alter --topic orders -c apus.leader.zones=zone-a"])
+            .flag("--if-exists", "Succeed if the topic does not exist."),
+        ] + AdminOutput.options,
+        examples: [
+            "apus topics alter --topic orders --partitions 24",
+            "apus topics alter --topic orders -c apus.leader.zones=zone-a",
+        ])
 
     private static let deleteDeclaration = CommandDeclaration(
         "delete", "Delete topics and their records.",
+        discussion: "Exits with 3 if only some of the topics were deleted.",
         options: [
             OptionDeclaration(
                 "--topic", short: "-t", value: "NAME", required: true, repeated: true, "The topic to delete."),
-            .flag("--if-exists", "Succeed if the topic does not exist."), ClientSession.timeoutOption,
-        ] + ClientSession.options)
+            .flag("--if-exists", "Succeed if the topic does not exist."),
+        ] + AdminOutput.options)
 
     private static func create(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         var draft = TopicDraft(parsed.required("--topic"))
@@ -105,9 +118,8 @@ enum TopicsCommand {
     /// Parses the values of `--config`.
     private static func settings(_ parsed: ParsedCommand) throws -> [TopicDraft.Setting] {
         try parsed.values("--config").map { text in
-            let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 2 else { throw parsed.invalid("--config", "NAME=VALUE") }
-            return .init(name: String(parts[0]), value: String(parts[1]))
+            guard let (name, value) = try ConfigText.pair(text) else { throw parsed.invalid("--config", "NAME=VALUE") }
+            return .init(name: name, value: value)
         }
     }
 
@@ -115,10 +127,38 @@ enum TopicsCommand {
         let name = parsed.required("--topic")
         let set = try self.settings(parsed).map { SettingChange(.set, $0.name, $0.value) }
         let changes = set + parsed.values("--delete-config").map { SettingChange(.delete, $0, nil) }
-        guard !changes.isEmpty else { throw CommandFailure("--config or --delete-config is required") }
-        try ClientSession.administer(parsed) { try await $0.alter(.topic(name), changes) }
-        terminal.line("Altered topic \(name).")
-        return 0
+        let count: Int32? = try self.number(parsed, "--partitions")
+        let assignment = try self.assignment(parsed, count: count)
+        guard !changes.isEmpty || count != nil else {
+            throw CommandFailure("--partitions, --config or --delete-config is required")
+        }
+        let (isAltered, failure) = try ClientSession.administer(parsed) { admin -> (Bool, ClientError?) in
+            do throws(ClientError) {
+                return (true, try await admin.alterTopic(name, changes, partitionCount: count, assignment: assignment))
+            } catch {
+                guard error.code == .refused(.unknownTopicOrPartition), parsed.has("--if-exists") else { throw error }
+                return (false, nil)
+            }
+        }
+        let words = failure == nil ? "Altered topic \(name)." : "Altered the configs of topic \(name)."
+        AdminOutput.show(
+            .object(["topic": .string(name), "altered": .boolean(isAltered), "error": AdminOutput.json(failure)]),
+            or: isAltered ? [words] : [], parsed, terminal)
+        guard let failure else { return 0 }
+        terminal.complain(failure.message)
+        return AdminOutput.partialStatus
+    }
+
+    /// Parses `--replica-assignment`.
+    private static func assignment(_ parsed: ParsedCommand, count: Int32?) throws -> [[NodeID]]? {
+        guard let text = parsed.value("--replica-assignment") else { return nil }
+        let parts = text.split(separator: ",", omittingEmptySubsequences: false)
+        let assignment = parts.compactMap { AdminInput.brokers(in: $0, separator: ":") }
+        guard assignment.count == parts.count, assignment.count == count.map(Int.init) else {
+            throw parsed.invalid(
+                "--replica-assignment", "distinct brokers for each of the --partitions, such as 0:1,1:2")
+        }
+        return assignment
     }
 
     private static func say(
@@ -151,20 +191,25 @@ enum TopicsCommand {
 
     private static func delete(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let isLenient = parsed.has("--if-exists")
-        let names = parsed.values("--topic")
-        try ClientSession.administer(parsed) { admin in
-            for name in names {
-                do {
+        let outcomes = try ClientSession.administer(parsed) { admin in
+            try await AdminOutput.each(of: parsed.values("--topic")) { name async throws(ClientError) in
+                do throws(ClientError) {
                     try await admin.deleteTopic(name)
-                    // Immediately, because the next one may fail.
-                    terminal.line("Deleted topic \(name).")
-                } catch let error as ClientError
-                    where error.code == .refused(.unknownTopicOrPartition) && isLenient
-                {
-                    continue
+                    return true
+                } catch {
+                    guard error.code == .refused(.unknownTopicOrPartition), isLenient else { throw error }
+                    return false
                 }
             }
         }
-        return 0
+        let values = outcomes.map {
+            JSONValue.object([
+                "topic": .string($0.subject), "deleted": .boolean($0.value == true),
+                "error": AdminOutput.json($0.error),
+            ])
+        }
+        let lines = outcomes.filter { $0.value == true }.map { "Deleted topic \($0.subject)." }
+        AdminOutput.show(.array(values), or: lines, parsed, terminal)
+        return AdminOutput.finish(outcomes, terminal)
     }
 }

@@ -58,7 +58,7 @@ enum TransactionsCommand {
             OptionDeclaration("--partition", short: "-p", value: "NUMBER", required: true, "The partition."),
             OptionDeclaration(
                 "--start-offset", value: "OFFSET", required: true, "The start offset of the transaction."),
-            ClientSession.timeoutOption,
+            ClientSession.jsonOption, ClientSession.timeoutOption,
         ] + ClientSession.options,
         examples: ["apus transactions abort --topic orders --partition 3 --start-offset 1200"])
 
@@ -173,7 +173,9 @@ enum TransactionsCommand {
             try await admin.abortTransaction(of: producer, in: partition)
             return producer
         }
-        terminal.line("Aborted the transaction of producer \(producer.id) in \(partition).")
+        AdminOutput.show(
+            AdminOutput.json(partition, ["producerId": .integer(producer.id.rawValue), "aborted": .boolean(true)]),
+            or: ["Aborted the transaction of producer \(producer.id) in \(partition)."], parsed, terminal)
         return 0
     }
 }
