@@ -11,7 +11,7 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
     case group(String)
 
     /// Kafka's resource type.
-    var resourceType: Int8 {
+    package var resourceType: Int8 {
         switch self {
         case .topic: 2
         case .allBrokers, .broker: 4

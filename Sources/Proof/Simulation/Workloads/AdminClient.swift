@@ -9,9 +9,6 @@ struct AdminClient {
     let cluster: ClusterClient
     var timeout = Interval.seconds(10)
 
-    private static let topicResource: Int8 = 2
-    private static let brokerResource: Int8 = 4
-
     typealias Completion = (ErrorCode) -> Void
 
     func create(_ topic: WorkloadTopic, _ completion: @escaping Completion) {
@@ -83,10 +80,7 @@ struct AdminClient {
         config.configOperation = change.operation.rawValue
         config.value = change.value
         var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
-        switch owner {
-        case .topic(let name): (resource.resourceType, resource.resourceName) = (Self.topicResource, name)
-        case .allBrokers: (resource.resourceType, resource.resourceName) = (Self.brokerResource, "")
-        }
+        (resource.resourceType, resource.resourceName) = (owner.resourceType, owner.resourceName)
         resource.configs = [config]
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
