@@ -12,6 +12,8 @@ package enum ApusProgram {
     package static var commands: [Command] {
         [
             ServerCommand.command, SettingsCommand.command, StorageCommand.command, ClusterCommand.command,
+            TopCommand.command, ConfigsCommand.command, ReassignCommand.command, LeadersCommand.command,
+            FeaturesCommand.command, UsersCommand.command,
             TopicsCommand.command, AclsCommand.command, TokensCommand.command, QuotasCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, ProduceCommand.command,
             ConsumeCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,

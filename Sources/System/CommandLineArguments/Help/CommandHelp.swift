@@ -43,6 +43,7 @@ package enum CommandHelp {
     private static func help(of option: OptionDeclaration) -> String {
         var help = option.help
         if case .choices(let choices) = option.completion { help += " One of \(choices.joined(separator: ", "))." }
+        if let unit = option.unit { help += unit.isDuration ? " Also 5s, 2h, 7d." : " Also 64KiB, 10MB." }
         if option.isRequired { help += " Required." }
         if option.isRepeated { help += " May be repeated." }
         return help

@@ -89,7 +89,7 @@ package struct CommandParser: Sendable {
                 .invalidValue, names,
                 "\(option.name) \(value): expected one of \(choices.joined(separator: ", "))")
         }
-        parsed.add(value, to: option.name)
+        parsed.add(value, to: option.name, unit: option.unit)
     }
 
     private func add(
