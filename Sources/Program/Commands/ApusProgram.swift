@@ -12,11 +12,13 @@ package enum ApusProgram {
     package static var commands: [Command] {
         [
             ServerCommand.command, HealthCommand.command, SettingsCommand.command, StorageCommand.command,
-            ClusterCommand.command, TopicsCommand.command, GroupsCommand.command, TransactionsCommand.command,
-            ProduceCommand.command, ConsumeCommand.command, AclsCommand.command, TokensCommand.command,
-            QuotasCommand.command, ZonesCommand.command, QuorumCommand.command, PerfCommand.command,
-            DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command, SecureDemoCommand.command,
-            ChaosCommand.command, SimulateCommand.command, CompletionCommand.command, ManualCommand.command,
+            ClusterCommand.command, TopCommand.command, TopicsCommand.command, ConfigsCommand.command,
+            GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
+            AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
+            ReassignCommand.command, LeadersCommand.command, ZonesCommand.command, QuorumCommand.command,
+            FeaturesCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,
+            ZoneDemoCommand.command, SecureDemoCommand.command, ChaosCommand.command, SimulateCommand.command,
+            CompletionCommand.command, ManualCommand.command,
         ]
     }
 
