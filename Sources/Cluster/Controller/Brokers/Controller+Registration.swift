@@ -137,6 +137,8 @@ extension Controller {
     }
 
     /// UnregisterBroker, key 64, version 0: removes the registration of a broker.
+    ///
+    /// As in Kafka, the broker may have replicas, unless it is decommissioned.
     package mutating func unregisterBroker(
         _ request: UnregisterBrokerRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, UnregisterBrokerResponse> {
@@ -146,6 +148,16 @@ extension Controller {
             response.errorCode = .brokerIDNotRegistered
             response.errorMessage = "Broker ID \(request.brokerId) is not currently registered"
             return CommandResult(records: [], response: response)
+        }
+        if self.image.brokers(in: .decommissioned).contains(request.brokerId) {
+            let count = self.image.partitions { $0.replicas.contains(request.brokerId) }.count
+            guard count == 0 else {
+                response.errorCode = .invalidRequest
+                response.errorMessage =
+                    "Broker \(request.brokerId) is being decommissioned and still has \(count) replica(s). Wait until "
+                    + "they have moved, or recommission it."
+                return CommandResult(records: [], response: response)
+            }
         }
         var draft = self.draft(at: context.appendOffset)
         let partitions = self.image.partitions { $0.isr.contains(request.brokerId) }

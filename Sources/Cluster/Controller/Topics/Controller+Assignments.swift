@@ -28,7 +28,7 @@ extension Controller {
             count: Int(count), replicationFactor: Int(factor), preference: preference, in: image)
     }
 
-    /// Places partitions on the available brokers.
+    /// Places partitions on the brokers that are neither cordoned nor decommissioned.
     ///
     /// The first replica is in the best preferred zone of the topic that can lead. Drained zones get replicas like
     /// others, because they will lead again after they are restored. A broker that is shutting down or has shut down
@@ -39,8 +39,9 @@ extension Controller {
         count: Int, replicationFactor: Int, preference: LeaderPreference, present: [PartitionState] = [],
         in image: MetadataImage
     ) throws(ControllerError) -> [PartitionState] {
+        let decommissioned = image.brokers(in: .decommissioned)
         let candidates = image.brokers.values
-            .filter { !$0.isCordoned }
+            .filter { !$0.isCordoned && !decommissioned.contains($0.id) }
             .map { ReplicaPlacer.Candidate(id: $0.id, rack: $0.rack, isFenced: !$0.isActive) }
         var placer = ReplicaPlacer(candidates: candidates, random: SeededRandom(seed: self.random.next()))
         placer.leaderZones = preference.zones
@@ -49,9 +50,11 @@ extension Controller {
         do throws(ReplicaPlacer.Failure) {
             placements = try placer.place(partitions: count, replicationFactor: replicationFactor)
         } catch {
+            let count = decommissioned.count { image.brokers[$0] != nil }
             throw ControllerError(
                 .invalidReplicationFactor,
-                "Unable to replicate the partition \(replicationFactor) time(s): \(error.message)")
+                "Unable to replicate the partition \(replicationFactor) time(s): \(error.message)"
+                    + (count == 0 ? "" : " \(count) decommissioned broker(s) are not counted."))
         }
         // The first replica of each placement is on an active broker, so every partition has a leader.
         return placements.map { Self.newPartition(replicas: $0, preference: preference, in: image) }

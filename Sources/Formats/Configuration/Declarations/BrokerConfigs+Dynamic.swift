@@ -6,6 +6,12 @@ extension BrokerConfigs {
             "Drained zones (broker.rack): their brokers lead no partitions that another in-sync replica can lead."
         ),
         ConfigKey(
+            "apus.brokers.decommissioned", .list, "", valid: .brokerIDs, .medium, update: .clusterWide,
+            "Brokers that get no new replicas, and whose replicas move to other brokers in every mode of the balancer."),
+        ConfigKey(
+            "apus.balancer.pending.brokers", .list, "", valid: .brokerIDs, .low, update: .clusterWide,
+            "Brokers that joined or left since the cluster was last evened out. The balancer sets and clears it."),
+        ConfigKey(
             "apus.account.*.allow.addresses", .list, "", valid: .list(), .medium, update: .clusterWide,
             "The networks from which a user and its sub-accounts may connect; * is the name of the user."),
         ConfigKey(

@@ -18,6 +18,8 @@ package enum ConfigValidator: Hashable, Sendable {
     case endpoints
     /// `*`, or `partition:broker` entries.
     case throttledReplicas
+    /// Distinct ids of brokers.
+    case brokerIDs
     /// Rules for `PrincipalMapping`.
     case principalMapping
 
@@ -56,6 +58,7 @@ package enum ConfigValidator: Hashable, Sendable {
         case (.voters, .list(let values)): try Self.checkVoters(values, name: name)
         case (.endpoints, .list(let values)): try Self.checkEndpoints(values, name: name)
         case (.throttledReplicas, .list(let values)): try Self.checkThrottled(values, name: name)
+        case (.brokerIDs, .list(let values)): try Self.checkBrokerIDs(values, name: name)
         case (.principalMapping, .string(let text)):
             do throws(PrincipalMapping.RuleError) {
                 _ = try PrincipalMapping(text)
@@ -107,6 +110,14 @@ package enum ConfigValidator: Hashable, Sendable {
             throw ConfigValueError(
                 "Failed to parse host name from \(value) for the configuration \(name). "
                     + "Each entry should be in the form \"{host}:{port}\"")
+        }
+    }
+
+    /// Ids have one spelling, so that APPEND and SUBTRACT find them.
+    private static func checkBrokerIDs(_ values: [String], name: String) throws(ConfigValueError) {
+        try Self.check(values, allowed: [], emptyAllowed: true, name: name)
+        for value in values where Int32(value).map({ $0 < 0 || "\($0)" != value }) ?? true {
+            throw .invalid(value, for: name, "Each entry must be a broker id, such as 3")
         }
     }
 

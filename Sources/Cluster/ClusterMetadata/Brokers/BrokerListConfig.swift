@@ -1,0 +1,26 @@
+package import ApusCore
+
+/// A dynamic config of all brokers whose value is a comma-separated list of broker ids.
+package enum BrokerListConfig: String, Sendable, CaseIterable {
+    /// Brokers that get no new replicas and lose those that they have.
+    case decommissioned = "apus.brokers.decommissioned"
+    /// Brokers that joined or left since the balancer last evened out the cluster.
+    case pending = "apus.balancer.pending.brokers"
+
+    /// Parses a value. Entries that are not broker ids are ignored.
+    package static func brokers(in text: String?) -> Set<NodeID> {
+        Set((text ?? "").split(separator: ",").compactMap { Int32($0.trimmed) }.map { NodeID($0) })
+    }
+
+    /// The value for these brokers.
+    package static func text(of brokers: some Sequence<NodeID>) -> String {
+        brokers.sorted().map(\.description).joined(separator: ",")
+    }
+}
+
+extension MetadataImage {
+    /// The brokers in a list. They need not be registered.
+    package func brokers(in list: BrokerListConfig) -> Set<NodeID> {
+        BrokerListConfig.brokers(in: self.configurations[.defaultBroker]?[list.rawValue])
+    }
+}

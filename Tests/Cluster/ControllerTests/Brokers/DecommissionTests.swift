@@ -1,0 +1,34 @@
+import ApusCore
+import ClusterMetadata
+import Controller
+import KafkaProtocol
+import KafkaStoredMessages
+import StateMachine
+import Testing
+
+struct DecommissionTests {
+    @Test("New topics and partitions avoid decommissioned brokers")
+    func placement() throws {
+        var test = try TestController()
+        try test.start([0, 1, 2])
+        try test.setDefault("apus.brokers.decommissioned", "1,7")
+        let topic = try test.placeTopic("t", partitions: 3, replicationFactor: 2)
+        try test.addPartitions("t", count: 6)
+        #expect(test.image.topic(id: topic)?.partitions.map { Set($0.replicas) } == Array(repeating: [0, 2], count: 6))
+    }
+
+    @Test("A decommissioned broker is not unregistered while it has a replica of an internal topic")
+    func unregistration() throws {
+        var test = try TestController()
+        try test.start([0, 1, 2])
+        try test.createTopic("__consumer_offsets", replicas: [[0, 1]])
+        try test.setDefault("apus.brokers.decommissioned", "1,2")
+        for (broker, code) in [(NodeID(1), ErrorCode.invalidRequest), (2, .noError)] {
+            var request = UnregisterBrokerRequest()
+            request.brokerId = broker
+            let asked = request
+            #expect(try test.run { $0.unregisterBroker(asked, context: $1) }.response.errorCode == code)
+        }
+        #expect(test.image.brokerIDs == [0, 1])
+    }
+}
