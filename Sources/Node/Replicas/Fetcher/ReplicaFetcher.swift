@@ -5,6 +5,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import LogStorage
 import Networking
+import Quotas
 import Replication
 import RequestChannels
 import Telemetry
@@ -24,6 +25,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     private var partitions: [TopicIDPartition: Partition] = [:]
     /// Throttled partitions that lagged behind the leader in the last response.
     private var throttled: Set<TopicIDPartition> = []
+    /// Replicas that are being added to this broker and wait for their turn to copy more.
+    private var turns: [TopicIDPartition: CopyPace.Turn] = [:]
     private var request = FollowerFetchRequest()
     private var wakeUp: TimerID?
     private var isStopped = false
@@ -66,6 +69,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             let truncation = self.state.add(
                 partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch,
                 highWatermark: progress.highWatermark)
+            // Otherwise small partitions would be copied by their first fetch, at any rate.
+            self.turns[partition.id] = self.services.moveThrottle.copied(0, of: partition.id, now: self.loop.now)
             if truncation == .none, progress.isFlushOwed {
                 self.flush(partition, progress, leaderEpoch: leaderEpoch)
             }
@@ -80,6 +85,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             self.state.remove(partition)
             self.partitions[partition] = nil
             self.throttled.remove(partition)
+            self.turns[partition] = nil
         }
     }
 
@@ -97,6 +103,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         guard !self.isStopped, let channel = self.channel, channel.isOpen else { return }
         self.cancelWakeUp()
         self.holdThrottled()
+        self.holdMoves()
         guard self.state.nextFetch(now: self.loop.now, into: &self.request) else {
             if let at = self.state.wakeUp {
                 self.wakeUp = self.loop.schedule(at: at) { [weak self] in
@@ -273,6 +280,10 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
 
     /// Counts the bytes fetched for a throttled partition, and remembers whether it lags behind the leader.
     private func count(_ bytes: Int, of partition: Partition, isBehind: Bool) {
+        // A replica that has caught up does not wait: its next fetch lets it join the ISR.
+        if let turn = self.services.moveThrottle.copied(bytes, of: partition.id, now: self.loop.now), isBehind {
+            self.turns[partition.id] = turn
+        }
         guard let throttle = self.services.followerThrottle.whereNeeded, partition.isThrottledAsFollower else {
             if !self.throttled.isEmpty { self.throttled.remove(partition.id) }
             return
@@ -293,6 +304,20 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         guard wait > .zero else { return }
         for partition in self.throttled.sorted() {
             self.state.hold(partition, until: now + min(wait, Self.throttleMax))
+        }
+    }
+
+    /// Excludes added replicas from the next request until their turn has come.
+    private func holdMoves() {
+        guard !self.turns.isEmpty else { return }
+        let now = self.loop.now
+        for (partition, turn) in self.turns.sorted(by: { $0.key < $1.key }) {
+            let wait = self.services.moveThrottle.wait(for: turn, of: partition, now: now)
+            if wait > .zero {
+                self.state.hold(partition, until: now + min(wait, Self.throttleMax))
+            } else {
+                self.turns[partition] = nil
+            }
         }
     }
 

@@ -37,6 +37,8 @@ package final class ReplicaServices: Sendable {
     package let leaderThrottle: ReplicationThrottle
     /// Limits the rate at which this broker fetches records to catch up.
     let followerThrottle: ReplicationThrottle
+    /// Limits the rate at which this broker copies replicas that are added to it.
+    let moveThrottle: MoveThrottle
     let producerTally = ProducerTally()
     package let suspicions = PeerSuspicions()
     package let brokerEpoch = CurrentBrokerEpoch()
@@ -59,6 +61,7 @@ package final class ReplicaServices: Sendable {
         self.cleaning = Mutex(LogCleanerConfiguration(configuration.layers))
         self.leaderThrottle = ReplicationThrottle(windows: .ofReplication(configuration.settings))
         self.followerThrottle = ReplicationThrottle(windows: .ofReplication(configuration.settings))
+        self.moveThrottle = MoveThrottle(configuration: configuration)
         self.dataLoops = dataLoops
         self.delayedRequests = delayedRequests
         self.effects = EffectExecutor(
