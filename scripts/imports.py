@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parent.parent
 TOOLCHAIN = {"Swift", "Synchronization", "Glibc", "Foundation", "FoundationEssentials", "Dispatch", "Testing"}
 PURE = {
     "ApusCore", "Configuration", "StateMachine", "Raft", "Authorization", "ClusterMetadata", "Controller",
-    "Replication", "Groups", "Transactions",
+    "Replication", "Groups", "Transactions", "Balancing",
 }
 WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch"}
 IMPORT = re.compile(r"^(?:@\w+(?:\(\w+\))? )?(?:(?:public|package|internal|fileprivate|private) )?import (?:\w+ )?(\w+)", re.M)
