@@ -1,0 +1,114 @@
+package import ApusCore
+package import Balancing
+import Configuration
+package import KafkaClient
+
+/// What the balancer is doing, as far as a client can tell.
+package struct BalancerStatus: Sendable {
+    package var survey: ScalingSurvey
+    /// All reassignments, also those of operators.
+    package var running: [Running] = []
+    /// What the balancer will do in its mode. It does not include the rebuilding of brokers that turn out to be dead.
+    package var waiting: BalancePlan
+
+    package struct Running: Equatable, Sendable {
+        package var partition: TopicPartition
+        package var adding: [NodeID]
+        package var removing: [NodeID]
+        package var bytes: Int64
+        package var missingBytes: Int64
+        /// Why it cannot end; nil if it can.
+        package var stall: String?
+    }
+
+    /// - Parameter earlier: a survey from `elapsed` before, which shows how fast the moving partitions grow.
+    package init(_ survey: ScalingSurvey, earlier: ScalingSurvey? = nil, elapsed: Interval = .zero) {
+        self.survey = survey
+        let scope: BalancePlan.Scope =
+            switch survey.configuration.mode {
+            case .off: .decommissions
+            case .membership: survey.pending.isEmpty ? .departures : .newMembership
+            case .continuous: .imbalance
+            }
+        self.waiting = survey.plan(scope: scope)
+        self.running = Self.running(in: survey)
+        let sizes = Dictionary(
+            (earlier.map(Self.running) ?? []).map { ($0.partition, $0.bytes) }, uniquingKeysWith: { first, _ in first })
+        var growth: [NodeID: Double] = [:]
+        for move in self.running {
+            let bytes = max(0, move.bytes - (sizes[move.partition] ?? move.bytes))
+            for broker in move.adding { growth[broker, default: 0] += Double(bytes) }
+        }
+        guard survey.configuration.mode != .off || !survey.decommissioned.isEmpty, elapsed > .zero else { return }
+        let limit = Double(survey.configuration.bytesPerSecond) * elapsed.seconds
+        for (index, move) in self.running.enumerated() where move.stall == nil && move.missingBytes > 0 {
+            guard let broker = move.adding.first(where: { growth[$0, default: 0] >= limit }) else { continue }
+            self.running[index].stall =
+                "producers write faster than broker \(broker) may copy; raise apus.balancer.bytes.per.second"
+        }
+    }
+
+    /// Asks the cluster. If replicas are moving, it asks again after `sample` to find those that cannot catch up.
+    package static func take(_ admin: Admin, sample: Interval) async throws(ClientError) -> BalancerStatus {
+        let first = try await ScalingSurvey.take(admin)
+        let start = ContinuousClock.now
+        guard sample > .zero, !Self.running(in: first).isEmpty else { return BalancerStatus(first) }
+        try await Self.pause(sample)
+        let second = try await ScalingSurvey.take(admin)
+        return BalancerStatus(second, earlier: first, elapsed: Interval(ContinuousClock.now - start))
+    }
+
+    /// - Throws: `closed` if the task is cancelled.
+    static func pause(_ interval: Interval) async throws(ClientError) {
+        do {
+            try await Task.sleep(for: .nanoseconds(interval.nanoseconds))
+        } catch {
+            throw ClientError(.closed, "the wait was cancelled")
+        }
+    }
+
+    private static func running(in survey: ScalingSurvey) -> [Running] {
+        let up = Set(survey.load.brokers.filter(\.isUp).map(\.id))
+        var running: [Running] = []
+        for topic in survey.load.topics {
+            for (index, partition) in topic.partitions.enumerated() where partition.isReassigning {
+                let down = partition.adding.first { !up.contains($0) }.map { "broker \($0) is down" }
+                running.append(
+                    Running(
+                        partition: TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(clamping: index))),
+                        adding: partition.adding, removing: partition.removing, bytes: partition.bytes,
+                        missingBytes: partition.missingBytes,
+                        stall: partition.leader < 0 ? "the partition has no leader" : down))
+            }
+        }
+        return running
+    }
+
+    /// What the running and the waiting moves still have to copy.
+    package var remainingBytes: Int64 { self.running.reduce(self.waiting.bytes) { $0.addingClamped($1.missingBytes) } }
+
+    package var timeLeft: Interval { self.survey.duration(of: self.waiting) }
+
+    /// Whether nothing moves or waits to move.
+    package var isIdle: Bool { self.running.isEmpty && self.waiting.isEmpty }
+
+    package var json: JSONValue {
+        let running = self.running.map { move in
+            JSONValue.object([
+                "topic": .string(move.partition.topic), "partition": .integer(Int64(move.partition.partition.rawValue)),
+                "adding": .brokers(move.adding), "removing": .brokers(move.removing), "bytes": .integer(move.bytes),
+                "missingBytes": .integer(move.missingBytes), "stalled": move.stall.map { .string($0) } ?? .null,
+            ])
+        }
+        return .object([
+            "mode": .string(self.survey.configuration.mode.rawValue),
+            "broker": self.survey.balancer.map { .broker($0) } ?? .null,
+            "bytesPerSecond": .integer(self.survey.configuration.bytesPerSecond),
+            "decommissioned": .brokers(self.survey.decommissioned), "pending": .brokers(self.survey.pending),
+            "idle": .boolean(self.isIdle), "running": .array(running), "waitingMoves": .count(self.waiting.moves.count),
+            "waitingLeaderChanges": .count(self.waiting.leaderChanges.count + self.waiting.elections.count),
+            "remainingBytes": .integer(self.remainingBytes), "secondsLeft": .double(self.timeLeft.seconds),
+            "obstacles": .array(self.waiting.obstacles.map { .string($0.description) }),
+        ])
+    }
+}

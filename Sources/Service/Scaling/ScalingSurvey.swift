@@ -1,0 +1,201 @@
+package import ApusCore
+package import Balancing
+import ClusterMetadata
+package import Configuration
+package import KafkaClient
+import KafkaProtocol
+
+/// What a client can find out about the brokers of a cluster, their replicas and the balancer.
+package struct ScalingSurvey: Sendable {
+    package var load: ClusterLoad
+    package var configuration: BalancerConfiguration
+    /// The broker that runs the balancer; nil if it is not a broker of Apus that has one.
+    package var balancer: NodeID?
+    /// `apus.brokers.decommissioned`
+    package var decommissioned: Set<NodeID> = []
+    /// `apus.balancer.pending.brokers`
+    package var pending: Set<NodeID> = []
+    /// The registered brokers.
+    package var endpoints: [NodeID: BrokerEndpoint] = [:]
+    package var fenced: Set<NodeID> = []
+    /// Whether brokers have replicas of topics that the user may not describe. Those are not in `load`.
+    package var hasHiddenTopics = false
+
+    /// A broker that has not reported its sizes after this time counts as down.
+    private static let patience = Interval.seconds(5)
+
+    package init(load: ClusterLoad, configuration: BalancerConfiguration) {
+        self.load = load
+        self.configuration = configuration
+    }
+
+    /// Asks the cluster. Needs Describe and DescribeConfigs on the cluster and on all topics.
+    ///
+    /// - Parameter includesLeaderZones: false saves the request for the configs of all topics, which only plans need.
+    package static func take(_ admin: Admin, includesLeaderZones: Bool = true) async throws(ClientError) -> Self {
+        let cluster = try await admin.describeCluster(includesFenced: true)
+        let up = cluster.brokers.map(\.node).filter { !cluster.fenced.contains($0) }
+        var defaults: [String: String] = [:]
+        for setting in try await admin.settingsOfAllBrokers() { defaults[setting.name] = setting.value }
+        let reports = try await Self.reports(of: up, admin)
+        let balancer = up.first { reports[$0] != nil }
+        let configs = try await Self.configs(of: balancer, admin)
+        let drained = MetadataImage.zoneList(defaults[ZoneConfigKey.drained])
+        let topics = try await Self.topics(admin, drainedZones: drained, includesLeaderZones: includesLeaderZones)
+
+        let decommissioned = BrokerListConfig.brokers(in: defaults[BrokerListConfig.decommissioned.rawValue])
+        let brokers = cluster.brokers.map {
+            ClusterLoad.Broker(id: $0.node, zone: $0.rack, isUp: !cluster.fenced.contains($0.node))
+        }
+        var survey = Self(
+            load: ClusterLoad(brokers: brokers, topics: topics, decommissioned: decommissioned),
+            configuration: BalancerConfiguration { defaults[$0] ?? configs[$0] })
+        survey.load.measure(reports)
+        // Only the brokers know for how long one has been down. Without replicas, it holds up nothing for long.
+        let holdings = survey.load.holdings
+        for (index, broker) in survey.load.brokers.enumerated() where !broker.isUp && holdings[broker.id] == nil {
+            survey.load.brokers[index].isDead = true
+        }
+        survey.balancer = configs.isEmpty ? nil : balancer
+        survey.decommissioned = decommissioned
+        survey.pending = BrokerListConfig.brokers(in: defaults[BrokerListConfig.pending.rawValue])
+        survey.endpoints = Dictionary(cluster.brokers.map { ($0.node, $0) }, uniquingKeysWith: { first, _ in first })
+        survey.fenced = cluster.fenced
+        let visible = Set(topics.map(\.name))
+        survey.hasHiddenTopics = reports.values.contains { $0.sizes.keys.contains { !visible.contains($0.topic) } }
+        return survey
+    }
+
+    /// The plan for all goals, as if these brokers were decommissioned, too.
+    package func plan(decommissioning brokers: Set<NodeID> = [], scope: BalancePlan.Scope = .imbalance) -> BalancePlan {
+        var load = self.load
+        load.decommission(brokers)
+        return BalancePlan(for: load, scope: scope, diskPercentMax: self.configuration.diskPercentMax)
+    }
+
+    /// How long the running moves and those of a plan take at the limit: the time of the broker that copies most.
+    package func duration(of plan: BalancePlan) -> Interval {
+        var incoming: [NodeID: Double] = [:]
+        for move in plan.moves { incoming[move.to, default: 0] += Double(move.bytes) }
+        for topic in self.load.topics {
+            for partition in topic.partitions {
+                for broker in partition.adding { incoming[broker, default: 0] += Double(partition.missingBytes) }
+            }
+        }
+        return .estimate(seconds: (incoming.values.max() ?? 0) / Double(self.configuration.bytesPerSecond))
+    }
+
+    /// - Throws: a refusal if the survey lacks topics, or does not know one of the brokers.
+    package func checkKnows(_ brokers: Set<NodeID>) throws(ClientError) {
+        if let unknown = brokers.sorted().first(where: { self.load.broker($0) == nil }) {
+            let known = self.load.brokers.map(\.id.description).joined(separator: ", ")
+            throw .refusal("there is no broker \(unknown); the brokers are \(known)")
+        }
+        guard !self.hasHiddenTopics else {
+            throw .refusal(
+                "the brokers have replicas of topics that this user cannot see; grant it Describe on all topics, or try "
+                    + "again if a topic is being deleted")
+        }
+    }
+
+    // MARK: Requests
+
+    private static func reports(of brokers: [NodeID], _ admin: Admin) async throws(ClientError) -> [NodeID: DiskReport]
+    {
+        typealias Response = (broker: NodeID, result: Result<DescribeLogDirsResponse, ClientError>)
+        let responses = await withTaskGroup(of: Response.self) { group in
+            for broker in brokers {
+                group.addTask {
+                    do throws(ClientError) {
+                        let response = try await admin.cluster.request(
+                            DiskReport.request, to: .broker(broker), timeout: min(admin.timeout, Self.patience))
+                        return (broker, .success(response))
+                    } catch {
+                        return (broker, .failure(error))
+                    }
+                }
+            }
+            var responses: [Response] = []
+            for await response in group { responses.append(response) }
+            return responses
+        }
+        var reports: [NodeID: DiskReport] = [:]
+        for (broker, result) in responses {
+            guard case .success(let response) = result else { continue }
+            guard response.errorCode == .noError else {
+                throw .refused(response.errorCode, nil, "describing the log directories of broker \(broker)")
+            }
+            reports[broker] = DiskReport(response)
+        }
+        guard !reports.isEmpty else {
+            throw ClientError(
+                .timedOut, "no broker has described its log directories; check their advertised addresses")
+        }
+        return reports
+    }
+
+    /// The balancer's configs on a broker, which include those of its file.
+    private static func configs(of broker: NodeID?, _ admin: Admin) async throws(ClientError) -> [String: String] {
+        guard let broker else { return [:] }
+        var resource = DescribeConfigsRequest.DescribeConfigsResource()
+        resource.resourceType = ConfigResource.Kind.broker.rawValue
+        resource.resourceName = broker.description
+        resource.configurationKeys = BalancerConfiguration.names
+        var request = DescribeConfigsRequest()
+        request.resources = [resource]
+        let result = try await admin.cluster.request(request, to: .broker(broker), timeout: admin.timeout).results.first
+        guard let result, result.errorCode == .noError else {
+            throw .refused(
+                result?.errorCode ?? .unknownServerError, result?.errorMessage, "describing broker \(broker)")
+        }
+        var configs: [String: String] = [:]
+        for config in result.configs { configs[config.name] = config.value }
+        return configs
+    }
+
+    private static func topics(
+        _ admin: Admin, drainedZones: [String], includesLeaderZones: Bool
+    ) async throws(ClientError) -> [ClusterLoad.Topic] {
+        let described = try await admin.topics()
+        var request = ListPartitionReassignmentsRequest()
+        request.timeoutMs = Int32(clamping: admin.timeout.milliseconds)
+        let listed = try await admin.cluster.request(request, timeout: admin.timeout)
+        guard listed.errorCode == .noError else {
+            throw .refused(listed.errorCode, listed.errorMessage, "listing the reassignments")
+        }
+        let running = Dictionary(listed.topics.map { ($0.name, $0.partitions) }, uniquingKeysWith: +)
+        let zones =
+            includesLeaderZones ? try await admin.setting(ZoneConfigKey.leaders, of: described.map(\.name)) : [:]
+        return described.map { topic in
+            var partitions = topic.partitions.map {
+                ClusterLoad.Partition(replicas: $0.replicas, isr: $0.isr, leader: $0.leader)
+            }
+            for reassignment in running[topic.name] ?? [] {
+                let index = Int(reassignment.partitionIndex.rawValue)
+                guard partitions.indices.contains(index) else { continue }
+                partitions[index].replicas = reassignment.replicas
+                partitions[index].adding = reassignment.addingReplicas
+                partitions[index].removing = reassignment.removingReplicas
+            }
+            let preference = LeaderPreference(
+                zones: MetadataImage.zoneList(zones[topic.name]), drainedZones: drainedZones)
+            return ClusterLoad.Topic(name: topic.name, id: topic.id, preference: preference, partitions: partitions)
+        }
+    }
+}
+
+extension ClientError {
+    /// An operation would endanger data or cannot work, and nothing was changed.
+    static func refusal(_ message: String) -> ClientError { ClientError(.refused(.policyViolation), message) }
+}
+
+extension Interval {
+    /// An estimated time, limited to a century.
+    static func estimate(seconds: Double) -> Interval {
+        .milliseconds(seconds > 0 ? Int64((min(seconds, 3e9) * 1000).rounded(.up)) : 0)
+    }
+
+    init(_ duration: Duration) { self = .estimate(seconds: duration / .seconds(1)) }
+
+    var seconds: Double { Double(self.nanoseconds) / 1e9 }
+}

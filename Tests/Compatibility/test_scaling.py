@@ -1,0 +1,158 @@
+"""The balancer and `apus brokers` on real nodes: a broker joins, dies or is removed."""
+
+import json
+import subprocess
+import time
+import urllib.request
+
+import pytest
+from cluster import create_topic, free_port, wait_until
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+from secured import SecuredCluster
+
+SETTINGS = ["apus.balancer.stable.ms=200", "apus.balancer.interval.ms=500", "apus.balancer.disk.percent.max=100"]
+PARTITIONS, RECORDS, SIZE = 6, 600, 10_000
+scaling = pytest.mark.parametrize("own_cluster", [SETTINGS], indirect=True, ids=[""])
+
+
+def add_broker(cluster, node=3, like=2):
+    """Starts a node that is only a broker, in the zone of the node `like`."""
+    model, folder = cluster.folder / str(like), cluster.folder / str(node)
+    text = (model / "server.properties").read_text().replace(f"{model}/", f"{folder}/")
+    for base in (cluster.port, cluster.port + 50, cluster.port + 200, cluster.port + 250):
+        text = text.replace(f"127.0.0.1:{base + like}", f"127.0.0.1:{base + node}")
+    folder.mkdir()
+    (folder / "server.properties").write_text(
+        text.replace(f",CONTROLLER://127.0.0.1:{cluster.port + 100 + like}", "") + f"process.roles=broker\nnode.id={node}\n")
+    [identifier] = [line[11:] for line in (model / "data/meta.properties").read_text().split() if line.startswith("cluster.id=")]
+    subprocess.run([cluster.program, "storage", "format", "-t", identifier, "-c", folder / "server.properties"],
+                   check=True, capture_output=True)
+    cluster.start(node)
+
+
+class Operator:
+    def __init__(self, cluster, *options):
+        self.words = [cluster.program], ["-b", f"127.0.0.1:{cluster.port + 1}", *options]
+
+    def run(self, line):
+        return subprocess.run([*self.words[0], *line.split(), *self.words[1]],
+                              check=False, capture_output=True, text=True, timeout=120)
+
+    def json(self, line):
+        done = self.run(f"{line} --json")
+        assert done.returncode == 0, done.stderr
+        return json.loads(done.stdout)
+
+    def refusal(self, line):
+        done = self.run(line)
+        assert done.returncode == 1, done.stdout + done.stderr
+        return done.stderr
+
+    def brokers(self, figure):
+        return [broker[figure] for broker in self.json("brokers list")]
+
+    def await_replicas(self, counts):
+        wait_until(lambda: self.brokers("replicas") == counts, 20, f"the brokers have {counts} replicas", pause=0.2)
+
+
+def fill(settings):
+    create_topic(AdminClient(settings), NewTopic("orders", PARTITIONS, 3))
+    producer = Producer({**settings, "enable.idempotence": True})
+    for number in range(RECORDS):
+        producer.produce("orders", b"%*d" % (SIZE, number), partition=number % PARTITIONS)
+    assert producer.flush(60) == 0
+
+
+def read(consumer):
+    consumer.assign([TopicPartition("orders", index, 0) for index in range(PARTITIONS)])
+    numbers = []
+    wait_until(lambda: numbers.extend(int(each.value()) for each in consumer.consume(RECORDS, 0.1)) or len(numbers) >= RECORDS,
+               20, "all records are read")
+    return sorted(numbers)
+
+
+@scaling
+def test_a_broker_is_filled_and_removed(own_cluster):
+    settings, operator = {"bootstrap.servers": own_cluster.plain}, Operator(own_cluster)
+    fill(settings)
+    assert "too few brokers" in operator.refusal("brokers decommission 2")
+    add_broker(own_cluster)
+    plan = wait_until(lambda: operator.json("balancer plan")["moves"], 20, "the plan has the new broker")
+    assert [(move["from"], move["to"], move["reason"]) for move in plan] == [(2, 3, "topic-replicas")] * 3
+    assert operator.brokers("replicas") == [6, 6, 6, 0]
+    assert "fewer zones" in operator.refusal("brokers decommission 0")
+
+    operator.json("balancer set --mode membership")
+    operator.await_replicas([6, 6, 3, 3])
+    wait_until(lambda: operator.json("balancer status --sample 0")["idle"], 20, "the leaders have moved")
+    assert sorted(operator.brokers("leaders")) == [1, 1, 2, 2]
+    assert operator.run("balancer plan").stdout == "Nothing to move: the cluster is balanced.\n"
+    assert "still has 3 replica(s), of orders" in operator.refusal("brokers unregister 3")
+
+    operator.json("balancer set --mode off --rate 1000000")
+    began = time.monotonic()
+    done = operator.run("brokers decommission 3")
+    # The last fetch of each partition does not wait, so only the turns before it can be relied on.
+    assert time.monotonic() - began > 0.5
+    assert done.stdout.startswith("Broker 3: empty, 3 replica(s) with 300") and "] 100%" in done.stderr, done
+    assert operator.brokers("state") == ["active", "active", "active", "decommissioned"]
+    create_topic(AdminClient(settings), NewTopic("later", 2, 3))
+    assert operator.brokers("replicas") == [8, 8, 8, 0]
+    assert "still running" in operator.refusal("brokers unregister 3")
+    assert own_cluster.leave(3) == 0
+    wait_until(lambda: operator.brokers("fenced")[3], 20, "broker 3 is fenced")
+    assert operator.json("brokers unregister 3") == {"broker": 3, "unregistered": True}
+    assert operator.brokers("id") == [0, 1, 2]
+    assert read(Consumer({**settings, "group.id": "check", "enable.auto.commit": False})) == list(range(RECORDS))
+
+
+@pytest.mark.parametrize("line, message", [
+    ("brokers decommission 9", "there is no broker 9; the brokers are 0, 1, 2"),
+    ("brokers decommission 0 1 2", "no broker would remain"),
+    ("brokers recommission 9", "there is no broker 9"),
+    ("brokers unregister 99999999999", "is not a broker id"),
+    ("balancer set --rate 0", "apus.balancer.bytes.per.second"),
+    ("balancer set", "nothing to set")])
+def test_wrong_input_is_refused(cluster, line, message):
+    assert message in Operator(cluster).refusal(line)
+
+
+@pytest.mark.long
+@scaling
+def test_a_slow_decommission_can_be_watched_and_undone(own_cluster):
+    operator = Operator(own_cluster)
+    fill({"bootstrap.servers": own_cluster.plain})
+    add_broker(own_cluster)
+    operator.json("balancer set --rate 1")
+    done = operator.run("brokers decommission 2 --no-wait")
+    assert done.returncode == 0 and "node 2 is also a voter" in done.stderr
+    wait_until(lambda: operator.brokers("leaders")[2] == 0, 20, "the leaders move first")
+    wait_until(lambda: len(operator.json("balancer status --sample 0")["running"]) >= 2, 20, "moves wait for their turn")
+    assert operator.brokers("state")[2] == "decommissioning"
+    assert operator.json("brokers recommission 2") == {"broker": 2, "wasDecommissioned": True}
+    wait_until(lambda: operator.json("balancer status --sample 0")["idle"], 20, "the running moves end without a limit")
+    assert operator.brokers("state") == ["active"] * 4
+
+
+@pytest.mark.long
+def test_a_secured_cluster_rebuilds_a_dead_broker(apus, tmp_path):
+    authorizer = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin"]
+    cluster = SecuredCluster(apus, tmp_path / "cluster", free_port(), extra=[
+        *SETTINGS, *authorizer, "apus.balancer.mode=membership", "apus.balancer.dead.ms=1000"])
+    operator = Operator(cluster, "--command-config", cluster.client_file())
+    try:
+        cluster.start()
+        fill(cluster.settings("admin"))
+        add_broker(cluster, like=0)
+        operator.await_replicas([3, 6, 6, 3])
+        # Broker 0 ran the balancer.
+        cluster.kill(0)
+        operator.await_replicas([0, 6, 6, 6])
+        assert operator.brokers("state") == ["down", "active", "active", "active"]
+        metrics = urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 251}/metrics").read().decode().splitlines()
+        assert {"apus_balancer_active 1", "apus_balancer_moves_started_total 3"} <= set(metrics)
+        guest = Operator(cluster, "--command-config", cluster.client_file("alice"))
+        assert "AUTHORIZATION_FAILED" in guest.refusal("brokers unregister 0")
+    finally:
+        cluster.stop()

@@ -1,0 +1,76 @@
+import ApusCore
+import Balancing
+import ClusterMetadata
+import Configuration
+import KafkaClient
+import Scaling
+import Testing
+
+struct ScalingTests {
+    /// Brokers from 0 with one letter for each zone, and one partition of 100 MB on the first three. They copy 1 MB/s.
+    private static func survey(zones: String, topic: String = "t") -> ScalingSurvey {
+        var partition = ClusterLoad.Partition(replicas: [0, 1, 2], isr: [0, 1, 2], leader: 0)
+        partition.bytes = 100_000_000
+        let load = ClusterLoad(
+            brokers: zones.enumerated().map { .init(id: NodeID(Int32($0)), zone: "\($1)", isUp: true) },
+            topics: [.init(name: topic, id: .zero, preference: LeaderPreference(), partitions: [partition])],
+            decommissioned: [])
+        var survey = ScalingSurvey(
+            load: load,
+            configuration: BalancerConfiguration { $0 == "apus.balancer.bytes.per.second" ? "1000000" : nil })
+        for broker in load.brokers { survey.endpoints[broker.id] = BrokerEndpoint(node: broker.id, host: "h", port: 1) }
+        return survey
+    }
+
+    /// The partition moves from broker 2 to broker 3.
+    private static func moving(bytes: Int64 = 100_000_000, missing: Int64) -> ScalingSurvey {
+        var survey = Self.survey(zones: "abcc")
+        survey.decommissioned = [2]
+        survey.load.decommission([2])
+        survey.load.topics[0].partitions[0].replicas = [0, 1, 3, 2]
+        survey.load.topics[0].partitions[0].adding = [3]
+        survey.load.topics[0].partitions[0].removing = [2]
+        survey.load.topics[0].partitions[0].bytes = bytes
+        survey.load.topics[0].partitions[0].missingBytes = missing
+        return survey
+    }
+
+    @Test(
+        "A decommission is refused if a partition would lose a replica or a zone",
+        arguments: [("abcc", nil), ("abc", "too few brokers"), ("abcb", "fewer zones")] as [(String, String?)])
+    func decommission(zones: String, reason: String?) {
+        let refusal = BrokerRetirement.refusal(toDecommission: [2], Self.survey(zones: zones))
+        #expect(reason.map { refusal?.contains($0) == true } ?? (refusal == nil))
+    }
+
+    @Test("Only a stopped broker without replicas is unregistered")
+    func unregister() {
+        var survey = Self.survey(zones: "abcc", topic: "__consumer_offsets")
+        #expect(BrokerRetirement.refusal(toUnregister: 3, survey) == "broker 3 is still running; stop it first")
+        survey.fenced = [2, 3]
+        #expect(BrokerRetirement.refusal(toUnregister: 3, survey) == nil)
+        #expect(
+            BrokerRetirement.refusal(toUnregister: 2, survey)
+                == "broker 2 still has 1 replica(s), of __consumer_offsets; 'apus brokers decommission 2' moves them and waits"
+        )
+    }
+
+    @Test("The time left comes from the limit, or from the pace if that is slower")
+    func timeLeft() {
+        var progress = DrainProgress(brokers: [2])
+        progress.update(Self.survey(zones: "abcc"), elapsed: .zero)
+        #expect(progress.timeLeft == .seconds(100) && progress.share == 0)
+        progress.update(Self.moving(missing: 50_000_000), elapsed: .seconds(200))
+        #expect(progress.timeLeft.map { $0.milliseconds / 1000 } == 200)
+        progress.update(Self.moving(missing: 60_000_000), elapsed: .seconds(500))
+        #expect(progress.timeLeft == nil && progress.problems.count == 1)
+    }
+
+    @Test("A move is stalled if its partition grows faster than the limit", arguments: [(Int64(1), false), (3, true)])
+    func stalled(megabytes: Int64, isStalled: Bool) {
+        let status = BalancerStatus(
+            Self.moving(bytes: (100 + megabytes) * 1_000_000, missing: 1000), earlier: Self.moving(missing: 1000),
+            elapsed: .seconds(2))
+        #expect(status.running.map { $0.stall != nil } == [isStalled])
+    }
+}
