@@ -15,6 +15,8 @@ final class ClusterProcesses {
     private let security: ClusterSecurity?
     private var processes: [Int: NodeProcess] = [:]
     private var stopped: Set<Int> = []
+    /// Spare nodes that have not joined, and nodes that have left. They are not started.
+    var absent: Set<Int>
 
     init(
         plan: ClusterPlan, program: ClusterProgram, addresses: LoopbackAddresses, folder: String,
@@ -25,6 +27,7 @@ final class ClusterProcesses {
         self.addresses = addresses
         self.folder = folder
         self.security = security
+        self.absent = Set(plan.nodes.filter(\.isSpare).map(\.id))
     }
 
     func logFile(of node: Int) -> String { "\(self.folder)/\(node)/server.log" }
@@ -98,7 +101,7 @@ final class ClusterProcesses {
     // MARK: Processes
 
     func start(_ node: Int) throws(ChaosError) {
-        guard !self.isAlive(node) else { return }
+        guard !self.isAlive(node), !self.absent.contains(node) else { return }
         self.processes[node] = try self.run(
             node, ["server", self.propertiesFile(of: node)], log: "server.log", isServer: true)
     }

@@ -28,6 +28,8 @@ package struct ClusterProgram: Equatable, Sendable {
             case .slowDisk where self.diskFaults == nil, .fullDisk where self.diskFaults == nil,
                 .failingSync where self.diskFaults == nil:
                 return "the library for disk faults was not built"
+            case .join where self.kind == .kafka, .decommission where self.kind == .kafka:
+                return "Apache Kafka has no balancer"
             default: continue
             }
         }

@@ -60,7 +60,8 @@ package struct LinkConditions: Equatable, Sendable {
             }
         case .refuse:
             self.change(inside, inside + outside + [.clients], .both) { $0.isRefused = true }
-        case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm:
+        case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm, .join,
+            .decommission:
             break
         }
     }

@@ -101,7 +101,7 @@ struct Timeline {
     /// The color group of a fault: processes, links, disks or load.
     static func family(of kind: String) -> String {
         switch kind {
-        case "kill", "stop", "roll", "pause": "process"
+        case "kill", "stop", "roll", "pause", "join", "decommission": "process"
         case "slow-disk", "full-disk", "failing-fsync": "disk"
         case "clock", "storm": "other"
         default: "link"

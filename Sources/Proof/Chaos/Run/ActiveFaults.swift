@@ -44,7 +44,8 @@ package struct ActiveFaults: Equatable, Sendable {
                 if sync > .zero { lines.append("slow-fsync \(sync.milliseconds)") }
             case .fullDisk: lines.append("full")
             case .failingSync: lines.append("fail-fsync EIO")
-            case .kill, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm: break
+            case .kill, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm, .join, .decommission:
+                break
             }
         }
         return lines

@@ -1,5 +1,6 @@
 import ApusCore
 import EventLoop
+import KafkaClient
 
 /// Injects the faults of a scenario. On the run's thread; `advance` is called every few milliseconds.
 final class FaultAgenda {
@@ -11,6 +12,9 @@ final class FaultAgenda {
     }
 
     private let run: RunningCluster
+    private let admin: Admin
+    /// The `join` or `decommission` in progress. The next one waits for it.
+    private var scaling: ScalingStep?
     private var entries: [Entry] = []
     private var nextOrder = 0
     private var active = ActiveFaults()
@@ -29,10 +33,11 @@ final class FaultAgenda {
     private static let rollStepMax = Interval.seconds(40)
 
     init(
-        _ run: RunningCluster,
+        _ run: RunningCluster, admin: Admin,
         storm: @escaping (_ number: Int, _ plan: (producers: Int, rate: Int)?) throws(ChaosError) -> Void
     ) {
         self.run = run
+        self.admin = admin
         self.storm = storm
     }
 
@@ -74,6 +79,9 @@ final class FaultAgenda {
     // MARK: Beginning
 
     private func begin(_ fault: FaultPlan, turn: Int, giveUpAt: Instant) throws(ChaosError) {
+        if self.scaling != nil, fault.kind == .join || fault.kind == .decommission {
+            return self.soon { () throws(ChaosError) in try self.begin(fault, turn: turn, giveUpAt: giveUpAt) }
+        }
         let targets = fault.target.nodes(in: self.run.selectorView(turn: turn))
         guard !targets.isEmpty else {
             guard MonotonicClock.now() < giveUpAt else {
@@ -121,7 +129,19 @@ final class FaultAgenda {
         case .storm(let producers, let rate):
             try self.storm(span, (producers, rate))
             self.finish(at: end, span) { () throws(ChaosError) in try self.storm(span, nil) }
+        case .join, .decommission:
+            // It counts when it is done.
+            self.injectedCount -= 1
+            self.scaling = try ScalingStep(targets, joins: fault.kind == .join, run: self.run, admin: self.admin)
+            self.awaitScaling(span)
         }
+    }
+
+    private func awaitScaling(_ span: Int) {
+        guard self.scaling?.advance() == true else { return self.soon { self.awaitScaling(span) } }
+        self.scaling = nil
+        self.injectedCount += 1
+        self.spans[span].to = self.run.secondsNow
     }
 
     private func finish(at end: Instant?, _ span: Int, _ body: @escaping () throws(ChaosError) -> Void) {
@@ -242,6 +262,10 @@ final class FaultAgenda {
 
     /// Ends all active faults and restarts nodes that have exited.
     func heal() throws(ChaosError) {
+        if let scaling = self.scaling {
+            self.run.note("adding or removing brokers did not succeed: \(scaling.problem)")
+        }
+        self.scaling = nil
         self.entries = []
         self.watching = 0
         self.active.removeAll()

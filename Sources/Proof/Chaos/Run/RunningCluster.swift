@@ -16,7 +16,12 @@ final class RunningCluster {
         self.record = record
     }
 
-    var nodes: [Int] { self.processes.plan.nodes.map(\.id) }
+    /// The nodes that belong to the cluster now.
+    var nodes: [Int] { self.members.map(\.id) }
+
+    private var members: [ClusterPlan.Node] {
+        self.processes.plan.nodes.filter { !self.processes.absent.contains($0.id) }
+    }
 
     var view: ClusterView? { self.record.change { $0.view } }
 
@@ -41,7 +46,7 @@ final class RunningCluster {
     }
 
     func selectorView(turn: Int) -> NodeSelector.View {
-        var view = NodeSelector.View(nodes: self.processes.plan.nodes, turn: turn)
+        var view = NodeSelector.View(nodes: self.members, turn: turn)
         guard let seen = self.view else { return view }
         view.controller = seen.controller
         view.groupCoordinator = self.record.change { $0.groupCoordinator }

@@ -57,7 +57,8 @@ package struct ScenarioRun {
         self.progress("formatting \(nodes.count) nodes")
         try processes.format(clusterID: Self.newClusterID())
         let clients = try WorkloadClients(
-            self.scenario, bootstrapServers: reservation.addresses.bootstrapServers(nodes), security: security)
+            self.scenario, bootstrapServers: reservation.addresses.bootstrapServers(self.scenario.cluster.brokers),
+            security: security)
         defer { clients.stop() }
         let cluster = RunningCluster(processes: processes, proxy: proxy, record: clients.record)
         try self.startCluster(cluster, clients)
@@ -123,7 +124,7 @@ package struct ScenarioRun {
         clients.sampler.begin(at: cluster.start)
         clients.record.change { $0.group?.beginMeasuring(at: cluster.start) }
         try clients.start()
-        let agenda = FaultAgenda(cluster) { number, storm throws(ChaosError) in
+        let agenda = FaultAgenda(cluster, admin: clients.admin) { number, storm throws(ChaosError) in
             try clients.storm(number, storm)
         }
         agenda.plan(self.scenario.faults, from: cluster.start)

@@ -26,6 +26,10 @@ package struct FaultPlan: Equatable, Sendable {
         case clock(shift: Interval)
         /// Adds producers for the duration.
         case storm(producers: Int, rate: Int)
+        /// Starts spare brokers, and waits until the balancer has filled them.
+        case join
+        /// Decommissions brokers, waits until they are empty, stops them and unregisters them.
+        case decommission
 
         /// The name in the scenario.
         package var word: String {
@@ -43,6 +47,8 @@ package struct FaultPlan: Equatable, Sendable {
             case .failingSync: "failing-fsync"
             case .clock: "clock"
             case .storm: "storm"
+            case .join: "join"
+            case .decommission: "decommission"
             }
         }
     }

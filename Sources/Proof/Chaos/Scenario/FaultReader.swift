@@ -8,7 +8,7 @@ struct FaultReader {
 
     private static let kinds = [
         "kill", "stop", "roll", "pause", "cut", "slow-link", "reset", "refuse", "slow-disk", "full-disk",
-        "failing-fsync", "clock", "storm",
+        "failing-fsync", "clock", "storm", "join", "decommission",
     ]
     private static let times = ["at", "for", "times", "every"]
     /// Keys that only some faults have.
@@ -43,7 +43,9 @@ struct FaultReader {
         let every = try section.interval("every")
         if count > 1, every == nil { throw section.conflict("'times' needs 'every', the time between two beginnings") }
         let length = try section.interval("for")
-        if ["reset", "roll"].contains(word), length != nil { throw section.conflict("\(word) has no length") }
+        if ["reset", "roll", "join", "decommission"].contains(word), length != nil {
+            throw section.conflict("\(word) has no length")
+        }
         if word == "storm", length == nil { throw section.conflict("storm needs a length: for") }
         let fault = FaultPlan(
             kind: try self.kind(word, section), target: word == "storm" ? .all : try self.target(word, section),
@@ -70,6 +72,8 @@ struct FaultReader {
             return .slowLink(
                 latency: try section.interval("latency") ?? .zero,
                 bytesPerSecond: try section.integer("bytes-per-second", in: 1000...1_000_000_000))
+        case "join": return .join
+        case "decommission": return .decommission
         case "reset": return .reset
         case "refuse": return .refuse
         case "slow-disk":
@@ -92,6 +96,12 @@ struct FaultReader {
         let node = try section.required(word)
         guard let selector = try section.selector(word) else { preconditionFailure("a required key has a value") }
         try self.check(selector, word, node, section)
+        guard word == "join" || word == "decommission" else { return selector }
+        let named = selector.needsState ? [] : selector.nodes(in: NodeSelector.View(nodes: self.cluster.nodes))
+        let fitting = self.cluster.nodes.filter { word == "join" ? $0.isSpare : !$0.isController }.map(\.id)
+        guard selector != .next, !named.isEmpty, named.allSatisfy(fitting.contains) else {
+            throw section.invalid(word, node, word == "join" ? "spare nodes" : "nodes that are not controllers")
+        }
         return selector
     }
 

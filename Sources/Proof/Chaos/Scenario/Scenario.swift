@@ -33,6 +33,8 @@ package struct ClusterPlan: Equatable, Sendable {
         package var zone: String
         package var isBroker: Bool
         package var isController: Bool
+        /// Whether it is a broker that only runs after a `join`.
+        package var isSpare = false
 
         package init(
             id: Int, zone: String, isBroker: Bool, isController: Bool
@@ -56,7 +58,7 @@ package struct ClusterPlan: Equatable, Sendable {
         }
     }
 
-    /// The nodes by id, starting with 0: first the brokers, then separate controllers.
+    /// The nodes by id, starting with 0: first the brokers, then separate controllers, then spare brokers.
     package var nodes: [Node]
     /// The configuration of all nodes. It overrides the defaults of the harness.
     package var settings: [Setting]
@@ -70,7 +72,8 @@ package struct ClusterPlan: Equatable, Sendable {
 
     package var zones: [String] { Set(self.nodes.map(\.zone)).sorted() }
 
-    package var brokers: [Node] { self.nodes.filter(\.isBroker) }
+    /// The brokers at the start.
+    package var brokers: [Node] { self.nodes.filter { $0.isBroker && !$0.isSpare } }
 
     package var controllers: [Node] { self.nodes.filter(\.isController) }
 }

@@ -92,7 +92,7 @@ struct ClusterReader {
     func read(_ node: YAMLNode?, line: Int) throws(ScenarioError) -> ClusterPlan {
         let section = try ScenarioSection(
             node ?? YAMLNode(.map([]), line: line), name: "cluster", file: self.file,
-            keys: ["nodes", "brokers", "controllers", "zones", "config"])
+            keys: ["nodes", "brokers", "controllers", "spares", "zones", "config"])
         let zones = try self.zones(section)
         var nodes: [ClusterPlan.Node] = []
         func add(_ count: Int, isBroker: Bool, isController: Bool) {
@@ -114,6 +114,9 @@ struct ClusterReader {
         } else {
             add(try section.integer("nodes", in: 1...9) ?? 3, isBroker: true, isController: true)
         }
+        let firstSpare = nodes.count
+        add(try section.integer("spares", in: 0...9) ?? 0, isBroker: true, isController: false)
+        for index in firstSpare..<nodes.count { nodes[index].isSpare = true }
         return ClusterPlan(nodes: nodes, settings: try section.settings("config"))
     }
 

@@ -21,6 +21,8 @@ final class Countdown: Sendable {
 final class WorkloadClients {
     let record: RunRecord
     let sampler: ClusterSampler
+    /// For the steps of an operator. It connects when it is first used.
+    let admin: Admin
     private let scenario: Scenario
     private let runtime: ClientRuntime
     private let configuration: ClientConfiguration
@@ -59,6 +61,7 @@ final class WorkloadClients {
         self.configuration = configuration
         self.administration = administration
         self.isSecured = security != nil
+        self.admin = Admin(ClusterClient(administration, runtime: self.runtime), timeout: .seconds(2))
         var sampling = administration
         sampling.clientID = "chaos-sampler"
         // Long enough for a TLS handshake and a login on a busy machine.
