@@ -46,6 +46,13 @@ FIGURES = [
     *(Figure(f"changes-{kind}", f"the same for {kind}", "x", 1, 15)
       for kind in ("quotas", "groups", "users", "tokens", "producers", "topics", "configs")),
     Figure("changes-memory", "the same: highest resident memory of the node", "MB", 0, 300, inclusive=False),
+    Figure("growth-errors", "3 to 6 brokers under load: client errors", "", 0, 0),
+    Figure("growth-lost", "the same: lost records", "", 0, 0),
+    Figure("growth-latency", "the same: produce p99, compared with the time before", "x", 2, 2),
+    Figure("growth-bytes", "the same: bytes moved, compared with the least possible", "x", 2, 1.1),
+    Figure("growth-second-plan", "the same: changes in a second plan", "", 0, 0),
+    Figure("growth-time", "the same: time of the moves, compared with bytes divided by throttle", "x", 2, 1.25),
+    Figure("planning", "planning 100,000 partitions: CPU compared with 10,000", "x", 1, 15),
     Figure("idle-memory", "resident memory of a node, idle", "MB", 0, 40),
     Figure("loaded-memory", "resident memory of a node, after {p.warm_up} + {p.volume} GB", "MB", 0, 120),
     Figure("start", "start to the first acknowledged record", "s", 2, 0.6, inclusive=False),
