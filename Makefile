@@ -108,6 +108,7 @@ bench-setup:
 ## make bench    compare a cluster with Apache Kafka; takes 40 minutes
 bench: bench-setup release
 	$(SWIFT) build -c release --product transaction-load
+	$(SWIFT) build -c release --product planning-benchmark
 	$(BENCH_PYTHON) Benchmarks/bench.py
 
 ## make clean    delete build products

@@ -134,6 +134,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "Authorization", "ClusterMetadata", "Quotas",
                 ]),
+            target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
             target(
                 "Groups",
@@ -206,8 +207,15 @@ let targets: [Target] =
                     "RequestChannels", "Serving",
                 ]),
             target(
+                "Balancer",
+                [
+                    "ApusCore", "Balancing", "ClusterMetadata", "Configuration", "EventLoop", "KafkaProtocol",
+                    "Networking", "RequestChannels", "SASL", "Serving", "Telemetry",
+                ]),
+            target(
                 "NodeAssembly",
                 [
+                    "Balancer",
                     "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller", "ControllerRole",
                     "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "LogStorage",
                     "Logins", "Networking", "Quotas", "Replicas", "Replication", "Serving", "Telemetry",
@@ -223,6 +231,13 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "Authorization",
                     "KafkaStoredMessages", "Networking", "SASL", "RequestChannels",
                 ])
+        ])
+    + room(
+        "Service",
+        [
+            target(
+                "Scaling",
+                ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient", "KafkaProtocol"])
         ])
     + room(
         "Proof",
@@ -259,6 +274,7 @@ let targets: [Target] =
             target(
                 "Chaos",
                 [
+                    "Balancing", "Scaling",
                     "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History", "KafkaProtocol",
                     "KafkaRecords", "KafkaClient", "LocalCluster", "Authorization", "Networking", "SASL",
                 ]),
@@ -269,6 +285,7 @@ let targets: [Target] =
             target(
                 "Commands",
                 [
+                    "Balancing", "Scaling",
                     "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration", "EventLoop", "FileSystem",
                     "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization", "ClusterMetadata",
                     "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat", "KafkaClient", "Monitoring",
@@ -277,6 +294,7 @@ let targets: [Target] =
             program("apus", ["Commands"]),
         ])
     + [
+        benchmark("planning-benchmark", in: "Planning", ["ApusCore", "Balancing", "ClusterMetadata"]),
         benchmark("access-benchmark", in: "Access", ["ApusCore", "Authorization"]),
         benchmark(
             "transaction-load", in: "Transactions",
@@ -334,6 +352,8 @@ let targets: [Target] =
                     "Authorization", "ClusterMetadata", "Quotas",
                 ],
                 resources: [.copy("Golden")]),
+            tests(
+                "Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages"]),
             tests("Replication", ["ApusCore", "EventLoop"]),
             tests(
                 "Groups",
@@ -382,6 +402,7 @@ let targets: [Target] =
                     "Networking", "SASL",
                 ])
         ])
+    + room("Service", [tests("Scaling", ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient"])])
     + room(
         "Proof",
         [

@@ -1,4 +1,5 @@
 import ApusCore
+import Balancer
 import Broker
 import Configuration
 package import Coordinators
@@ -75,6 +76,9 @@ package struct BrokerParts: Sendable {
             BrokerMetrics(registry: node.metrics, services: self.services, store: store),
             ZoneRiskMonitor(
                 configuration: configuration, metadata: metadata, storage: platform.storage, log: logs.logger("zones")),
+            BalancerDriver(
+                configuration: configuration, loop: platform.largeRequests, access: access,
+                log: logs.logger("balancer"), metrics: node.metrics),
             self.listeners,
         ]
     }

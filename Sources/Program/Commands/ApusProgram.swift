@@ -14,6 +14,7 @@ package enum ApusProgram {
             ServerCommand.command, SettingsCommand.command, StorageCommand.command, ClusterCommand.command,
             TopicsCommand.command, AclsCommand.command, TokensCommand.command, QuotasCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, ProduceCommand.command,
+            BrokersCommand.command, BalancerCommand.command,
             ConsumeCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,
             ZoneDemoCommand.command, SecureDemoCommand.command,
             ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,

@@ -50,6 +50,7 @@ package final class ReplicaAssigner: Sendable {
         let image = publication.image
         let delta = publication.delta
         if delta.changedConfigurations.contains(where: { $0.kind == .broker }) { self.applySettings(image) }
+        self.services.moveThrottle.apply(publication, now: self.loop.clock.monotonic)
         self.fetchers.brokersChanged(delta.changedBrokers, image: image)
         for observer in self.observers.sorted(by: { $0.key < $1.key }) { observer.value.metadataChanged(publication) }
         for partition in self.services.replicas.partitions(of: delta.deletedTopics.keys) { self.remove(partition) }

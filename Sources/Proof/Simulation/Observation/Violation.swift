@@ -56,6 +56,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case atomicTransactions = "atomic-transactions"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"
+    /// The balancer keeps the replication factor, and new partitions avoid decommissioned brokers.
+    case safeMoves = "safe-moves"
     /// A node can start again after any fault.
     case startsAgain = "starts-again"
     /// A node never touches foreign files, keeps records that it cannot explain, and refuses to start with two copies.

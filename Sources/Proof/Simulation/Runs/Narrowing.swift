@@ -32,7 +32,7 @@ package struct Narrowing: Hashable, Sendable {
         }
         if self.withoutAdmin {
             (scenario.adminPause, scenario.zonePause, scenario.reassignmentPause) = (nil, nil, nil)
-            scenario.accessPause = nil
+            (scenario.accessPause, scenario.balancerPause) = (nil, nil)
         }
         if self.withoutRestarts { scenario.writerRestartPause = nil }
         if self.withoutDead { scenario.dead = [] }

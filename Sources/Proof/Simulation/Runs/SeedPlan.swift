@@ -26,6 +26,8 @@ package struct SeedPlan: Sendable {
     package var zonePause: Interval?
     /// The mean interval between reassignments of partitions; nil for no reassignments.
     package var reassignmentPause: Interval?
+    /// The mean interval between decommissions and changes of the balancer's mode; nil for none.
+    package var balancerPause: Interval?
     /// The mean interval between changes of ACLs; nil for no changes.
     package var accessPause: Interval?
     /// The number of members in each consumer group.
@@ -85,12 +87,13 @@ package struct SeedPlan: Sendable {
         if self.shape.brokers.count > 1, Int.random(in: 0..<4, using: &reassignments) == 0 {
             self.reassignmentPause = .milliseconds(Int64.random(in: 20...500, using: &reassignments))
         }
+        self.drawBalancer(RandomTree(seed: seed).branch("balancer"))
         self.drawCompaction(RandomTree(seed: seed).branch("compaction"))
         self.plan.addRepairs(
             RandomTree(seed: seed).branch("repairs"), shape: &self.shape, duration: self.durationMax)
         self.plan.addTampering(
-            RandomTree(seed: seed).branch("tampering"), shape: &self.shape, reassigns: self.reassignmentPause != nil,
-            duration: self.durationMax)
+            RandomTree(seed: seed).branch("tampering"), shape: &self.shape,
+            reassigns: self.reassignmentPause != nil || self.balancerPause != nil, duration: self.durationMax)
     }
 
     // MARK: - The cluster

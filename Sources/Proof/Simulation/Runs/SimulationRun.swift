@@ -46,6 +46,7 @@ package final class SimulationRun {
         if let pause = scenario.reassignmentPause {
             self.workloads.append(ReassignmentWorkload(self.context, pause: pause))
         }
+        if let pause = scenario.balancerPause { self.workloads.append(BalancingWorkload(self.context, pause: pause)) }
         if let pause = scenario.accessPause { self.workloads.append(AccessWorkload(self.context, pause: pause)) }
         if scenario.nearbyReaders > 0 {
             self.workloads.append(ReadingWorkload(self.context, count: scenario.nearbyReaders, isNearby: true))
