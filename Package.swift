@@ -134,6 +134,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "Authorization", "ClusterMetadata", "Quotas",
                 ]),
+            target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
             target(
                 "Groups",
@@ -206,8 +207,15 @@ let targets: [Target] =
                     "RequestChannels", "Serving",
                 ]),
             target(
+                "Balancer",
+                [
+                    "ApusCore", "Balancing", "ClusterMetadata", "Configuration", "EventLoop", "KafkaProtocol",
+                    "Networking", "RequestChannels", "SASL", "Serving", "Telemetry",
+                ]),
+            target(
                 "NodeAssembly",
                 [
+                    "Balancer",
                     "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller", "ControllerRole",
                     "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "LogStorage",
                     "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels", "Serving",
@@ -224,6 +232,13 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "Authorization",
                     "KafkaStoredMessages", "Networking", "SASL", "RequestChannels",
                 ])
+        ])
+    + room(
+        "Service",
+        [
+            target(
+                "Scaling",
+                ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient", "KafkaProtocol"])
         ])
     + room(
         "Proof",
@@ -260,6 +275,7 @@ let targets: [Target] =
             target(
                 "Chaos",
                 [
+                    "Balancing", "Scaling",
                     "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History", "KafkaProtocol",
                     "KafkaRecords", "KafkaClient", "LocalCluster", "Authorization", "Networking", "SASL",
                 ]),
@@ -270,6 +286,7 @@ let targets: [Target] =
             target(
                 "Commands",
                 [
+                    "Balancing", "Scaling",
                     "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration", "EventLoop", "FileSystem",
                     "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization", "ClusterMetadata",
                     "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat", "KafkaClient", "Monitoring",
@@ -278,6 +295,7 @@ let targets: [Target] =
             program("apus", ["Commands"]),
         ])
     + [
+        benchmark("planning-benchmark", in: "Planning", ["ApusCore", "Balancing", "ClusterMetadata"]),
         benchmark("access-benchmark", in: "Access", ["ApusCore", "Authorization"]),
         benchmark(
             "transaction-load", in: "Transactions",
@@ -335,6 +353,8 @@ let targets: [Target] =
                     "Authorization", "ClusterMetadata", "Quotas",
                 ],
                 resources: [.copy("Golden")]),
+            tests(
+                "Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages"]),
             tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",
@@ -383,6 +403,7 @@ let targets: [Target] =
                     "Networking", "SASL",
                 ])
         ])
+    + room("Service", [tests("Scaling", ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient"])])
     + room(
         "Proof",
         [

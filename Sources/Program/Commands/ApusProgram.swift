@@ -15,10 +15,10 @@ package enum ApusProgram {
             ClusterCommand.command, TopCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
-            ReassignCommand.command, LeadersCommand.command, ZonesCommand.command, QuorumCommand.command,
-            FeaturesCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,
-            ZoneDemoCommand.command, SecureDemoCommand.command, ChaosCommand.command, SimulateCommand.command,
-            CompletionCommand.command, ManualCommand.command,
+            BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
+            ZonesCommand.command, QuorumCommand.command, FeaturesCommand.command, PerfCommand.command,
+            DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command, SecureDemoCommand.command,
+            ChaosCommand.command, SimulateCommand.command, CompletionCommand.command, ManualCommand.command,
         ]
     }
 

@@ -61,7 +61,8 @@ package struct LinkConditions: Equatable, Sendable {
         case .replaceVoter: break
         case .refuse:
             self.change(inside, inside + outside + [.clients], .both) { $0.isRefused = true }
-        case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm:
+        case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm, .join,
+            .decommission:
             break
         }
     }

@@ -45,7 +45,8 @@ package struct ActiveFaults: Equatable, Sendable {
             case .replaceVoter: break
             case .fullDisk: lines.append("full")
             case .failingSync: lines.append("fail-fsync EIO")
-            case .kill, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm: break
+            case .kill, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm, .join, .decommission:
+                break
             }
         }
         return lines

@@ -57,7 +57,8 @@ package struct ScenarioRun {
         self.progress("formatting \(nodes.count) nodes")
         try processes.format(clusterID: Self.newClusterID())
         let clients = try WorkloadClients(
-            self.scenario, bootstrapServers: reservation.addresses.bootstrapServers(nodes), security: security)
+            self.scenario, bootstrapServers: reservation.addresses.bootstrapServers(self.scenario.cluster.brokers),
+            security: security)
         defer { clients.stop() }
         let cluster = RunningCluster(processes: processes, proxy: proxy, record: clients.record)
         try self.startCluster(cluster, clients)
