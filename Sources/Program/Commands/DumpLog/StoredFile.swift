@@ -31,7 +31,7 @@ struct StoredFile {
         "partition.metadata": .partitionMetadata, "meta.properties": .metaProperties,
         ".kafka_cleanshutdown": .cleanShutdown, "cleaner-offset-checkpoint": .offsetCheckpoint,
         "gaps-recorded": .recoveryMarker, "compacted-gaps": .recoveryMarker, "copied-gaps": .recoveryMarker,
-        "lowered-recovery-point": .recoveryMarker,
+        "lowered-recovery-point": .recoveryMarker, "transaction-indexes": .recoveryMarker,
     ]
 
     /// Returns nil for an unknown file name.

@@ -79,7 +79,8 @@ extension PartitionLog {
 
     /// Whether the log may be compacted. A change of `cleanup.policy` also ends a running compaction.
     package var isCompactable: Bool {
-        !self.isFailed && !self.isBeingTruncated && self.configuration.cleanupPolicy.contains(.compact)
+        !self.isFailed && !self.isBeingTruncated && !self.isCompactionPaused
+            && self.configuration.cleanupPolicy.contains(.compact)
     }
 
     /// Whether a compaction may go on: its segments are unchanged, and the log is still compacted.

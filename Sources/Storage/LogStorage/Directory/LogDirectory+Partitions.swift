@@ -63,6 +63,18 @@ extension LogDirectory {
         }
     }
 
+    /// The entries of a partition directory that no log reads, such as segments that recovery has set aside.
+    package func foreignEntries(of folder: PartitionFolder) throws(LogError) -> [String] {
+        let path = self.path(of: folder)
+        let entries = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.list(path) }
+        return entries.map(\.name).filter { name in
+            switch EntryName(name) {
+            case .unknown, .misspelledLog: true
+            case .numbered, .cleaned, .swap, .state, .leftover, .external: false
+            }
+        }
+    }
+
     /// Whether the entry is a symbolic link.
     package func isLink(_ folder: PartitionFolder) throws(LogError) -> Bool {
         try LogError.storage { () throws(FileSystemError) in try self.fileSystem.isLink(self.path(of: folder)) }
@@ -175,9 +187,9 @@ extension LogDirectory {
     }
 
     /// Deletes a directory with its contents, but never the target of a symbolic link. After a power loss during the
-    /// call, some files may remain under the deleted or stray name.
+    /// call, some files may remain under its name.
     package func remove(_ folder: PartitionFolder) throws(LogError) {
-        precondition(folder.state == .deleted || folder.state == .stray, "the directory must be renamed first")
+        precondition(folder.state != .current, "the directory must be renamed first")
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.removeTree(self.path(of: folder))
         }

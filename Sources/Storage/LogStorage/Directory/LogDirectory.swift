@@ -95,7 +95,15 @@ package final class LogDirectory: Sendable {
 
     /// The `meta.properties` of the directory; nil if it is not formatted. Throws `corruptFile` if they are invalid.
     package func metaProperties() throws(LogError) -> MetaProperties? {
-        try self.read(MetaProperties.name, bytesMax: MetaProperties.bytesMax) { MetaProperties($0) }
+        do {
+            return try self.read(MetaProperties.name, bytesMax: MetaProperties.bytesMax) { MetaProperties($0) }
+        } catch {
+            guard error.code == .corruptFile else { throw error }
+            throw LogError(
+                .corruptFile,
+                "\(error.message); restore it, or delete it and run 'apus storage format -t ID -c FILE "
+                    + "--ignore-formatted' with the id of the cluster, which keeps the partitions")
+        }
     }
 
     /// Writes `meta.properties`. They survive a power loss when this returns.

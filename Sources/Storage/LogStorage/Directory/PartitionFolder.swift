@@ -76,6 +76,13 @@ package struct PartitionFolder: Hashable, Sendable {
         return folder
     }
 
+    /// Whether this is a name of the partition, in which the topic may have been truncated.
+    package func isShortened(from partition: TopicPartition) -> Bool {
+        self.partition == partition
+            || self.name.utf8.count == Self.nameBytesMax && self.partition.partition == partition.partition
+                && partition.topic.hasPrefix(self.partition.topic)
+    }
+
     private static func hexadecimal(_ value: UInt64) -> String {
         let digits = String(value, radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits

@@ -21,6 +21,7 @@ enum EntryName: Hashable {
     private static let stateNames: Set<String> = Set(
         CompactionGaps.allCases.map(\.rawValue) + [
             LeaderEpochCheckpoint.name, LoweredRecoveryPoint.name, CompactionGaps.markName,
+            ListedTransactionIndex.fileName,
         ])
     private static let externalNames: Set<String> = [PartitionMetadata.name, QuorumState.fileName]
     /// The length of a `SnapshotID` in a name.

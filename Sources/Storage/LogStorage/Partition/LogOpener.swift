@@ -51,8 +51,14 @@ struct LogOpener {
             try LoweredRecoveryPoint.read(folder: self.folder, self.fileSystem)
         }
         if let lowered { self.origin.recoveryPoint = min(self.origin.recoveryPoint, lowered.recoveryPoint) }
-        let damaged = try self.loadSegments(entries, sizes: sizes)
+        var damaged = try self.loadSegments(entries, sizes: sizes)
         try self.readGaps(sizes, lowered: lowered)
+        try self.checkFlushedSegments(sizes: sizes)
+        let listed = try LogError.storage { () throws(FileSystemError) -> [ListedTransactionIndex] in
+            guard let size = sizes[ListedTransactionIndex.fileName] else { return [] }
+            return try ListedTransactionIndex.read(folder: self.folder, size: size, self.fileSystem)
+        }
+        damaged.formUnion(self.segmentsWithLostAborts(listed))
         let stored = try LogError.storage { () throws(FileSystemError) in
             try LeaderEpochCheckpoint.read(folder: self.folder, self.fileSystem)
         }
@@ -77,6 +83,7 @@ struct LogOpener {
                     cause: "the producer snapshots are outdated or damaged"))
         }
         log.report = self.origin.report
+        log.listedTransactionIndexes = listed
         log.lowered = lowered
         try log.lowerRecoveryPoint()
         log.copiedGapsEnd = self.copiedGapsEnd

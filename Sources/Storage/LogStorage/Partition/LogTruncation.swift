@@ -56,7 +56,7 @@ extension PartitionLog {
     }
 
     /// Everything that a truncation reads or changes, as a value.
-    fileprivate struct Image: Sendable {
+    struct Image: Sendable {
         let folder: String
         let configuration: LogConfiguration
         let cache: OpenFileCache
@@ -74,7 +74,7 @@ extension PartitionLog {
         let gaps: (copiedEnd: Offset, areChanged: Bool, spareHeadersEnd: Offset)
     }
 
-    fileprivate var image: Image {
+    var image: Image {
         Image(
             folder: self.folder, configuration: self.configuration, cache: self.cache,
             segments: self.segments.map(\.image),
@@ -86,7 +86,7 @@ extension PartitionLog {
             gaps: (self.copiedGapsEnd, self.areCopiedGapsChanged, self.spareHeadersEnd))
     }
 
-    fileprivate convenience init(_ image: Image) {
+    convenience init(_ image: Image) {
         self.init(
             folder: image.folder, configuration: image.configuration, cache: image.cache,
             segments: image.segments.map { LogSegment($0) }, logStartOffset: image.offsets.start,

@@ -13,6 +13,8 @@ package struct PartitionFlush: Sendable {
     let paths: [String]
     /// Snapshots of producers' states that are still to be written.
     let snapshots: [(path: String, snapshot: DueSnapshot)]
+    /// The list of transaction indexes, if it has changed.
+    let transactionIndexes: (path: String, list: [ListedTransactionIndex])?
     let folder: String?
     /// The parent of a new partition directory.
     let parent: String?
@@ -33,6 +35,11 @@ package struct PartitionFlush: Sendable {
         }
         for (path, snapshot) in self.snapshots {
             try Self.unlessRemoved { () throws(FileSystemError) in try snapshot.write(to: path, self.fileSystem) }
+        }
+        if let (path, list) = self.transactionIndexes {
+            try Self.unlessRemoved { () throws(FileSystemError) in
+                try ListedTransactionIndex.write(list, to: path, self.fileSystem)
+            }
         }
         for folder in [self.folder, self.parent].compactMap(\.self) {
             try Self.unlessRemoved { () throws(FileSystemError) in try self.fileSystem.synchronizeDirectory(folder) }
@@ -83,6 +90,7 @@ extension PartitionLog {
             let ticket = PartitionFlush(
                 endOffset: self.logEndOffset, truncations: self.truncations, files: files, paths: paths,
                 snapshots: self.producers.takeDue(folder: self.folder),
+                transactionIndexes: self.takeTransactionIndexes(),
                 folder: self.isFolderChanged ? self.folder : nil,
                 parent: self.isFolderNew ? FileSystemPort.parent(of: self.folder) : nil, fileSystem: self.fileSystem)
             self.isFolderChanged = false
@@ -92,6 +100,13 @@ extension PartitionLog {
             self.unflushedRecords = 0
             return ticket
         }
+    }
+
+    /// Only closed segments and those of a closed log need to be listed, and closing either changes the directory.
+    private func takeTransactionIndexes() -> (path: String, list: [ListedTransactionIndex])? {
+        guard self.isFolderChanged, self.hasUnlistedTransactionIndexes else { return nil }
+        self.listedTransactionIndexes = self.transactionIndexes
+        return ("\(self.folder)/\(ListedTransactionIndex.fileName)", self.listedTransactionIndexes)
     }
 
     /// Records a completed flush: its records survive a power loss. A flush from before a truncation is ignored.

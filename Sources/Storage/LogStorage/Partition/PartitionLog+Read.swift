@@ -68,6 +68,17 @@ extension PartitionLog {
                 endPosition: self.endPosition))
     }
 
+    /// A read of the batches as they are stored: also below the log start offset, and with `SpareHeaders`. Nil at the log
+    /// end offset.
+    func planStoredRead(from offset: Offset, maxBytes: Int) -> DeferredRead? {
+        guard offset < self.logEndOffset, let index = self.segmentIndex(for: offset) else { return nil }
+        let indexes = [index] + self.successors(of: index, maySkip: false)
+        return DeferredRead(
+            request: DeferredRead.Request(offset: offset, maxBytes: maxBytes, minOneBatch: true),
+            pieces: indexes.map { self.piece($0, from: offset, to: self.logEndOffset) }, aborted: nil,
+            spareHeaders: nil, endPosition: self.endPosition)
+    }
+
     /// The segments in which a read continues if compaction has removed all records from its offset to the end of the segment
     /// at `index`.
     ///

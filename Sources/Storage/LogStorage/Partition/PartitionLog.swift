@@ -65,6 +65,10 @@ package final class PartitionLog {
     var spareHeadersEnd: Offset = 0
     /// Whether a `LogTruncation` is working on the files. The log must not be changed or flushed until it is complete.
     package internal(set) var isBeingTruncated = false
+    /// Whether a `LogCopy` follows the log, so that its batches must stay as they are.
+    var isCompactionPaused = false
+    /// The contents of the file that lists the transaction indexes.
+    var listedTransactionIndexes: [ListedTransactionIndex] = []
     /// See `Origin.report`.
     var report: @Sendable (RecoveryNotice) -> Void = { _ in }
 

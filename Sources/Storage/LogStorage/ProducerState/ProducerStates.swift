@@ -178,7 +178,8 @@ struct ProducerStates: Sendable {
         var expirationMilliseconds: Int64
     }
 
-    private func load(_ offset: Offset, context: ReplayContext) throws(LogError) -> ProducerStateTable? {
+    /// The state in the snapshot at `offset`; nil if there is none or it is damaged.
+    func load(_ offset: Offset, context: ReplayContext) throws(LogError) -> ProducerStateTable? {
         for snapshot in self.taken + self.due where snapshot.offset == offset {
             if let table = snapshot.current { return table }
         }

@@ -50,14 +50,28 @@ package struct FormattedDirectories: Hashable, Sendable {
 
     /// The entries of the first formatted directory.
     package var first: [String: String]? {
-        self.existing.compactMap { self.properties[$0] }.first
+        self.existing.compactMap { self.properties[$0] }.first { !Self.isDamaged($0) }
+    }
+
+    /// Whether a file is empty or lacks what its version has. Version 0 is that of a cluster with ZooKeeper.
+    static func isDamaged(_ properties: [String: String]) -> Bool {
+        guard properties["version"] != "0", properties["broker.id"] == nil else { return false }
+        return properties["version"] != "1" || properties["cluster.id"] == nil || properties["node.id"] == nil
+    }
+
+    /// The problem of a directory whose file is damaged, with the remedy.
+    static func damage(in path: String) -> String {
+        "\(path)/\(Self.fileName) is empty or damaged; restore it, or delete it and run 'apus storage format -t ID -c "
+            + "FILE --ignore-formatted' with the id of the cluster, which keeps the partitions"
     }
 
     private mutating func compare() {
-        guard let first else { return }
+        let first = self.first ?? [:]
         for path in self.existing {
             guard let other = self.properties[path] else { continue }
-            if other["version"] != "1" {
+            if Self.isDamaged(other) {
+                self.problems.append(Self.damage(in: path))
+            } else if other["version"] != "1" {
                 self.problems.append(
                     "The kafka configuration file appears to be for a cluster in KRaft mode, but the directories are "
                         + "formatted for legacy mode.")

@@ -44,7 +44,7 @@ struct KafkaFilesTests {
         try self.expectWhole(log)
         let before = try fixture.fileNames
         try log.close()
-        #expect(try fixture.fileNames == before)
+        #expect(try fixture.fileNames == before + ["transaction-indexes"])
     }
 
     @Test("a partition of a killed Kafka is recovered to the same state", arguments: [0, 40, 300] as [Offset])

@@ -19,8 +19,6 @@ struct PartitionEntryTests {
         case refused
         /// The log opens without some records, and warns.
         case warned
-        /// The opening does not read the entry.
-        case unread
     }
 
     struct Row: Sendable, CustomTestStringConvertible {
@@ -39,15 +37,14 @@ struct PartitionEntryTests {
     static let rows: [Row] =
         [
             Row(
-                name: "00000000000000000004.log", outcomes: Self.unusable.merging([.zeroed: (.unread, .warned)]) { $1 }),
+                name: "00000000000000000004.log",
+                outcomes: Self.unusable.merging([.zeroed: (.refused, .warned), .empty: (.refused, .warned)]) { $1 }),
             Row(
                 name: "00000000000000000008.log",
                 outcomes: Self.unusable.merging([.zeroed: (.refused, .warned), .link: (.refused, .refused)]) { $1 }),
-            Row(
-                name: "00000000000000000004.txnindex",
-                outcomes: [.missing: (.unread, .whole), .upperCase: (.unread, .whole)]),
         ]
         + [
+            "00000000000000000004.txnindex", "00000000000000000008.txnindex", "transaction-indexes",
             "00000000000000000004.index", "00000000000000000004.timeindex", "00000000000000000008.index",
             "00000000000000000008.timeindex", "00000000000000000008.snapshot", "00000000000000000012.snapshot",
             "leader-epoch-checkpoint", "gaps-recorded", "compacted-gaps", "copied-gaps", "lowered-recovery-point",
@@ -161,8 +158,6 @@ struct PartitionEntryTests {
         case .warned:
             _ = try open()
             #expect(notices.warnings.contains { $0.firstOffset != nil }, comment)
-        case .unread:
-            #expect(try open().logEndOffset == 12, comment)
         }
         if let witness, let before {
             #expect(try self.bytes(witness) == before.0 && self.linkCount(witness) == before.1, comment)
