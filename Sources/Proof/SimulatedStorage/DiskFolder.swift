@@ -45,13 +45,14 @@ struct DiskFolder {
         self.changes.removeAll(keepingCapacity: true)
     }
 
-    /// Keeps a random prefix of the unsynchronized changes.
-    mutating func losePower(_ random: inout SeededRandom) {
-        guard !self.changes.isEmpty else { return }
+    /// Keeps a random prefix of the unsynchronized changes. Returns the others.
+    mutating func losePower(_ random: inout SeededRandom) -> ArraySlice<Change> {
+        guard !self.changes.isEmpty else { return [] }
         let kept = self.changes.prefix(Int.random(in: 0...self.changes.count, using: &random))
         self.names = self.durable
         for change in kept { _ = self.apply(change) }
         self.durable = self.names
-        self.changes = []
+        defer { self.changes = [] }
+        return self.changes.dropFirst(kept.count)
     }
 }

@@ -115,12 +115,18 @@ struct SimulatedDisk: @unchecked Sendable {
         precondition(folder == newFolder, "renames between folders are not simulated")
         if moved.isFolder {
             precondition(self.folders[target] == nil, "the target directory exists")
-            for path in self.folders.keys.sorted() where path == source || path.hasPrefix(source + "/") {
-                self.folders[target + path.dropFirst(source.count)] = self.folders.removeValue(forKey: path)
-            }
+            self.moveTree(source, to: target)
         }
         self.change(folder, .rename(from: name, to: newName))
         try self.end(.rename, source)
+    }
+
+    /// Gives a directory and those in it another path; nil forgets them.
+    private mutating func moveTree(_ source: String, to target: String?) {
+        for path in self.folders.keys.sorted() where path == source || path.hasPrefix(source + "/") {
+            let folder = self.folders.removeValue(forKey: path)
+            if let target { self.folders[target + path.dropFirst(source.count)] = folder }
+        }
     }
 
     mutating func remove(_ path: String) throws(FileSystemError) {
@@ -305,7 +311,17 @@ extension SimulatedDisk {
     mutating func losePower(seed: UInt64, misdirecting: Bool) {
         var random = SeededRandom(seed: seed)
         for file in self.files { file.losePower(&random, misdirecting: misdirecting) }
-        for path in self.folders.keys.sorted() { self.folders[path]?.losePower(&random) }
+        let undone = self.folders.keys.sorted().map { ($0, self.folders[$0]?.losePower(&random) ?? []) }
+        // A directory that gets its old name back keeps its contents.
+        for (path, changes) in undone.reversed() {
+            for change in changes.reversed() {
+                switch change {
+                case .rename(let old, let new): self.moveTree("\(path)/\(new)", to: "\(path)/\(old)")
+                case .set(let name, .folder): self.moveTree("\(path)/\(name)", to: nil)
+                case .set, .remove: break
+                }
+            }
+        }
         self.forgetUnreachable()
         self.usedBytes = self.files.reduce(0) { $0 + Int64($1.content.count) }
         self.restart()

@@ -16,6 +16,12 @@ package enum DiskState: CaseIterable, Hashable, Sendable {
     case secondCopy
     /// One of several log directories cannot be read until the end of the fault.
     case unreadableDirectory
+    /// The offset and time indexes of one segment.
+    case missingIndexes, zeroedIndexes
+    /// The transaction indexes of all partitions in a log directory.
+    case missingTransactionIndexes, emptyTransactionIndexes
+    /// The leader epochs and the producer snapshots of one partition.
+    case zeroedPartitionState
 
     /// Whether the controller or the broker no longer counts on the records of a replica.
     var losesRecords: Bool { [.missingTopicID, .emptyTopicID, .zeroedTopicID, .missingDirectoryID].contains(self) }
@@ -88,6 +94,9 @@ package final class DiskTampering {
                 guard directories.count > 1, let last = directories.last else { return false }
                 self.unreadable = "\(last)/meta.properties"
                 self.disk.setUnreadable("\(last)/meta.properties")
+            case .missingIndexes, .zeroedIndexes, .missingTransactionIndexes, .emptyTransactionIndexes,
+                .zeroedPartitionState:
+                return try self.damageDerivedFiles(in: directory, state, &random)
             }
         } catch {
             preconditionFailure("cannot change the disk of node \(self.node.id): \(error)")
@@ -109,7 +118,7 @@ package final class DiskTampering {
         self.unexplained = self.unexplained.filter { isKept($0.key) }
     }
 
-    /// The simulated disk loses the files of a directory if a power loss undoes its renaming.
+    /// A power loss may change segments that were not flushed.
     func lostPower() { self.unexplained = [:] }
 
     private func text(of path: String) -> String { String(decoding: self.disk.content(of: path) ?? [], as: UTF8.self) }
@@ -135,6 +144,32 @@ package final class DiskTampering {
             try self.disk.synchronizeDirectory(folder)
         }
         self.unexplained[folder] = self.disk.content(of: segment)
+    }
+
+    /// Damages files that can be rebuilt from the segments. Returns false if there are no segments.
+    private func damageDerivedFiles(
+        in directory: String, _ state: DiskState, _ random: inout SeededRandom
+    ) throws(FileSystemError) -> Bool {
+        guard let segment = self.segment(in: directory, &random) else { return false }
+        let (prefix, suffixes) =
+            switch state {
+            case .missingIndexes, .zeroedIndexes: (String(segment.dropLast("log".count)), [".index", ".timeindex"])
+            case .zeroedPartitionState: (FileSystemPort.parent(of: segment) + "/", ["epoch-checkpoint", ".snapshot"])
+            default: (directory + "/", [".txnindex"])
+            }
+        let paths = self.disk.files(under: directory + "/").filter { path in
+            path.hasPrefix(prefix) && suffixes.contains { path.hasSuffix($0) }
+        }
+        for path in paths {
+            if state == .missingIndexes || state == .missingTransactionIndexes {
+                try self.disk.remove(path)
+                try self.disk.synchronizeDirectory(FileSystemPort.parent(of: path))
+            } else {
+                let count = state == .emptyTransactionIndexes ? 0 : self.disk.content(of: path)?.count ?? 0
+                try self.write(Array(repeating: 0, count: count), to: path)
+            }
+        }
+        return true
     }
 
     private func start(
