@@ -236,7 +236,8 @@ TABLE = [
     Row("b/.lock", "a directory", directory, **OFFLINE),
     # Their files.
     *rows("b/meta.properties", {"missing": missing, "a broken link": broken_link}, refusal="not formatted"),
-    *rows("b/meta.properties", {**DAMAGED, "a pipe": pipe}, refusal="b/meta.properties is damaged"),
+    *rows("b/meta.properties", {**DAMAGED, "a pipe": pipe},
+          refusal="b/meta.properties is damaged or has an unknown version; restore it, or delete it and run"),
     *rows("b/meta.properties", {**SPELLED, "with colons": edited("=", " : ")}),
     Row("b/meta.properties", "a directory", directory, **OFFLINE),
     Row("b/meta.properties", "of another node", edited("node.id=1", "node.id=2"), refusal="belongs to node 2"),
@@ -289,7 +290,7 @@ TABLE = [
     *rows("b/backup-2024", {"a file": empty, "a link": link_to("outside"), "a loop": link_to("b/backup-2024")},
           after="killed", untouched=True),
     Row("b/backup-2024", "unreadable", both(directory, mode(0)), unprivileged=True, untouched=True),
-    Row("b/t-1", "only a future", lambda path: path.rename(f"{path}.{ID}-future"), refusal="Kafka was moving"),
+    Row("b/t-1", "only a future", lambda path: path.rename(f"{path}.{ID}-future"), logged="becomes the replica"),
     *rows(f"b/old-0.{ID}-delete", {"with a link": foreign, "a link": link_to("outside")}, deleted=True,
           logged=f"old-0.{ID}-delete", usual=True),
 ]

@@ -26,6 +26,8 @@ package final class ReplicaAssigner: Sendable {
     private nonisolated(unsafe) var retired: [LogStore.RetiredLog] = []
     /// Deletes files, so that changes of leadership do not wait for it.
     private let deletions: WorkInTurn
+    /// Moves replicas between log directories.
+    package let mover: ReplicaMover
 
     private var localID: NodeID { self.services.configuration.nodeID }
 
@@ -42,6 +44,9 @@ package final class ReplicaAssigner: Sendable {
         self.random = SeededRandom(seed: seed)
         self.deletions = WorkInTurn(threads: services.storageWork)
         self.placements = DirectoryAssignmentSender(services: services, log: services.log)
+        self.mover = ReplicaMover(
+            loop: loop, services: services, store: store, placements: self.placements, deletions: self.deletions,
+            seed: ~seed)
         store.cordon(services.dynamic.withLock { $0.cordonedDirectories })
     }
 
@@ -60,6 +65,7 @@ package final class ReplicaAssigner: Sendable {
         self.moveFetchers(round)
         self.applyConfigurations(delta.changedConfigurations, image)
         self.applyBrokers(delta.changedBrokers.sorted(), round)
+        self.mover.applied(image)
         self.tellPlacements(round)
         if !self.retired.isEmpty {
             // The replica of an existing topic may return, even to another log directory. Its old log must not.
@@ -75,7 +81,9 @@ package final class ReplicaAssigner: Sendable {
         var misplaced: [DirectoryAssignments.Assignment] = []
         var settled: [TopicIDPartition] = []
         for (id, expected) in round.directories {
-            guard let directory = self.store.directoryID(of: id), !self.store.isFailed(id) else { continue }
+            // A failed directory is reported too, or the controller would take its replica for online.
+            let announced = self.mover.announcedDirectory(of: id, named: expected)
+            guard let directory = announced ?? self.store.directoryID(of: id) else { continue }
             if directory == expected { settled.append(id) } else { misplaced.append(.init(id, directory)) }
         }
         self.placements.settle(settled)
@@ -96,6 +104,7 @@ package final class ReplicaAssigner: Sendable {
     /// Stops the replicas in failed log directories. They reject all further requests.
     package func stopFailed() {
         self.loop.assertInEventLoop()
+        self.mover.directoriesFailed()
         for partition in self.services.replicas.all where self.store.isFailed(partition.id) {
             self.fetchers.stopFetching(partition.id)
             partition.stop(refusal: .kafkaStorageError)
@@ -226,6 +235,7 @@ package final class ReplicaAssigner: Sendable {
     }
 
     private func remove(_ partition: Partition) {
+        self.mover.removing(partition)
         self.fetchers.stopFetching(partition.id)
         self.services.replicas.remove(partition)
         self.observers[partition.topicPartition.topic]?.removed(partition)
@@ -251,6 +261,7 @@ package final class ReplicaAssigner: Sendable {
         self.services.leaderThrottle.setLimit(settings.leaderThrottledRate)
         self.services.followerThrottle.setLimit(settings.followerThrottledRate)
         self.store.cordon(settings.cordonedDirectories)
+        self.mover.configure(ReplicaMoveConfiguration(layers))
         self.fetchers.setFetcherCount(settings.fetcherCount, image: image)
     }
 

@@ -2,6 +2,7 @@ package import ApusCore
 package import FileSystem
 import LogStorage
 import Replication
+import Synchronization
 import Telemetry
 
 /// The replicas in a log directory, and the space on its volume.
@@ -10,8 +11,10 @@ package struct DirectoryUsage: Sendable {
         package let name: TopicPartition
         /// The size of all batches in bytes.
         package let size: Int64
-        /// How many committed records the replica lacks.
+        /// How many committed records the replica lacks, or how many records of the replica its future log lacks.
         package let offsetLag: Int64
+        /// Whether this is the copy of a replica that is being moved here.
+        package var isFuture = false
     }
 
     package let path: String
@@ -31,8 +34,16 @@ extension LogStore {
     }
 
     private func usageOfOpened(by partitions: [Partition]) -> [DirectoryUsage] {
-        zip(self.directories, self.byDirectory(partitions)).enumerated().map { index, place in
-            let (opened, partitions) = place
+        // In this order, a copy that replaces its original meanwhile is seen at least once.
+        let futures = self.futures.withLock { $0 }
+        let groups = self.byDirectory(partitions)
+        var replicas = groups.map { $0.map(\.usage) }
+        for (index, group) in groups.enumerated() {
+            for future in group.compactMap({ futures[$0.id] }) where future.source == index {
+                replicas[future.target].append(future.usage)
+            }
+        }
+        return self.directories.enumerated().map { index, opened in
             let path = opened.directory.path
             guard !self.isFailed(directory: index) else {
                 return DirectoryUsage(path: path, volume: nil, isCordoned: false, replicas: [])
@@ -40,7 +51,7 @@ extension LogStore {
             do throws(LogError) {
                 return DirectoryUsage(
                     path: path, volume: try opened.directory.volume(), isCordoned: self.isCordoned(directory: index),
-                    replicas: partitions.map(\.usage))
+                    replicas: futures.isEmpty ? replicas[index] : replicas[index].sorted { $0.name < $1.name })
             } catch {
                 self.log.warn(
                     "cannot read the free space", ["directory": LogValue(path), "error": LogValue(error.message)])
@@ -57,5 +68,14 @@ extension Partition {
                 name: self.topicPartition, size: state.log.size,
                 offsetLag: max(0, state.replica.highWatermark - state.log.logEndOffset))
         }
+    }
+}
+
+extension FutureLog {
+    fileprivate var usage: DirectoryUsage.Replica {
+        let progress = self.progress
+        let lag = self.partition.withState { $0.log.logEndOffset - max(progress.endOffset, $0.log.logStartOffset) }
+        return DirectoryUsage.Replica(
+            name: self.partition.topicPartition, size: progress.size, offsetLag: max(0, lag), isFuture: true)
     }
 }

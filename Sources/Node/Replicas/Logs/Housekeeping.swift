@@ -3,6 +3,7 @@ import Configuration
 package import EventLoop
 import LogStorage
 import Replication
+import Synchronization
 import Telemetry
 
 /// Periodic work for all logs: checkpoints, flushes by time, retention, compaction, and ISR checks. Runs on the storage
@@ -72,9 +73,9 @@ package final class Housekeeping: Sendable {
     /// Writes the checkpoint files if the values have changed, so that an idle broker does not write to the disk.
     func checkpoint() {
         self.loop.assertInEventLoop()
-        let changes = self.services.replicas.changes
+        let changes = self.services.replicas.changes + self.store.moveCount.load(ordering: .relaxed)
         let partitions = self.services.replicas.all
-        let points = partitions.map(\.checkpoint)
+        let points = partitions.map(\.checkpoint) + self.store.allFutures.map(\.progress.checkpoint)
         let last = self.lastCheckpoints
         guard points != last.points || changes != last.changes else { return }
         do {

@@ -15,8 +15,10 @@ extension LogStore {
         case noTopicID = "its partition.metadata is missing or damaged"
         case redundant = "it has no records, and another log directory has the partition"
         case nameIsNeeded = "a new replica needs its name"
+        case obsoleteFuture = "its replica is being moved to another log directory"
+        case otherFuture = "another future log has become the replica"
 
-        var allowsDeletion: Bool { self == .topicDeleted || self == .replicaMoved }
+        var allowsDeletion: Bool { [.topicDeleted, .replicaMoved, .obsoleteFuture].contains(self) }
     }
 
     private enum Verdict {
@@ -47,11 +49,14 @@ extension LogStore {
                 }
             }
         }
+        let undecided = self.reconcileFutures(with: image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
+        self.withheld.withLock { $0.formUnion(undecided) }
         let missing = self.missingReplicas(image, localID: localID)
         let online = self.directories.map(\.id)
         guard self.offlinePaths.isEmpty else {
             self.withheld.withLock { $0.formUnion(missing.map(\.id)) }
-            return missing.filter { DirectoryID.isOnline($0.directory, online: online) }.map(\.id)
+            return undecided.union(missing.filter { DirectoryID.isOnline($0.directory, online: online) }.map(\.id))
+                .sorted()
         }
         for replica in missing where !DirectoryID.isOnline(replica.directory, online: online) {
             self.log.warn(
@@ -59,26 +64,23 @@ extension LogStore {
                     + "its records are lost unless another replica has them",
                 ["partition": LogValue(replica.name)])
         }
-        return []
+        return undecided.sorted()
     }
 
     private func verdict(
         on name: TopicPartition, in place: Opened, _ image: MetadataImage, localID: NodeID, isOnlyVoter: Bool
     ) -> Verdict {
-        let namesake = image.topic(named: name.topic)
         guard let topicID = place.topicID(of: name) else {
             // Other replicas are a better source. After a crash, the records may be those of an earlier topic.
-            guard let namesake, namesake[name.partition]?.replicas == [localID], place.isClean, place.hasServed(name),
+            guard let namesake = image.topic(named: name.topic), namesake[name.partition]?.replicas == [localID],
+                place.isClean, place.hasServed(name),
                 self.directories.count(where: { $0.contents[name] != nil }) == 1
             else { return .setAside(.noTopicID) }
             return .adopt(namesake.id)
         }
         if place.redundant.contains(name) { return .setAside(.redundant) }
         guard let topic = image.topic(id: topicID) else {
-            // The only voter sees every deletion while it runs, and a broker epoch is an offset in the metadata log.
-            let hasLostMetadata = isOnlyVoter || (place.mark?.brokerEpoch.rawValue ?? -1) >= image.lastOffset.rawValue
-            let isDeleted = !hasLostMetadata && (namesake != nil || place.hasServed(name))
-            return .setAside(isDeleted ? .topicDeleted : .unknownTopic)
+            return .setAside(place.causeOfUnknownTopic(name, image, isOnlyVoter: isOnlyVoter))
         }
         guard topic.name == name.topic, let state = topic[name.partition] else { return .ignore }
         return state.replicas.contains(localID) ? .serve : .setAside(.replicaMoved)
@@ -129,15 +131,23 @@ extension LogStore {
     func setAside(
         _ name: TopicPartition, in index: Int, because cause: StrayCause, random: inout some RandomNumberGenerator
     ) throws(LogError) {
-        let place = self.directories[index]
         self.forget(name, in: index)
         self.outdate(name, in: index)
-        let stray = try place.directory.rename(PartitionFolder(name), to: .stray, id: .random(using: &random))
+        try self.setAside(folder: PartitionFolder(name), in: index, because: cause, random: &random)
+    }
+
+    /// The same for a directory in any state.
+    func setAside(
+        folder: PartitionFolder, in index: Int, because cause: StrayCause, random: inout some RandomNumberGenerator
+    ) throws(LogError) {
+        let place = self.directories[index]
+        let stray = try place.directory.rename(folder, to: .stray, id: .random(using: &random))
         let isDeletable = try !place.directory.isLink(stray) && cause.allowsDeletion
         self.log.warn(
             "renamed stray partition directory",
             [
-                "path": LogValue(place.path(of: name)), "now": LogValue(stray.name), "cause": LogValue(cause.rawValue),
+                "path": LogValue(place.directory.path(of: folder)), "now": LogValue(stray.name),
+                "cause": LogValue(cause.rawValue),
                 "kept": LogValue(isDeletable ? "for apus.log.stray.delete.delay.ms" : "until an operator deletes it"),
             ])
         if isDeletable { try place.directory.markDeletable(stray) }
@@ -155,5 +165,15 @@ extension LogStore {
                 self.log.info("deleted stray partition directory", ["path": LogValue(place.directory.path(of: folder))])
             }
         }
+    }
+}
+
+extension LogStore.Opened {
+    /// Why a log is here whose topic id the metadata does not know.
+    func causeOfUnknownTopic(_ name: TopicPartition, _ image: MetadataImage, isOnlyVoter: Bool) -> LogStore.StrayCause {
+        // The only voter sees every deletion while it runs, and a broker epoch is an offset in the metadata log.
+        let hasLostMetadata = isOnlyVoter || (self.mark?.brokerEpoch.rawValue ?? -1) >= image.lastOffset.rawValue
+        let isDeleted = !hasLostMetadata && (image.topic(named: name.topic) != nil || self.hasServed(name))
+        return isDeleted ? .topicDeleted : .unknownTopic
     }
 }

@@ -15,10 +15,10 @@ extension LogStore {
         let compactedEnds: [TopicPartition: Offset]
         /// The entries with the name of a current partition directory.
         private(set) var contents: [TopicPartition: FolderContent] = [:]
-        /// The directories whose deletion was interrupted.
+        /// The directories whose deletion was interrupted, and the future logs whose creation was.
         private(set) var deleted: [PartitionFolder] = []
-        /// The logs that Kafka was moving into this log directory.
-        private(set) var futures: [PartitionFolder] = []
+        /// The logs that were being moved into this log directory.
+        private(set) var futures: [(id: TopicIDPartition, folder: PartitionFolder)] = []
         /// Logs without records whose partition also has a log in another log directory. A disk failure during their
         /// creation leaves them behind.
         fileprivate(set) var redundant: Set<TopicPartition> = []
@@ -73,7 +73,11 @@ extension LogStore {
                 return
             }
             if folder.state == .future {
-                if case .log = content { self.futures.append(folder) }
+                if case .log(let topicID) = content {
+                    self.futures.append(
+                        (TopicIDPartition(topicID: topicID, partition: folder.partition.partition), folder))
+                }
+                if content == .blank { self.deleted.append(folder) }
                 return
             }
             self.contents[folder.partition] = content
@@ -94,7 +98,7 @@ extension LogStore {
     }
 
     /// Throws `corruptFile` if it is unclear which directory has the records of a partition. Marks the redundant logs.
-    static func checkCopies(_ places: inout [Opened], areAllOnline: Bool) throws(LogError) {
+    static func checkCopies(_ places: inout [Opened]) throws(LogError) {
         var homes: [TopicPartition: [TopicID: Int]] = [:]
         for index in places.indices where places.count > 1 {
             for name in places[index].logs.sorted() {
@@ -114,14 +118,6 @@ extension LogStore {
                         "partition \(name) is in both \(places[other].path(of: name)) and "
                             + "\(places[index].path(of: name)); move the outdated copy out of log.dirs")
                 }
-            }
-        }
-        for place in places where areAllOnline {
-            for future in place.futures where !places.contains(where: { $0.topicID(of: future.partition) != nil }) {
-                throw LogError(
-                    .corruptFile,
-                    "\(place.directory.path(of: future)) is the only copy of a replica that Kafka was moving; rename "
-                        + "it to \(future.partition), or move it out of log.dirs")
             }
         }
     }

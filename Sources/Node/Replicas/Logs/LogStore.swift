@@ -29,6 +29,16 @@ package final class LogStore: Sendable {
     let withheld = Mutex<Set<TopicIDPartition>>([])
     /// The replicas whose files prevented the latest attempt to open them, in a log directory that works.
     private let unopened = Mutex<Set<TopicIDPartition>>([])
+    /// The copies of the replicas that are being moved to another log directory.
+    let futures = Mutex<[TopicIDPartition: FutureLog]>([:])
+    /// The future logs that were found at the start and whose moves have not resumed yet.
+    let resumable = Mutex<[FoundFuture]>([])
+    /// The log directories of the future logs that the start has made replicas, until they are opened.
+    let promoted = Mutex<[TopicIDPartition: Int]>([:])
+    /// The log directories that were requested for replicas before they exist.
+    let wishes = Mutex(DirectoryWishes())
+    /// The number of completed moves.
+    let moveCount = Atomic(0)
     /// Held while checkpoint files are written.
     private let checkpointing = Mutex(())
     /// The indexes of failed log directories. They are used again after a restart.
@@ -62,7 +72,7 @@ package final class LogStore: Sendable {
                 try takeOffline(directory, after: error)
             }
         }
-        try Self.checkCopies(&found, areAllOnline: offline.isEmpty)
+        try Self.checkCopies(&found)
         if hasNoMetadata { try Self.checkUnused(found) }
         var opened: [Opened] = []
         for place in found {
@@ -77,7 +87,7 @@ package final class LogStore: Sendable {
             let cause = failure.map { ": \($0.message)" } ?? ""
             throw LogError(.storage, "all log directories have failed (\(offline.joined(separator: ", ")))\(cause)")
         }
-        let isComplete = offline.isEmpty && !Self.hasLostLogs(opened, log: log)
+        let isComplete = offline.isEmpty && !Self.hasLostLogs(opened, log: log) && !Self.hasOrphanedFuture(opened)
         let logs = opened.map(\.logs)
         self.log = log
         self.directories = opened
@@ -140,8 +150,10 @@ package final class LogStore: Sendable {
         let folder = PartitionFolder(name)
         let content = try place.directory.content(of: folder)
         let exists = content == .log(id.topicID) || content == .blank
+        let isPromoted = self.promoted.withLock { $0[id] == index }
         // The state at the start does not apply if the partition directory was deleted and is created again.
-        let isKnown = content == .log(id.topicID) && self.untouched.withLock { $0[index].contains(name) }
+        let isKnown =
+            content == .log(id.topicID) && (isPromoted || self.untouched.withLock { $0[index].contains(name) })
         switch content {
         case .log(id.topicID)?:
             break
@@ -160,11 +172,12 @@ package final class LogStore: Sendable {
         }
         let log = try place.directory.openLog(
             folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
-            logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean,
+            logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean && !isPromoted,
             isNew: !exists, seed: seed, now: time, report: self.log.recoveryReporter(partition: folder.name))
         if isKnown, let end = place.compactedEnds[name] { log.compacted(to: end) }
         self.setPlace(index, of: id)
         self.forget(name, in: index)
+        if isPromoted { self.promoted.withLock { $0[id] = nil } }
         return Partition(
             id: id, topicPartition: name, localID: localID, policy: policy,
             highWatermark: isKnown ? place.highWatermarks[name] ?? 0 : 0, log: log,
@@ -173,11 +186,13 @@ package final class LogStore: Sendable {
 
     /// Selects the log directory of the partition.
     private func place(_ id: TopicIDPartition, _ name: TopicPartition, directoryID: KafkaUUID?) -> Int {
+        let wish = self.wishes.withLock { $0.take(name) }
         if let index = self.foundDirectory(of: name, topicID: id.topicID) { return index }
         if let index = self.retiredPlaces.withLock({ $0[id] }) { return index }
         // It may have the records.
         if let index = self.directories.firstIndex(where: { $0.contents[name] == .unreadable }) { return index }
         if self.directories.count == 1 { return 0 }
+        if let wish, !self.isFailed(directory: wish), !self.isCordoned(directory: wish) { return wish }
         if let wanted = directoryID, let index = self.directories.firstIndex(where: { $0.id == wanted }) {
             return index
         }
@@ -196,7 +211,9 @@ package final class LogStore: Sendable {
     /// The index of the log directory in which the partition's log was found at the start; nil if there was none or if
     /// it was opened or renamed since.
     func foundDirectory(of name: TopicPartition, topicID: TopicID) -> Int? {
-        self.directories.indices.first { index in
+        let id = TopicIDPartition(topicID: topicID, partition: name.partition)
+        if let index = self.promoted.withLock({ $0[id] }) { return index }
+        return self.directories.indices.first { index in
             let place = self.directories[index]
             // A directory without a topic id is only untouched if it has got one since.
             let isMatch = place.topicID(of: name) == topicID || place.contents[name] == .unidentified
@@ -222,6 +239,13 @@ package final class LogStore: Sendable {
 
     /// The log of a partition will be deleted. Returns the index of its log directory, or nil if it is not open.
     func removePlace(of id: TopicIDPartition) -> Int? { self.setPlace(nil, of: id) }
+
+    /// The log of a partition is now in another log directory.
+    func moved(_ partition: Partition, from source: Int, to target: Int) {
+        self.setPlace(target, of: partition.id)
+        self.outdate(partition.topicPartition, in: source)
+        self.moveCount.add(1, ordering: .relaxed)
+    }
 
     /// Returns the previous index.
     @discardableResult
@@ -253,12 +277,17 @@ package final class LogStore: Sendable {
 
     private func writeAllCheckpoints(_ partitions: [Partition]) throws(LogError) {
         let outdated = self.outdated.withLock { $0 }
+        // In this order, a copy that replaces its original meanwhile is seen at least once.
+        let futures = self.allFutures
         let places = self.places.withLock { $0 }
         var points = [[(name: TopicPartition, point: PartitionCheckpoint)]](
             repeating: [], count: self.directories.count)
         for partition in partitions {
             guard let index = places[partition.id] else { continue }
             points[index].append((partition.topicPartition, partition.checkpoint))
+        }
+        for future in futures where places[future.partition.id] != future.target {
+            points[future.target].append((future.partition.topicPartition, future.progress.checkpoint))
         }
         try self.forEachInService { (index, place) throws(LogError) in
             // A partition may have been opened since.
@@ -280,9 +309,24 @@ package final class LogStore: Sendable {
         self.outdated.withLock { _ = $0[index].insert(name) }
     }
 
+    /// The offsets in the checkpoint files of log directory `index` belong to a future log.
+    func keepOffsets(of name: TopicPartition, in index: Int) {
+        self.outdated.withLock { _ = $0[index].remove(name) }
+    }
+
+    /// Sets one log start offset in the checkpoint file of log directory `index`. Survives a power loss when it returns.
+    func write(logStartOffset: Offset, of name: TopicPartition, in index: Int) throws(LogError) {
+        try self.checkpointing.withLock { _ throws(LogError) in
+            let directory = self.directories[index].directory
+            var offsets = try directory.offsets(.logStart, reportingTo: self.log)
+            guard offsets.updateValue(logStartOffset, forKey: name) != logStartOffset else { return }
+            try directory.write(offsets, .logStart)
+        }
+    }
+
     /// Removes the offsets of deleted logs from the checkpoint files, before a new log with the name of one of them is
     /// created. After a crash, the new log would otherwise get the old offsets. Survives a power loss when it returns.
-    private func removeOutdatedOffsets(of name: TopicPartition, in index: Int) throws(LogError) {
+    func removeOutdatedOffsets(of name: TopicPartition, in index: Int) throws(LogError) {
         guard self.outdated.withLock({ $0[index].contains(name) }) else { return }
         try self.checkpointing.withLock { _ throws(LogError) in
             let outdated = self.outdated.withLock { $0[index] }
@@ -318,6 +362,7 @@ package final class LogStore: Sendable {
         try self.writeCheckpoints(partitions)
         try self.forEachInService { (index, place) throws(LogError) in
             guard place.isClean || self.untouched.withLock({ $0[index].isEmpty }) else { return }
+            guard self.promoted.withLock({ !$0.values.contains(index) }) else { return }
             try place.directory.write(CleanShutdownMark(brokerEpoch: brokerEpoch))
         }
     }
@@ -328,8 +373,10 @@ package final class LogStore: Sendable {
 extension LogStore {
     /// The log directory of an open replica.
     package func directoryID(of id: TopicIDPartition) -> KafkaUUID? {
-        self.places.withLock { $0[id] }.map { self.directories[$0].id }
+        self.directoryIndex(of: id).map { self.directories[$0].id }
     }
+
+    func directoryIndex(of id: TopicIDPartition) -> Int? { self.places.withLock { $0[id] } }
 
     /// The replicas in each working log directory.
     package func byDirectory(_ partitions: [Partition]) -> [[Partition]] {
@@ -380,7 +427,7 @@ extension LogStore {
     func isFailed(directory index: Int) -> Bool { self.failed.withLock { $0.contains(index) } }
 
     /// Marks the log directory at `index` as failed.
-    private func fail(_ index: Int, _ error: LogError) {
+    func fail(_ index: Int, _ error: LogError) {
         guard self.failed.withLock({ $0.insert(index).inserted }) else { return }
         Self.logFailure(of: self.directories[index].directory.path, error.message, to: self.log)
     }

@@ -140,6 +140,8 @@ extension Partition {
         self.withState { state in
             if state.log.isCurrent(ticket) { state.log.compacted(to: endOffset) }
         }
+        // A start can only miss the transaction indexes of the new segments once they are listed.
+        if self.withState({ $0.log.hasUnlistedTransactionIndexes }) { try self.flush() }
         return .isFinished(pass.figures)
     }
 

@@ -76,6 +76,9 @@ extension Partition {
         }
     }
 
+    /// The path of the partition directory. Thread-safe.
+    package var folder: String { self.withState { $0.log.folder } }
+
     /// The producers with an open transaction in this replica's log, with the first offset of each transaction. From any
     /// thread.
     package var openTransactions: [(producer: ProducerID, epoch: ProducerEpoch, firstOffset: Offset)] {

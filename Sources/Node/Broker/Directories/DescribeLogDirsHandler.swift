@@ -4,7 +4,8 @@ import KafkaProtocol
 import Replicas
 import Serving
 
-/// DescribeLogDirs, key 35, versions 0-5: the log directories of this broker with the size of every replica.
+/// DescribeLogDirs, key 35, versions 0-5: the log directories of this broker with the size of every replica and future
+/// log.
 ///
 /// Version 3: top-level error code. 4: size and free space of the volume. 5: whether a log directory accepts no new
 /// replicas.
@@ -47,6 +48,7 @@ struct DescribeLogDirsHandler: Sendable {
             partition.partitionIndex = replica.name.partition
             partition.partitionSize = replica.size
             partition.offsetLag = replica.offsetLag
+            partition.isFutureKey = replica.isFuture
             entry.topics[entry.topics.count - 1].partitions.append(partition)
         }
         return entry

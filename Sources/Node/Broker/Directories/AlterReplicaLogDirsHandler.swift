@@ -1,0 +1,69 @@
+import ApusCore
+import EventLoop
+package import KafkaProtocol
+import Replicas
+package import Serving
+
+/// AlterReplicaLogDirs, key 34, versions 0-2: moves replicas between the log directories of this broker. It responds when
+/// the moves have begun.
+///
+/// Version 2: flexible.
+struct AlterReplicaLogDirsHandler: Sendable {
+    let mover: ReplicaMover
+
+    func handle(_ request: Request) throws {
+        let message = try request.decode(AlterReplicaLogDirsRequest.self)
+        let change = request.summary(of: message)
+        // As in Kafka, a partition has one result, and its last directory counts.
+        var paths: [TopicPartition: String] = [:]
+        for directory in message.dirs {
+            for topic in directory.topics {
+                for index in topic.partitions {
+                    paths[TopicPartition(topic: topic.name, partition: index)] = directory.path
+                }
+            }
+        }
+        let wishes = paths.sorted { $0.key < $1.key }.map { ReplicaMover.Wish($0.key, path: $0.value) }
+        let request = request.withoutBytes()
+        self.mover.request(wishes) { codes in
+            request.loop.execute {
+                let response = Self.response(wishes, codes)
+                request.note(change, response: response)
+                request.respond(response)
+            }
+        }
+    }
+
+    private static func response(_ wishes: [ReplicaMover.Wish], _ codes: [ErrorCode]) -> AlterReplicaLogDirsResponse {
+        var response = AlterReplicaLogDirsResponse()
+        for (wish, code) in zip(wishes, codes) {
+            if response.results.last?.topicName != wish.name.topic {
+                var topic = AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult()
+                topic.topicName = wish.name.topic
+                response.results.append(topic)
+            }
+            var partition = AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult()
+            partition.partitionIndex = wish.name.partition
+            partition.errorCode = code
+            response.results[response.results.count - 1].partitions.append(partition)
+        }
+        return response
+    }
+}
+
+extension AlterReplicaLogDirsRequest: ClusterChange {
+    package var subjects: [String] { Set(self.dirs.flatMap { $0.topics.map { "topic:\($0.name)" } }).sorted() }
+}
+
+extension BrokerRuntime {
+    package func apis(at place: APIPlace) -> [ServedAPI] {
+        guard place == .broker else { return [] }
+        let handler = AlterReplicaLogDirsHandler(mover: self.assigner.mover)
+        let large = self.services.threads.proportional
+        return [
+            ServedAPI(.alterReplicaLogDirs, AlterReplicaLogDirsRequest.validVersions, largeRequests: large) {
+                try handler.handle($0)
+            }
+        ]
+    }
+}

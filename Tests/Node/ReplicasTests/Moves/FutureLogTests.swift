@@ -1,0 +1,257 @@
+import ApusCore
+import ClusterMetadata
+import FileSystem
+import Glibc
+import KafkaPrimitives
+import KafkaRecords
+import KafkaStoredMessages
+import LogStorage
+import Replication
+import SimulatedStorage
+import Telemetry
+import Testing
+
+@testable import Replicas
+
+/// The logs of a broker with the log directories `/a` and `/b`, and the only replica of a partition.
+private final class TwoDisks {
+    static let time: Timestamp = 1_700_000_000_000
+    static let id = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 9)), partition: 0)
+
+    let disk = SimulatedFileSystem()
+    let name: TopicPartition
+    var random = SeededRandom(seed: 1)
+    /// The number of records that were appended, and of those that were flushed.
+    private(set) var counts = (appended: Offset(0), flushed: Offset(0))
+
+    init(topic: String = "t") throws {
+        self.name = TopicPartition(topic: topic, partition: 0)
+        for (index, directory) in try self.directories(["/a", "/b"]).enumerated() {
+            try directory.write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: Self.directoryID(index)))
+        }
+    }
+
+    static func directoryID(_ index: Int) -> KafkaUUID { KafkaUUID(high: 5, low: UInt64(index)) }
+
+    private func directories(_ paths: [String]) throws -> [LogDirectory] {
+        let cache = OpenFileCache(fileSystem: self.disk, capacity: 100)
+        return try paths.map { try LogDirectory(path: $0, cache: cache) }
+    }
+
+    /// The entries of both log directories, with `ID` in place of the unique part of their names.
+    var folders: [String] {
+        get throws {
+            try ["/a", "/b"].flatMap { path in
+                try self.disk.list(path).filter(\.isDirectory).map { entry in
+                    let parts = entry.name.split(separator: ".")
+                    return "\(path)/\(parts[0])" + (parts.count > 1 ? ".ID\(parts[1].dropFirst(32))" : "")
+                }
+            }
+        }
+    }
+
+    /// Starts like a broker, up to the opening of the logs. Returns the replicas that it reports as lost.
+    func start(
+        _ paths: [String] = ["/a", "/b"], offline: [String] = [], replicas: [NodeID] = [1], named: Int = 0
+    ) throws -> (store: LogStore, lost: [TopicIDPartition]) {
+        self.disk.restartAfterKill()
+        let store = try LogStore(
+            directories: try self.directories(paths), offlinePaths: offline, clusterID: "c", nodeID: 1,
+            log: LogSink(levels: LogLevels(.error)) { _ in }.logger("test"))
+        var (image, topic, partition) = (MetadataImage(), TopicRecord(), PartitionRecord())
+        (topic.name, topic.topicId, partition.topicId) = (self.name.topic, Self.id.topicID, Self.id.topicID)
+        (partition.replicas, partition.isr, partition.leader) = (replicas, replicas, replicas[0])
+        partition.partitionId = Self.id.partition
+        partition.directories = [Self.directoryID(named)]
+        try image.apply(.topic(topic), at: 0, epoch: 1)
+        try image.apply(.partition(partition), at: 1, epoch: 1)
+        return (store, store.reconcile(with: image, localID: 1, isOnlyVoter: false, random: &self.random))
+    }
+
+    func open(in store: LogStore, epoch: LeaderEpoch = 1) throws -> Partition {
+        var log = LogConfiguration()
+        log.segmentBytes = 300
+        let policy = TopicPolicy(
+            log: log, replica: ReplicaPolicy(minInSyncReplicas: 1),
+            validation: BatchValidator(rules: TopicRecordRules()))
+        let partition = try store.open(
+            Self.id, name: self.name, directoryID: Self.directoryID(0), localID: 1, policy: policy, time: Self.time,
+            seed: 1, effectHandler: RecordedEffects())
+        _ = partition.apply(
+            PartitionAssignment(leader: 1, leaderEpoch: epoch, partitionEpoch: 1, replicas: [1], isr: [1]),
+            brokers: [BrokerStatus(id: 1, epoch: 10)], now: Instant(nanoseconds: 0))
+        return partition
+    }
+
+    func append(_ count: Int, to partition: Partition, flushing: Bool) throws {
+        for _ in 0..<count {
+            var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+            builder.append(timestamp: Self.time, key: nil, value: ByteSlice(Array("value".utf8)))
+            let batch = try RecordBatchView(at: try #require(try builder.finish(scratch: CompressionScratch())))
+            let reply = partition.append(
+                LeaderBatch(header: batch.header, records: batch.records), requiredAcks: 1, waiter: nil,
+                now: Instant(nanoseconds: 0), time: Self.time)
+            guard reply.error == .noError else { throw LogError(.storage, "\(reply.error)") }
+            self.counts.appended = reply.baseOffset + 1
+        }
+        guard flushing else { return }
+        try partition.flush()
+        self.counts.flushed = self.counts.appended
+    }
+
+    func catchUp(_ future: FutureLog, in store: LogStore) throws {
+        while true {
+            switch future.copy(bytesMax: 200, in: store, time: Self.time) {
+            case .copied(_, let isCaughtUp): if isCaughtUp { return }
+            case .failed(let error): throw error
+            case .swapped, .overtaken: throw LogError(.unavailable, "the move has ended")
+            }
+        }
+    }
+
+    /// A replica with six records, whose copy in `/b` has caught up.
+    func moving() throws -> (store: LogStore, partition: Partition, future: FutureLog) {
+        let store = try self.start().store
+        let partition = try self.open(in: store)
+        try self.append(6, to: partition, flushing: true)
+        let future = try store.createFuture(of: partition, in: 1, random: &self.random)
+        try self.catchUp(future, in: store)
+        return (store, partition, future)
+    }
+
+    /// Swaps a copy that has caught up, and deletes the original.
+    func finish(_ future: FutureLog, in store: LogStore) throws {
+        let step = future.swap(in: store, time: Self.time)
+        guard step == .swapped, case .original(let folder, _) = store.endFuture(future, keepsCopy: false) else {
+            throw LogError(.storage, "\(step)")
+        }
+        if folder.state == .deleted { store.deleteRenamed(folder, in: 0) }
+    }
+}
+
+@Suite("A replica that moves to another log directory")
+struct FutureLogTests {
+    @Test("keeps the records that arrive after its copy has caught up, and is listed twice until then")
+    func lateRecords() throws {
+        let disks = try TwoDisks()
+        let (store, partition, future) = try disks.moving()
+        try disks.append(1, to: partition, flushing: false)
+        #expect(try disks.folders == ["/a/t-0", "/b/t-0.ID-future"])
+        let listed = store.usage(by: [partition]).map { $0.replicas.map { "\($0.isFuture) \($0.offsetLag)" } }
+        #expect(listed == [["false 0"], ["true 1"]])
+        let before = partition.figures
+        try disks.finish(future, in: store)
+        #expect(try disks.folders == ["/b/t-0"] && partition.folder == "/b/t-0")
+        #expect(partition.figures == before)
+        #expect(store.usage(by: [partition]).map { $0.replicas.map(\.isFuture) } == [[], [false]])
+        try disks.append(1, to: partition, flushing: false)
+        #expect(try disks.open(in: disks.start().store).figures.logEndOffset == 8)
+    }
+
+    /// - Parameter seed: that of a power loss; nil for `kill -9`.
+    @Test("loses nothing in a crash at any point, and arrives afterwards", arguments: [nil, 1, 2, 3] as [UInt64?])
+    func crashes(seed: UInt64?) throws {
+        for operations in 0... {
+            let disks = try TwoDisks()
+            var store = try disks.start().store
+            var partition = try disks.open(in: store)
+            try disks.append(5, to: partition, flushing: true)
+            #expect(partition.deleteRecords(before: 1).error == .noError)
+            try store.writeCheckpoints([partition])
+            disks.disk.crash(afterOperations: operations)
+            do {
+                let future = try store.createFuture(of: partition, in: 1, random: &disks.random)
+                try disks.catchUp(future, in: store)
+                try disks.append(1, to: partition, flushing: true)
+                try disks.append(1, to: partition, flushing: false)
+                try disks.finish(future, in: store)
+                try disks.append(1, to: partition, flushing: true)
+                if !disks.disk.isCrashed { return }
+            } catch {
+                try #require(disks.disk.isCrashed, "operation \(operations): \(error)")
+            }
+            if let seed { disks.disk.restartAfterPowerLoss(seed: seed &* 1000 &+ UInt64(operations)) }
+            store = try disks.start(named: 1).store
+            partition = try disks.open(in: store, epoch: 2)
+            let found = partition.figures
+            #expect(
+                found.logEndOffset >= (seed == nil ? disks.counts.appended : disks.counts.flushed)
+                    && found.logStartOffset == 1, "operation \(operations)")
+            try disks.append(2, to: partition, flushing: false)
+            let records = try Self.records(of: partition)
+            for future in store.resumeFutures(of: { _ in partition }, random: &disks.random) {
+                try disks.catchUp(future, in: store)
+                try disks.finish(future, in: store)
+            }
+            #expect(try disks.folders.count == 1 && Self.records(of: partition) == records, "operation \(operations)")
+        }
+    }
+
+    private static func records(of partition: Partition) throws -> [[UInt8]] {
+        let figures = partition.figures
+        return try (figures.logStartOffset.rawValue..<figures.logEndOffset.rawValue).map {
+            try partition.storedBatches(from: Offset($0), to: Offset($0 + 1), bytesMax: 1).array
+        }
+    }
+
+    @Test(
+        "stays where it is if the target is full, and fails the target after another error", arguments: [ENOSPC, EIO])
+    func failingTarget(errno: Int32) throws {
+        let disks = try TwoDisks()
+        let (store, partition, future) = try disks.moving()
+        try disks.append(1, to: partition, flushing: false)
+        disks.disk.fail(.write, errno: errno)
+        #expect(future.copy(bytesMax: 200, in: store, time: TwoDisks.time) == .failed(LogError(.storage, "")))
+        disks.disk.fail(.write, errno: 0)
+        #expect(store.failedDirectoryIDs == (errno == EIO ? [TwoDisks.directoryID(1)] : []))
+        #expect(future.swap(in: store, time: TwoDisks.time) == .overtaken)
+        try disks.append(1, to: partition, flushing: true)
+        #expect(partition.folder == "/a/t-0")
+    }
+
+    @Test("is not served from its copy while the original may be offline, but when that directory was given up")
+    func offlineSource() throws {
+        let disks = try TwoDisks()
+        let (first, partition, future) = try disks.moving()
+        try disks.append(1, to: partition, flushing: false)
+        future.end(closing: true)
+        try first.close([partition], brokerEpoch: 10)
+        let (store, lost) = try disks.start(["/b"], offline: ["/a"], named: 1)
+        #expect(lost == [TwoDisks.id])
+        #expect(throws: LogError(.unavailable, "")) { try disks.open(in: store) }
+        try store.close([], brokerEpoch: 11)
+        let last = try disks.start(["/b"], named: 1).store
+        // The copy lacks a record, so the controller must not count on it.
+        #expect(last.previousBrokerEpoch == .unknown)
+        #expect(try disks.open(in: last).figures.logEndOffset == 6)
+    }
+
+    @Test("has its copy set aside if it has left the broker meanwhile")
+    func reassigned() throws {
+        let disks = try TwoDisks()
+        _ = try disks.moving()
+        _ = try disks.start(replicas: [2])
+        #expect(try disks.folders == ["/a/t-0.ID-stray", "/b/t-0.ID-stray"])
+    }
+
+    @Test("leaves its old directory behind if that has files that are not the log's")
+    func foreignFiles() throws {
+        let disks = try TwoDisks()
+        let (store, _, future) = try disks.moving()
+        try disks.disk.replaceContents(of: "/a/t-0/00000000000000000009.log.set-aside", with: [1])
+        try disks.finish(future, in: store)
+        #expect(try disks.folders == ["/a/t-0.ID-stray", "/b/t-0"])
+    }
+
+    @Test("resumes with a topic name that does not fit into the name of its copy")
+    func longName() throws {
+        let disks = try TwoDisks(topic: String(repeating: "x", count: 249))
+        _ = try disks.moving()
+        let store = try disks.start().store
+        let partition = try disks.open(in: store)
+        let future = try #require(store.resumeFutures(of: { _ in partition }, random: &disks.random).first)
+        try disks.catchUp(future, in: store)
+        try disks.finish(future, in: store)
+        #expect(try disks.folders == ["/b/\(disks.name)"])
+    }
+}
