@@ -1,0 +1,107 @@
+package import ApusCore
+import KafkaProtocol
+
+extension Admin {
+    /// Kafka's resource type of a broker's configs.
+    private static let brokerResource: Int8 = 4
+    private static let movePollPause = Duration.milliseconds(200)
+
+    /// The log directories of a broker with all replicas.
+    ///
+    /// - Throws: `invalidArgument` if the broker is not serving, `refused`, or the errors of `ClusterClient.request`.
+    package func logDirectories(of broker: NodeID) async throws(ClientError) -> BrokerDirectories {
+        let known = try await self.describeCluster().brokers.map(\.node)
+        guard known.contains(broker) else {
+            let list = known.map { "\($0)" }.joined(separator: ", ")
+            throw ClientError(.invalidArgument, "broker \(broker) is down or does not exist; the brokers are \(list)")
+        }
+        return try await self.describeLogDirectories(of: broker)
+    }
+
+    /// The log directories of all serving brokers, sorted by broker.
+    package func logDirectories() async throws(ClientError) -> [BrokerDirectories] {
+        var found: [BrokerDirectories] = []
+        for broker in try await self.describeCluster().brokers {
+            found.append(try await self.describeLogDirectories(of: broker.node))
+        }
+        return found
+    }
+
+    /// Begins the moves of a plan. They go on without this client.
+    ///
+    /// - Throws: `refused` for the first replica that the broker refuses; the others move nevertheless.
+    package func begin(_ plan: DirectoryMovePlan) async throws(ClientError) {
+        guard !plan.moves.isEmpty else { return }
+        let request = AlterReplicaLogDirsRequest(plan.moves.map { ($0.name, $0.target) })
+        let response = try await self.cluster.request(request, to: .broker(plan.broker), timeout: self.timeout)
+        for topic in response.results {
+            guard let refused = topic.partitions.first(where: { $0.errorCode != .noError }) else { continue }
+            let cause: String? =
+                switch refused.errorCode {
+                case .invalidReplicaAssignment: "the log directory is cordoned"
+                case .kafkaStorageError: "a log directory is offline or full; see the broker's log"
+                default: nil
+                }
+            throw .refused(refused.errorCode, cause, "moving \(topic.topicName)-\(refused.partitionIndex)")
+        }
+    }
+
+    /// Waits without a time limit until no move of a plan is running. Each look at the broker has the usual timeout.
+    ///
+    /// - Parameter report: called with the progress while moves are running.
+    package func awaitEnd(
+        of plan: DirectoryMovePlan, report: (DirectoryMovePlan.Progress) -> Void
+    ) async throws(ClientError) -> DirectoryMovePlan.Progress {
+        while true {
+            let progress = plan.progress(in: try await self.describeLogDirectories(of: plan.broker))
+            guard !progress.running.isEmpty else { return progress }
+            report(progress)
+            do {
+                try await Task.sleep(for: Self.movePollPause)
+            } catch {
+                return progress
+            }
+        }
+    }
+
+    /// Adds a log directory to the broker's `cordoned.log.dirs`, or removes it, and waits until the broker has applied it.
+    ///
+    /// - Throws: `invalidArgument` for an unknown directory, `refused`, or `timedOut`.
+    package func setCordoned(_ isCordoned: Bool, _ path: String, in found: BrokerDirectories) async throws(ClientError)
+    {
+        let directory = try found.directory(path)
+        var paths = found.directories.filter { $0.isCordoned && $0.path != directory.path }.map(\.path)
+        if isCordoned { paths.append(directory.path) }
+        var config = IncrementalAlterConfigsRequest.AlterableConfig()
+        (config.name, config.value) = ("cordoned.log.dirs", paths.joined(separator: ","))
+        var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
+        (resource.resourceType, resource.resourceName) = (Self.brokerResource, "\(found.broker)")
+        resource.configs = [config]
+        var request = IncrementalAlterConfigsRequest()
+        request.resources = [resource]
+        let final = request
+        try await self.repeating("changing cordoned.log.dirs") { () async throws(ClientError) in
+            let response = try await self.cluster.request(final, to: .broker(found.broker), timeout: self.timeout)
+            return (response.responses.first?.errorCode ?? .unknownServerError, response.responses.first?.errorMessage)
+        }
+        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        while true {
+            let now = try await self.describeLogDirectories(of: found.broker).directory(path)
+            if now.isOffline || now.isCordoned == isCordoned { return }
+            guard ContinuousClock.now < deadline else {
+                throw ClientError(.timedOut, "broker \(found.broker) has not applied cordoned.log.dirs in time")
+            }
+            await self.pause()
+        }
+    }
+
+    private func describeLogDirectories(of broker: NodeID) async throws(ClientError) -> BrokerDirectories {
+        var request = DescribeLogDirsRequest()
+        request.topics = nil
+        let response = try await self.cluster.request(request, to: .broker(broker), timeout: self.timeout)
+        guard response.errorCode == .noError else {
+            throw .refused(response.errorCode, nil, "describing the log directories of broker \(broker)")
+        }
+        return BrokerDirectories(broker: broker, response)
+    }
+}
