@@ -359,7 +359,7 @@ let targets: [Target] =
                 "Replicas",
                 [
                     "ApusCore", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaRecords", "LogStorage",
-                    "Replication", "SimulatedStorage", "Telemetry",
+                    "Replication", "SimulatedStorage", "Telemetry", "ClusterMetadata", "KafkaStoredMessages",
                 ]),
             tests(
                 "Broker",

@@ -13,7 +13,8 @@ package enum ApusProgram {
         [
             ServerCommand.command, SettingsCommand.command, StorageCommand.command, ClusterCommand.command,
             TopicsCommand.command, AclsCommand.command, TokensCommand.command, QuotasCommand.command,
-            GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, ProduceCommand.command,
+            GroupsCommand.command, TransactionsCommand.command, ZonesCommand.command, LogDirsCommand.command,
+            ProduceCommand.command,
             ConsumeCommand.command, PerfCommand.command, DumpLogCommand.command, DemoCommand.command,
             ZoneDemoCommand.command, SecureDemoCommand.command,
             ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,

@@ -98,12 +98,10 @@ package enum ConfigTreatment: Hashable, Sendable {
         "metrics.num.samples": "rates are computed by the monitoring system",
         "metrics.recording.level": "all metrics are recorded",
         "metrics.sample.window.ms": "rates are computed by the monitoring system",
-        "num.replica.alter.log.dirs.threads": "replicas are not moved between log directories",
         "offsets.load.buffer.size": Self.loading,
         "preallocate": "files are not preallocated",
         "producer.purgatory.purge.interval.requests": Self.purgatory,
         "queued.max.requests": "requests are not queued",
-        "replica.alter.log.dirs.io.max.bytes.per.second": "replicas are not moved between log directories",
         "sasl.kerberos.kinit.cmd": "the Kerberos library requests tickets itself",
         "sasl.kerberos.min.time.before.relogin": Self.tickets,
         "server.max.startup.time.ms": "the startup time is not limited",
@@ -120,7 +118,7 @@ package enum ConfigTreatment: Hashable, Sendable {
     ]
 
     private static let meaninglessByPrefix: [(prefix: String, reason: String)] = [
-        ("alter.log.dirs.replication.quota.window.", "replicas cannot be moved between log directories"),
+        ("alter.log.dirs.replication.quota.window.", "moves between log directories are paced evenly"),
         ("group.share.", "share groups are not supported"),
         ("share.coordinator.", "share groups are not supported"),
         ("group.streams.", "streams groups are not supported"),

@@ -26,7 +26,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private let control: EventLoop
     private let storage: EventLoop
     package let store: LogStore
-    private let assigner: ReplicaAssigner
+    let assigner: ReplicaAssigner
     private let fetchers: FetcherPool
     private let housekeeping: Housekeeping
     private let components: NodeComponents
@@ -329,6 +329,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.fetchers.stop()
         self.storage.execute {
             self.housekeeping.stop()
+            self.assigner.mover.stop()
             let partitions = self.services.replicas.all
             for partition in partitions { partition.stop(refusal: .notLeaderOrFollower) }
             self.flush(partitions)

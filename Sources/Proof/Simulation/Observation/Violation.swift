@@ -60,6 +60,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case startsAgain = "starts-again"
     /// A node never touches foreign files, keeps records that it cannot explain, and refuses to start with two copies.
     case keptFiles = "kept-files"
+    /// A replica changes its log directory only after the committed metadata has named the new one.
+    case agreedDirectories = "agreed-directories"
     /// The cluster recovers in time after all faults have ended.
     case convergence = "convergence"
     /// The history of the clients has no anomalies.

@@ -33,6 +33,7 @@ package struct Narrowing: Hashable, Sendable {
         if self.withoutAdmin {
             (scenario.adminPause, scenario.zonePause, scenario.reassignmentPause) = (nil, nil, nil)
             scenario.accessPause = nil
+            scenario.directoryMovePause = nil
         }
         if self.withoutRestarts { scenario.writerRestartPause = nil }
         if self.withoutDead { scenario.dead = [] }

@@ -26,6 +26,8 @@ package struct SeedPlan: Sendable {
     package var zonePause: Interval?
     /// The mean interval between reassignments of partitions; nil for no reassignments.
     package var reassignmentPause: Interval?
+    /// The mean interval between moves of replicas to other log directories; nil for no moves.
+    package var directoryMovePause: Interval?
     /// The mean interval between changes of ACLs; nil for no changes.
     package var accessPause: Interval?
     /// The number of members in each consumer group.
@@ -91,6 +93,7 @@ package struct SeedPlan: Sendable {
         self.plan.addTampering(
             RandomTree(seed: seed).branch("tampering"), shape: &self.shape, reassigns: self.reassignmentPause != nil,
             duration: self.durationMax)
+        self.drawDirectoryMoves(RandomTree(seed: seed).branch("directory moves"))
     }
 
     // MARK: - The cluster

@@ -46,6 +46,9 @@ package final class SimulationRun {
         if let pause = scenario.reassignmentPause {
             self.workloads.append(ReassignmentWorkload(self.context, pause: pause))
         }
+        if let pause = scenario.directoryMovePause {
+            self.workloads.append(DirectoryWorkload(self.context, pause: pause))
+        }
         if let pause = scenario.accessPause { self.workloads.append(AccessWorkload(self.context, pause: pause)) }
         if scenario.nearbyReaders > 0 {
             self.workloads.append(ReadingWorkload(self.context, count: scenario.nearbyReaders, isNearby: true))

@@ -78,6 +78,9 @@ package struct StorageFormatter {
     private func check(_ present: FormattedDirectories) throws(StorageFormatError) {
         for path in self.configuration.allDirectories {
             guard let properties = present.properties[path] else { continue }
+            if FormattedDirectories.isDamaged(properties) {
+                throw StorageFormatError(.unreadable, FormattedDirectories.damage(in: path))
+            }
             guard self.ignoresFormatted else {
                 throw StorageFormatError(
                     .alreadyFormatted,
