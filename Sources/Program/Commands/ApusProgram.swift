@@ -16,9 +16,10 @@ package enum ApusProgram {
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
             BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
-            ZonesCommand.command, QuorumCommand.command, FeaturesCommand.command, PerfCommand.command,
-            DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command, SecureDemoCommand.command,
-            ChaosCommand.command, SimulateCommand.command, CompletionCommand.command, ManualCommand.command,
+            LogDirsCommand.command, ZonesCommand.command, QuorumCommand.command, FeaturesCommand.command,
+            PerfCommand.command, DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command,
+            SecureDemoCommand.command, ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
+            ManualCommand.command,
         ]
     }
 

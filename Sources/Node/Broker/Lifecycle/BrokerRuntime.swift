@@ -28,7 +28,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     package let store: LogStore
     /// The error of the latest registration.
     package let refusal = Mutex(ErrorCode.noError)
-    private let assigner: ReplicaAssigner
+    let assigner: ReplicaAssigner
     private let fetchers: FetcherPool
     private let housekeeping: Housekeeping
     private let components: NodeComponents
@@ -332,6 +332,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.fetchers.stop()
         self.storage.execute {
             self.housekeeping.stop()
+            self.assigner.mover.stop()
             let partitions = self.services.replicas.all
             for partition in partitions { partition.stop(refusal: .notLeaderOrFollower) }
             self.flush(partitions)

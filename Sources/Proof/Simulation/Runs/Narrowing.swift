@@ -35,6 +35,7 @@ package struct Narrowing: Hashable, Sendable {
         if self.withoutAdmin {
             (scenario.adminPause, scenario.zonePause, scenario.reassignmentPause) = (nil, nil, nil)
             (scenario.accessPause, scenario.balancerPause) = (nil, nil)
+            scenario.directoryMovePause = nil
         }
         if self.withoutRestarts { scenario.writerRestartPause = nil }
         if self.withoutDead { scenario.dead = [] }
