@@ -116,11 +116,7 @@ struct ClientProperties {
     }
 
     /// As in Kafka, white space around a value does not count.
-    subscript(key: String) -> String? {
-        guard var value = self.properties[key]?.value.drop(while: \.isWhitespace) else { return nil }
-        while value.last?.isWhitespace == true { value.removeLast() }
-        return String(value)
-    }
+    subscript(key: String) -> String? { self.properties[key]?.value.trimmed }
 
     private func trust() throws -> TLSConfiguration.Trust {
         if let certificates = self["ssl.truststore.certificates"] { return .pem(certificates) }
@@ -154,9 +150,9 @@ struct ClientProperties {
     private func type(_ key: String) throws -> StoreType {
         switch self[key]?.uppercased() ?? "JKS" {
         case "PEM": return .pem
-        // Java treats both the same and detects the format from the file.
-        case "PKCS12", "JKS": return .pkcs12
-        case let other: throw CommandFailure("\(self.file): \(key) is \(other); expected PEM, PKCS12 or JKS")
+        // Java detects the format from the file.
+        case "PKCS12", "JKS", "JCEKS": return .pkcs12
+        case let other: throw CommandFailure("\(self.file): \(key) is \(other); expected PEM, PKCS12, JKS or JCEKS")
         }
     }
 }

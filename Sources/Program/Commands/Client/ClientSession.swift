@@ -86,7 +86,7 @@ struct ClientSession: Sendable {
         let cluster = session.makeCluster()
         defer { cluster.close() }
         var admin = Admin(cluster)
-        admin.timeout = .seconds(Int64(try parsed.integer("--timeout", least: 1) ?? 30))
+        admin.timeout = try parsed.interval("--timeout") ?? .seconds(30)
         return try OneShot.run { [admin] in try await body(admin) }
     }
 

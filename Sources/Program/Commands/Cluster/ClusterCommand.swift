@@ -106,7 +106,7 @@ enum ClusterCommand {
         let path = try self.thisProgram()
         let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
         let name = path.split(separator: "/").last.map(String.init) ?? path
-        return folders.contains { "\($0)/\(name)" == path } ? name : SecureDemoCommand.quoted(path)
+        return folders.contains { "\($0)/\(name)" == path } ? name : ShellWord.quoted(path)
     }
 
     /// An absolute path, which does not depend on the working directory of the nodes.

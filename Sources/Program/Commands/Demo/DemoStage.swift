@@ -117,7 +117,7 @@ struct DemoStage {
         guard !self.parsed.has("--stop") else { return }
         let apus = try ClusterCommand.programWord()
         let server = "-b \(ClusterLayout.host):\(cluster.layout.clientPort(of: 0))"
-        let folder = SecureDemoCommand.quoted(cluster.folder)
+        let folder = ShellWord.quoted(cluster.folder)
         self.terminal.line("")
         self.terminal.line("The cluster is running. Try:")
         self.terminal.line("  \(apus) cluster status --dir \(folder)")

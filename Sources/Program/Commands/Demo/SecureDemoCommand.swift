@@ -113,7 +113,7 @@ struct SecureDemoCommand {
             ],
         ]
         for command in commands {
-            self.terminal.line("apus \(command.map(Self.quoted).joined(separator: " "))")
+            self.terminal.line("apus \(command.map(ShellWord.quoted).joined(separator: " "))")
             guard ApusProgram.run(command + access, terminal: self.terminal) == 0 else {
                 throw CommandFailure("the command failed")
             }
@@ -121,9 +121,9 @@ struct SecureDemoCommand {
     }
 
     private func show(_ cluster: SecureCluster, program: String) {
-        let apus = Self.quoted(program)
+        let apus = ShellWord.quoted(program)
         func access(_ user: String) -> String {
-            "-b \(cluster.bootstrapServers) --command-config \(Self.quoted(cluster.propertiesFile(of: user)))"
+            "-b \(cluster.bootstrapServers) --command-config \(ShellWord.quoted(cluster.propertiesFile(of: user)))"
         }
         let searchPath = getenv("PATH").map { String(cString: $0) } ?? ""
         let hasKcat = searchPath.split(separator: ":").contains { Glibc.access("\($0)/kcat", X_OK) == 0 }
@@ -131,7 +131,7 @@ struct SecureDemoCommand {
             [
                 "echo hello | \(apus) produce --topic \(Self.topic) \(access(user))",
                 hasKcat
-                    ? "kcat -F \(Self.quoted(cluster.librdkafkaFile(of: user))) -C -t \(Self.topic) -o beginning -e"
+                    ? "kcat -F \(ShellWord.quoted(cluster.librdkafkaFile(of: user))) -C -t \(Self.topic) -o beginning -e"
                     : "\(apus) consume --topic \(Self.topic) --from-beginning --exit-at-end \(access(user))",
             ]
         }
@@ -152,16 +152,5 @@ struct SecureDemoCommand {
             Press Ctrl-C to stop the nodes and delete the directory.
 
             """)
-    }
-
-    /// Quotes `text` as one word for a shell.
-    static func quoted(_ text: String) -> String {
-        let isPlain = text.utf8.allSatisfy { byte in
-            switch byte {
-            case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2b...0x2f, 0x3a, 0x3d, 0x40, 0x5f: true
-            default: false
-            }
-        }
-        return isPlain && !text.isEmpty ? text : "'\(text.replacing("'", with: "'\\''"))'"
     }
 }

@@ -117,21 +117,3 @@ final class BalancingCheck: Check {
         }
     }
 }
-
-extension SeedPlan {
-    /// Half of the clusters that can spare a broker have a balancer with short waiting times, unless an operator moves
-    /// replicas.
-    mutating func drawBalancer(_ tree: RandomTree) {
-        var random = tree.generator
-        guard self.shape.brokers.count > 3, self.reassignmentPause == nil, Bool.random(using: &random) else { return }
-        self.balancerPause = .milliseconds(Int64.random(in: 100...2000, using: &random))
-        let settings = [
-            ("mode", BalancingWorkload.modes), ("bytes.per.second", ["20000", "52428800"]),
-            ("interval.ms", ["200", "2000"]), ("stable.ms", ["0", "500"]), ("dead.ms", ["300", "3000"]),
-            ("rest.ms", ["0", "1000"]),
-        ]
-        for (key, values) in settings {
-            self.shape.properties["apus.balancer.\(key)"] = values.randomElement(using: &random)
-        }
-    }
-}

@@ -73,22 +73,3 @@ package final class DirectoryWorkload: Workload, @unchecked Sendable {
         }
     }
 }
-
-extension SeedPlan {
-    /// One seed in four moves replicas between log directories, half of them with a throttle.
-    mutating func drawDirectoryMoves(_ tree: RandomTree) {
-        var random = tree.generator
-        guard Int.random(in: 0..<4, using: &random) == 0 else { return }
-        self.directoryMovePause = .milliseconds(Int64.random(in: 10...300, using: &random))
-        for index in self.shape.nodes.indices where self.shape.nodes[index].isBroker {
-            self.shape.nodes[index].logDirectoryCount = Int.random(in: 2...3, using: &random)
-        }
-        if Bool.random(using: &random) {
-            self.shape.properties["replica.alter.log.dirs.io.max.bytes.per.second"] =
-                "\(Int.random(in: 20...200, using: &random) * 1000)"
-        }
-        // A replica whose move was just cancelled gets a second directory if its own is unreadable at the next start, and
-        // only an operator can choose between them.
-        self.plan.steps.removeAll { if case .tamper(_, .unreadableDirectory) = $0.fault { true } else { false } }
-    }
-}

@@ -15,26 +15,6 @@ package struct VoterPlan: Hashable, Sendable {
     }
 }
 
-extension SeedPlan {
-    /// One seed in four with several controllers changes its voters.
-    mutating func drawVoters(_ tree: RandomTree) {
-        var random = tree.generator
-        let controllers = self.shape.controllers.map(\.id)
-        guard controllers.count > 1, Int.random(in: 0..<4, using: &random) == 0 else { return }
-        let initial = controllers.shuffled(using: &random).prefix(Int.random(in: 1...controllers.count, using: &random))
-        self.shape.voterPlan = VoterPlan(
-            initialVoters: Int.random(in: 0..<4, using: &random) == 0 ? nil : initial.sorted(),
-            pause: .milliseconds([10, 50, 300][Int.random(in: 0..<3, using: &random)]))
-        if Int.random(in: 0..<3, using: &random) == 0 {
-            self.shape.properties["controller.quorum.auto.join.enable"] = "true"
-        }
-        // Any controller may be needed for a majority in the end.
-        self.dead.subtract(controllers)
-        // Fast producers would use up the events.
-        (self.writers, self.writerPause) = (1, .milliseconds(100))
-    }
-}
-
 extension SimulatedCluster {
     /// The configs of a node that finds the voters in the log. They name only two controllers, so that nodes must learn
     /// the addresses of the others.
