@@ -296,7 +296,7 @@ def test_top_restores_the_terminal(shell, ending, code):
     words = [shell.program, "top", "-i", "100ms", *shell.options]
     with subprocess.Popen(words, stdin=theirs, stdout=theirs, env=dict(os.environ, TERM="xterm")) as top:
         try:
-            wait_until(lambda: shows(b"In: ", 2), 20, "the screen is updated")
+            wait_until(lambda: shows(b" UTC ", 2), 20, "the clock advances")
             assert termios.tcgetattr(theirs) != modes
             os.write(ours, ending) if isinstance(ending, bytes) else top.send_signal(ending)
             assert top.wait(20 * PATIENCE) == code
