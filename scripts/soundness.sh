@@ -20,6 +20,7 @@ else
 fi
 step "repository rules" python3 scripts/tidy.py
 step "imports against the manifest" python3 scripts/imports.py
+step "folders" python3 scripts/folders.py
 step "settings" python3 scripts/settings.py
 step "table of metrics" python3 scripts/metrics.py --check
 step "mutants" python3 scripts/mutants.py --check

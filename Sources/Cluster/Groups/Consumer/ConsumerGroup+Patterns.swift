@@ -64,14 +64,3 @@ extension ConsumerGroup {
         if hasChanged || hash != self.metadataHash { _ = self.beginEpoch(.topicsChanged, hash: hash, &turn) }
     }
 }
-
-/// The topics whose whole name matches a regular expression and that the member is authorized to describe.
-package struct ResolvedTopicPattern: Equatable, Sendable {
-    package var expression: String
-    package var topics: [String]
-
-    package init(expression: String, topics: [String]) {
-        self.expression = expression
-        self.topics = topics
-    }
-}

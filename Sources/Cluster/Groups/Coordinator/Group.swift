@@ -1,13 +1,5 @@
 import ApusCore
 
-/// The group types, as returned by ListGroups version 5 and later.
-package enum GroupType: String, Sendable {
-    case classic
-    case consumer
-    case share
-    case streams
-}
-
 /// A group without its offsets. The cases correspond to the protocol of the members.
 ///
 /// This type provides what offset management and administration need from a group. Other requests are processed by the
@@ -50,26 +42,6 @@ enum Group: Sendable {
             yield &group
         }
     }
-}
-
-/// The member that commits offsets, as specified in the request.
-struct OffsetCommitter: Equatable, Sendable {
-    var memberID: String
-    var instanceID: String?
-    /// The generation or the member epoch; negative for a consumer with manual assignment.
-    var generation: Int32
-    /// True for TxnOffsetCommit.
-    var isTransactional: Bool
-    var apiVersion: Int16
-}
-
-/// The time from which the offset retention of a group is measured.
-enum OffsetExpiry: Equatable, Sendable {
-    case never
-    /// The retention starts with each commit. Offsets of subscribed topics do not expire.
-    case afterCommit
-    /// The retention of all offsets starts at this time.
-    case after(Timestamp)
 }
 
 extension Group {

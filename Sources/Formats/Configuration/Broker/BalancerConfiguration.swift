@@ -19,14 +19,7 @@ package struct BalancerConfiguration: Hashable, Sendable {
     /// `apus.balancer.stalled.ms`
     package var stalledAfter: Interval
 
-    package enum Mode: String, Hashable, Sendable, CaseIterable {
-        /// Replicas only move off decommissioned brokers.
-        case off
-        /// Replicas also move after brokers have joined, left or died.
-        case membership
-        /// Replicas also move whenever the cluster is uneven.
-        case continuous
-    }
+    package typealias Mode = BalancerMode
 
     /// The names of these configs.
     package static var names: [String] { BrokerConfigs.balancer.map(\.name) }

@@ -2,7 +2,7 @@ extension BrokerConfigs {
     /// The configs of the balancer that may also be in `server.properties`. They apply to the whole cluster.
     static let balancer: [ConfigKey] = [
         ConfigKey(
-            "apus.balancer.mode", .string, "off", valid: .oneOf(BalancerConfiguration.Mode.allCases.map(\.rawValue)),
+            "apus.balancer.mode", .string, "off", valid: .oneOf(BalancerMode.allCases.map(\.rawValue)),
             .medium, update: .clusterWide,
             "When replicas move by themselves: off, membership (after brokers join, leave or die) or continuous (also "
                 + "on imbalance)."),

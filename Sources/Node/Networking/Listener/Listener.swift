@@ -18,25 +18,6 @@ package struct ListenError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String { "cannot listen on \(self.address): \(self.reason)" }
 }
 
-/// An accepted socket that is passed to the loop that will serve it.
-struct AcceptedSocket: Sendable {
-    /// Unique in its network.
-    var id: UInt64
-    var wire: Wire
-    var peer: SocketAddress
-    var local: SocketAddress
-    var tls: TLSSession?
-}
-
-/// Resources shared by the connections of a listener.
-struct ListenerContext: Sendable {
-    var configuration: ListenerConfiguration
-    var handler: any FrameHandler
-    var authenticator: (any FrameHandler)?
-    var observer: (any ListenerObserver)?
-    var accepted: AcceptedConnections
-}
-
 /// Listens on an address and distributes the accepted connections to the loops.
 ///
 /// Transitions: bound (`init`; clients wait in the backlog) -> accepting (`start`) -> stopped (`stop`).

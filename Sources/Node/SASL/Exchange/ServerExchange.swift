@@ -1,42 +1,5 @@
 package import ApusCore
 
-/// An authenticated client.
-package struct LoggedIn: Hashable, Sendable {
-    package var name: String
-    /// When the credentials expire; nil if they do not.
-    package var expiry: Timestamp?
-    /// Whether the client authenticated with a delegation token of the user.
-    package var usesToken: Bool
-
-    package init(name: String, expiry: Timestamp? = nil, usesToken: Bool = false) {
-        self.name = name
-        self.expiry = expiry
-        self.usesToken = usesToken
-    }
-}
-
-/// A failed authentication. Contains nothing that the client sent.
-package struct LoginFailure: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The message for the client; nil for a general message about invalid credentials.
-    package var answer: String?
-    /// The message for the log.
-    package var description: String
-
-    package init(_ description: String, answer: String? = nil) {
-        self.description = description
-        self.answer = answer
-    }
-}
-
-/// The result of processing a client's token.
-package enum ServerStep: Hashable, Sendable {
-    /// The client must respond to this challenge.
-    case challenge([UInt8])
-    /// The client is authenticated. The token completes the exchange; nil if the client expects none.
-    case success(LoggedIn, [UInt8]?)
-    case failure(LoginFailure)
-}
-
 /// The server side of an authentication.
 package enum ServerExchange: Sendable {
     case plain(PlainPasswords)

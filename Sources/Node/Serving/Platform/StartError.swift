@@ -5,8 +5,6 @@ package struct StartError: Error, Equatable, CustomStringConvertible {
         case listener
         /// A log directory is not formatted, corrupt, or in use.
         case storage
-        /// The quorum configuration does not match this node.
-        case quorum
         /// Threads or file descriptors cannot be created.
         case system
     }

@@ -1,0 +1,17 @@
+package import ApusCore
+package import ClusterMetadata
+package import KafkaStoredMessages
+package import Quotas
+import StateMachine
+
+/// An error response with Kafka's code and message.
+package struct ControllerError: Error, Equatable, Sendable {
+    package let code: ErrorCode
+    /// Kafka's error message; nil if Kafka sends none.
+    package let message: String?
+
+    package init(_ code: ErrorCode, _ message: String? = nil) {
+        self.code = code
+        self.message = message
+    }
+}

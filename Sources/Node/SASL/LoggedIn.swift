@@ -1,0 +1,16 @@
+package import ApusCore
+
+/// An authenticated client.
+package struct LoggedIn: Hashable, Sendable {
+    package var name: String
+    /// When the credentials expire; nil if they do not.
+    package var expiry: Timestamp?
+    /// Whether the client authenticated with a delegation token of the user.
+    package var usesToken: Bool
+
+    package init(name: String, expiry: Timestamp? = nil, usesToken: Bool = false) {
+        self.name = name
+        self.expiry = expiry
+        self.usesToken = usesToken
+    }
+}
