@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 
 /// A failed authentication. Contains nothing that the client sent.
 package struct LoginFailure: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 
 /// The result of processing a client's token.
 package enum ServerStep: Hashable, Sendable {

@@ -1,8 +1,8 @@
 package import ApusCore
-package import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import ClusterMetadata
+import KafkaProtocol
+import KafkaStoredMessages
+import StateMachine
 
 /// The replicas of a partition during a reassignment (KIP-455).
 package struct ReassignmentReplicas: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 package import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages

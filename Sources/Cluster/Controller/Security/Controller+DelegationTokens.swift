@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 package import Authorization
 import ClusterMetadata
 import KafkaPrimitives

@@ -1,7 +1,7 @@
 package import ApusCore
-package import ClusterMetadata
-package import KafkaStoredMessages
-package import Quotas
+import ClusterMetadata
+import KafkaStoredMessages
+import Quotas
 import StateMachine
 
 /// An error response with Kafka's code and message.

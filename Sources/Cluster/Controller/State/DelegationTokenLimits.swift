@@ -1,10 +1,10 @@
 package import ApusCore
-package import Authorization
+import Authorization
 import ClusterMetadata
 import KafkaPrimitives
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import KafkaProtocol
+import KafkaStoredMessages
+import StateMachine
 
 /// The lifetimes of delegation tokens.
 package struct DelegationTokenLimits: Hashable, Sendable {

@@ -1,7 +1,7 @@
 package import ApusCore
 import FileSystem
-package import KafkaPrimitives
-package import KafkaRecords
+import KafkaPrimitives
+import KafkaRecords
 
 /// The result of appending a batch.
 package enum AppendOutcome: Hashable, Sendable {
