@@ -89,7 +89,7 @@ class Disks(Cluster):
 
     def command(self, *words, status=0):
         result = subprocess.run([self.program, "log-dirs", *words, "-b", self.plain], capture_output=True, text=True,
-                                timeout=120)
+                                timeout=120, check=False)
         assert result.returncode == status, result.stdout + result.stderr
         return result.stdout + result.stderr
 
