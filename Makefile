@@ -138,7 +138,7 @@ bench-setup:
 	test -x $(BENCH_PYTHON) || python3 -m venv .local/bench
 	.local/bench/bin/pip install --quiet confluent-kafka
 
-## make bench    compare a cluster with Apache Kafka; takes 40 minutes
+## make bench    compare a cluster with Apache Kafka; takes an hour
 bench: bench-setup release
 	$(SWIFT) build -c release --product transaction-load
 	$(SWIFT) build -c release --product planning-benchmark
