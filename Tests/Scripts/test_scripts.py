@@ -68,8 +68,8 @@ def repository(tmp_path):
 def test_the_simulator_runs_beside_the_clients_at_a_lower_priority_and_all_results_are_printed(repository):
     status, lines = repository.run("scripts/test.sh")
     assert (status, [line for line in lines[:lines.index("")] if not line.startswith("==")]) == (0, [
-        "scripts passed", "swift build --build-tests", "swift test --disable-xctest --skip-build", "clients passed",
-        "fuzzer passed", "soundness ", f"simulator passed at {min(os.nice(0) + 10, 19)}"])
+        "scripts passed", "swift build", "clients passed", "fuzzer passed", "swift test --disable-xctest --skip-build",
+        "swift build --build-tests", "soundness ", f"simulator passed at {min(os.nice(0) + 10, 19)}"])
 
 
 @pytest.mark.parametrize("script, part", [
