@@ -5,7 +5,8 @@ package import ClusterMetadata
 ///
 /// | From | To | Cause |
 /// |---|---|---|
-/// | unknown, known | asking | the committed metadata has another registration of this controller, or none |
+/// | unknown | asking | the committed metadata has another registration of this controller, or none |
+/// | known | waiting | another process has replaced the registration |
 /// | asking | accepted | the active controller accepted the registration |
 /// | asking | waiting | the registration was rejected or timed out |
 /// | accepted, waiting | asking | the timer fired, and the committed metadata is still different |
@@ -30,12 +31,15 @@ package struct ControllerPresence: Equatable, Sendable {
         case setTimer(Interval)
         /// The registration is committed.
         case registered
+        /// Another process has registered with the same node id.
+        case replaced
     }
 
     /// The registration that the metadata should contain.
     package let registration: ControllerRegistration
     package private(set) var phase: Phase = .unknown
     private var retryInterval = Self.retryIntervalMin
+    private var hasTimer = false
 
     /// The maximum time between the acceptance of a registration and its appearance in the committed metadata.
     private static let commitTimeout = Interval.seconds(2)
@@ -62,9 +66,13 @@ package struct ControllerPresence: Equatable, Sendable {
             return self.phase == .known ? [] : [.registered]
         }
         switch self.phase {
-        case .unknown, .known:
+        case .unknown:
             self.phase = .asking
             return [.sendRegistration]
+        case .known:
+            // Without a pause, two processes with one id would fill the metadata log with their registrations.
+            self.phase = .waiting
+            return self.hasTimer ? [.replaced] : [.replaced, self.timer(Self.retryIntervalMax)]
         case .asking, .accepted, .waiting:
             return []
         }
@@ -75,18 +83,24 @@ package struct ControllerPresence: Equatable, Sendable {
         switch self.phase {
         case .asking where isAccepted:
             self.phase = .accepted
-            return [.setTimer(Self.commitTimeout)]
+            return [self.timer(Self.commitTimeout)]
         case .asking:
             self.phase = .waiting
             let interval = self.retryInterval
             self.retryInterval = min(Self.retryIntervalMax, Interval(nanoseconds: interval.nanoseconds * 2))
-            return [.setTimer(interval)]
+            return [self.timer(interval)]
         case .unknown, .accepted, .waiting, .known:
             return []
         }
     }
 
+    private mutating func timer(_ interval: Interval) -> Effect {
+        self.hasTimer = true
+        return .setTimer(interval)
+    }
+
     package mutating func timerFired() -> [Effect] {
+        self.hasTimer = false
         switch self.phase {
         case .accepted, .waiting:
             self.phase = .asking

@@ -48,6 +48,7 @@ final class ControllerRegistrar: @unchecked Sendable {
                     self.perform(self.presence.timerFired())
                 }
             case .registered: self.log.info("controller registered", [:])
+            case .replaced: self.log.warn("another controller has registered with this node.id", [:])
             }
         }
     }

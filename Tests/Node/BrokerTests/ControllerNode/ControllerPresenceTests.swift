@@ -48,6 +48,19 @@ struct ControllerPresenceTests {
         #expect(presence.timerFired() == [])
     }
 
+    @Test("A registration that another process has replaced is repeated only after a pause")
+    func replaced() {
+        let other = ControllerRegistration(id: 3, incarnationID: .zero, endpoints: [], features: [:])
+        var presence = ControllerPresence(registration: Self.own)
+        _ = presence.metadataApplied(Self.own, isSupported: true)
+        #expect(presence.metadataApplied(other, isSupported: true) == [.replaced, .setTimer(.seconds(10))])
+        #expect(presence.timerFired() == [.sendRegistration])
+        #expect(presence.answered(isAccepted: true) == [.setTimer(.seconds(2))])
+        #expect(presence.metadataApplied(Self.own, isSupported: true) == [.registered])
+        #expect(presence.metadataApplied(other, isSupported: true) == [.replaced])
+        #expect(presence.timerFired() == [.sendRegistration])
+    }
+
     @Test("With an old metadata version it does not register until the version is upgraded")
     func tooOld() {
         var presence = ControllerPresence(registration: Self.own)
