@@ -1,5 +1,6 @@
 """Dynamic voters (KIP-853) with real processes, Kafka's tools, and nodes of Kafka."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -190,6 +191,33 @@ def test_voters_in_the_initial_snapshot_do_not_override_a_static_quorum_that_has
     nodes.start(1)
     assert nodes.voters() == {1: None}
     assert "kraft.version" in nodes.quorum("remove", 1).stderr
+
+
+def test_a_quorum_that_is_upgraded_with_wrong_advertised_addresses_works_after_their_correction(nodes):
+    def configure(node, shift):
+        static = ",".join(f"{voter}@{nodes.controller(voter)}" for voter in (1, 2, 3))
+        nodes.configure(node, f"controller.quorum.voters={static}", "advertised.listeners="
+                        f"PLAINTEXT://localhost:{nodes.port + node},CONTROLLER://{nodes.controller(node + shift)}")
+
+    def is_upgraded():
+        """The command cannot succeed, because the followers lose the leader before the commit."""
+        command = [nodes.apus, "features", "upgrade", "--feature", "kraft.version=1", "-b", nodes.plain]
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            subprocess.run(command, check=False, capture_output=True, timeout=2)
+        return all(f"voters=1@{nodes.directory(1)}" in (nodes.folder / f"{node}.log").read_text() for node in (1, 2, 3))
+
+    for node in (1, 2, 3):
+        configure(node, 5)
+        nodes.format(node)
+    nodes.start(1, 2, 3)
+    nodes.create("before")
+    wait_until(is_upgraded, 10, "all logs have the voters", pause=0.2)
+    for node in (1, 2, 3):
+        nodes.end(node)
+        configure(node, 0)
+    nodes.start(1, 2, 3)
+    nodes.create("after")
+    assert nodes.has_voters(1, 2, 3)
 
 
 def kraft_version(nodes):

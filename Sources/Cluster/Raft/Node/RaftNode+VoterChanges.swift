@@ -45,9 +45,12 @@ extension RaftNode {
         case .update(let voter, _) where self.voters[voter.key.id]?.isSame(as: voter) == true:
             self.respond(id, nil, &effects)
         case .update(let voter, _):
+            // Elections need the address, and only a leader can correct it. The voter does not fetch during the probe.
+            let name = self.configuration.listenerName
+            let hasMoved = voter.endpoints.named(name) != self.voters[voter.key.id]?.endpoints.named(name)
             leader.change = VoterChange(
-                requestID: id, voters: self.voters.setting(voter), phase: .ready, deadline: patience,
-                commitDeadline: nil)
+                requestID: id, voters: self.voters.setting(voter), phase: hasMoved ? .probing(voter) : .ready,
+                deadline: now + self.configuration.fetchMaxWait, commitDeadline: nil)
         }
         self.role = .leader(leader)
         // Voters that are alive fetch again at once.
@@ -170,8 +173,14 @@ extension RaftNode {
                 + "running, in a version that can change voters.")
     }
 
+    /// The voters keep their configured addresses, which are known to work. Each then updates its own.
     private func reportedVoters(of leader: LeaderState) -> [Voter] {
-        leader.reportedVoters.filter { $0.key.id != self.localID } + [self.localVoter]
+        (leader.reportedVoters.filter { $0.key.id != self.localID } + [self.localVoter]).map { reported in
+            let configured = self.voters[reported.key.id]?.endpoints ?? []
+            var voter = reported
+            voter.endpoints = reported.endpoints.map { configured.named($0.listenerName) ?? $0 }
+            return voter
+        }
     }
 
     private static func list(_ ids: [NodeID]) -> String { ids.map { "\($0)" }.joined(separator: ", ") }
@@ -266,7 +275,7 @@ extension RaftNode {
         }
         voter.kraftVersions = versions
         leader.change?.voters = self.voters.setting(voter)
-        leader.change?.phase = .catchingUp(voter.key)
+        leader.change?.phase = self.voters.contains(voter.key) ? .ready : .catchingUp(voter.key)
         self.role = .leader(leader)
     }
 

@@ -5,6 +5,7 @@ import ApusCore
 /// | From | To | Cause |
 /// |---|---|---|
 /// | probing | catchingUp | the new voter supports `kraft.version` 1 |
+/// | probing | ready | a voter that has moved answers at its new address |
 /// | catchingUp | appending | it is an observer that has recently had the whole log |
 /// | confirming | appending | a majority of the remaining voters has fetched since the request arrived |
 /// | ready | appending | at once |
@@ -23,7 +24,7 @@ struct VoterChange: Hashable, Sendable {
     let commitDeadline: Instant?
 
     enum Phase: Hashable, Sendable {
-        /// The leader asks the new voter for its supported versions.
+        /// The leader asks the new or moved voter for its supported versions.
         case probing(Voter)
         case catchingUp(ReplicaKey)
         /// The leader waits for signs of life from the voters that remain after a removal.

@@ -118,6 +118,20 @@ struct VoterChangeTests {
         #expect(probed(5) { $0.receive(.versions(.supported), to: 7) + $0.pass(.seconds(2)) } == [.requestTimedOut])
     }
 
+    @Test("the new address of a voter is recorded only if the voter answers there")
+    func moved() {
+        let moved = Voter(key: Scene.key(2), endpoints: Self.voter(9).endpoints)
+        var scene = Self.leader()
+        _ = scene.fail(5, .unreachable)
+        #expect(scene.receive(.changeVoters(.update(moved, epoch: 1))) == [.send(7, to: 2, .supportedVersions)])
+        #expect(scene.node.endpoint(of: 2) == moved.endpoints.first)
+        var wrong = scene
+        #expect(wrong.fail(7, .unreachable).answers == [.requestTimedOut])
+        #expect(wrong.node.endpoint(of: 2) == Self.voter(2).endpoints.first)
+        let voters = VoterSet(members: [Self.voter(1), moved, Self.voter(3)])
+        #expect(scene.receive(.versions(.supported), to: 7) == [.appendVoters(voters, isUpgrade: false)])
+    }
+
     @Test("a new disk with the id of a voter neither acknowledges records nor votes")
     func wipedDisk() {
         var leader = Self.leader(isEstablished: false)
