@@ -339,3 +339,12 @@ def test_kafkas_tools_agree(shell, topic, tmp_path):
     assert all(throttles(shell, topic))
     assert kafka("reassign-partitions", "--verify", "--reassignment-json-file", plan).count("is completed") == 2
     assert not any(throttles(shell, topic))
+
+
+def test_a_move_whose_log_directory_is_refused_is_reported_as_begun(shell, topic):
+    place(shell, topic, "0")
+    plan = json.dumps({"partitions": [{"topic": topic, "partition": 0, "replicas": [1, 0], "log_dirs": ["any", "/none"]}]})
+    result = shell.json("reassign execute -f - --wait", input=plan, code=1)
+    assert [partition["started"] for partition in result["partitions"]] == [True]
+    wait_until(lambda: shell.partitions(topic, "replicas") == [[1, 0], [0]], 10, "the replica is added")
+    assert shell.run("reassign execute -f -", input=plan, code=1).stdout == "No move began.\n"

@@ -98,7 +98,7 @@ enum ReassignCommand {
             return (plan, try await admin.execute(plan, options))
         }
         let isJSON = parsed.has("--json")
-        let count = started.outcomes.count { $0.value == true }
+        let count = started.begun.count
         if !isJSON { self.show(started, count: count, options, terminal) }
         var status = AdminOutput.finish(started.outcomes, terminal)
         if parsed.has("--wait"), isThrottled, terminal.isWatched {
@@ -107,7 +107,7 @@ enum ReassignCommand {
         var report: ReassignReport?
         // Changes that copy nothing end at once, and need no throttle.
         if parsed.has("--wait") || isThrottled {
-            let failed = Set(started.outcomes.filter { $0.error != nil }.map(\.subject))
+            let failed = Set(started.outcomes.filter { $0.error != nil }.map(\.subject)).subtracting(started.begun)
             let begun = ReassignmentPlan(plan.entries.filter { !failed.contains($0.partition) })
             report = try ReassignReport.take(of: begun, throttled: plan, parsed, terminal)
         }
@@ -115,7 +115,8 @@ enum ReassignCommand {
         if isJSON {
             let values = started.outcomes.map {
                 AdminOutput.json(
-                    $0.subject, ["started": .boolean($0.value == true), "error": AdminOutput.json($0.error)])
+                    $0.subject,
+                    ["started": .boolean(started.begun.contains($0.subject)), "error": AdminOutput.json($0.error)])
             }
             terminal.line(
                 JSONValue.object([
@@ -125,8 +126,11 @@ enum ReassignCommand {
         } else if let report, parsed.has("--wait") || report.progress.count(.moving) == 0 {
             for line in report.conclusion { terminal.line(line) }
         } else if count > 0 {
+            // Only a plan tells `verify` of the moves between log directories.
+            let file = plan.entries.contains { !$0.directories.isEmpty } ? " -f PLAN" : ""
             terminal.line(
-                "'apus reassign verify --wait' shows the progress\(isThrottled ? " and removes the throttle" : "").")
+                "'apus reassign verify\(file) --wait' shows the progress\(isThrottled ? " and removes the throttle" : "")."
+            )
         }
         return status
     }
@@ -143,7 +147,10 @@ enum ReassignCommand {
     private static func show(
         _ started: StartedReassignment, count: Int, _ options: ReassignmentOptions, _ terminal: Terminal
     ) {
-        guard count > 0 else { return terminal.line("No partition has to move.") }
+        guard count > 0 else {
+            let isRefused = started.outcomes.contains { $0.error != nil }
+            return terminal.line(isRefused ? "No move began." : "No partition has to move.")
+        }
         terminal.line("To return to the previous replicas, execute this plan:")
         terminal.line(started.rollback.json.text)
         let limit = options.throttle.map { ", at \(AdminOutput.size($0))/s for each broker" } ?? ""

@@ -20,6 +20,9 @@ package struct StartedReassignment: Sendable {
     package var rollback: ReassignmentPlan
     /// Sorted by partition. The value is false if the partition was as planned already.
     package var outcomes: [AdminOutcome<TopicPartition, Bool>]
+    /// The partitions that were changed. One with an error is among them if it moves to other brokers, and only its log
+    /// directory was refused.
+    package var begun: Set<TopicPartition>
 }
 
 extension Admin {
@@ -86,13 +89,15 @@ extension Admin {
             try await self.throttleDirectories(of: Set(plan.entries.flatMap(\.directories.keys)), to: rate)
         }
         var errors = try await self.setTargets(targets)
+        let moving = Set(targets.keys).subtracting(errors.keys)
         let placed = plan.entries.filter { errors[$0.partition] == nil && !$0.directories.isEmpty }
         errors.merge(await self.setDirectories(placed)) { $1 }
         let outcomes = plan.entries.map { entry in
             let isChanged = targets[entry.partition] != nil || !entry.directories.isEmpty
             return AdminOutcome(entry.partition, errors[entry.partition].map { .failure($0) } ?? .success(isChanged))
         }
-        return StartedReassignment(rollback: ReassignmentPlan(rollback), outcomes: outcomes)
+        let begun = moving.union(outcomes.filter { $0.value == true }.map(\.subject))
+        return StartedReassignment(rollback: ReassignmentPlan(rollback), outcomes: outcomes, begun: begun)
     }
 
     /// The progress of a plan, or of all running reassignments.
