@@ -25,9 +25,12 @@ package struct LocalCluster: Sendable {
 
     /// Creates the description of a new cluster in `folder` and formats its nodes, except those that are already
     /// formatted.
+    ///
+    /// - Throws: `folder` if it cannot be written, or if `check(folder:)` refuses it.
     package init(
         creating layout: ClusterLayout, in folder: String, program: String
     ) throws(LocalClusterError) {
+        try Self.check(folder: folder)
         self.folder = folder
         self.layout = layout
         self.program = program
@@ -40,7 +43,8 @@ package struct LocalCluster: Sendable {
             }
             try ClusterDescription(layout: layout).json.write(to: URL(fileURLWithPath: "\(folder)/cluster.json"))
         } catch {
-            throw LocalClusterError(.folder, "cannot write the directory of the cluster \(folder): \(error)")
+            throw LocalClusterError(
+                .folder, "cannot write the directory of the cluster \(folder): \(FileFailure.reason(error))")
         }
         let new = self.nodes.filter { !FileManager.default.fileExists(atPath: "\(self.path(of: $0))/data") }
         do throws(LocalClusterError) {
@@ -50,6 +54,20 @@ package struct LocalCluster: Sendable {
             try self.remove(["\(folder)/cluster.json"] + new.map { "\(self.path(of: $0))/data" })
             throw error
         }
+    }
+
+    /// Whether `log.dirs` can name directories below `path`. A comma separates its entries, and a backslash begins an
+    /// escape in a properties file.
+    package static func fitsIntoConfigs(_ path: String) -> Bool {
+        !path.utf8.contains { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "\\") || $0 < 0x20 }
+    }
+
+    /// - Throws: `folder` unless the path fits into configs. Nodes would write their data to other directories.
+    package static func check(folder: String) throws(LocalClusterError) {
+        guard !self.fitsIntoConfigs(folder) else { return }
+        throw LocalClusterError(
+            .folder,
+            "log.dirs cannot name \(folder); specify a directory without commas, backslashes and control characters")
     }
 
     /// Adds brokers until the cluster has `count` nodes, at most 99. They have the configs of node 0 and
@@ -73,7 +91,8 @@ package struct LocalCluster: Sendable {
                 try grown.layout.properties(of: node, dataFolder: "\(self.path(of: node))/data")
                     .write(toFile: self.propertiesFile(of: node), atomically: true, encoding: .utf8)
             } catch {
-                throw LocalClusterError(.folder, "cannot write \(self.propertiesFile(of: node)): \(error)")
+                throw LocalClusterError(
+                    .folder, "cannot write \(self.propertiesFile(of: node)): \(FileFailure.reason(error))")
             }
             try grown.format(node)
         }
@@ -81,7 +100,7 @@ package struct LocalCluster: Sendable {
             try ClusterDescription(layout: grown.layout).json
                 .write(to: URL(fileURLWithPath: "\(self.folder)/cluster.json"), options: .atomic)
         } catch {
-            throw LocalClusterError(.folder, "cannot write \(self.folder)/cluster.json: \(error)")
+            throw LocalClusterError(.folder, "cannot write \(self.folder)/cluster.json: \(FileFailure.reason(error))")
         }
         self = grown
     }
@@ -91,7 +110,7 @@ package struct LocalCluster: Sendable {
             do {
                 try FileManager.default.removeItem(atPath: path)
             } catch {
-                throw LocalClusterError(.folder, "cannot remove \(path): \(error)")
+                throw LocalClusterError(.folder, "cannot remove \(path): \(FileFailure.reason(error))")
             }
         }
     }
@@ -129,9 +148,18 @@ package struct LocalCluster: Sendable {
                 toFile: "\(self.path(of: node))/process", atomically: true, encoding: .utf8)
         } catch {
             process.send(signal: SIGKILL)
-            throw LocalClusterError(.folder, "cannot write \(self.path(of: node))/process: \(error)")
+            throw LocalClusterError(
+                .folder, "cannot write \(self.path(of: node))/process: \(FileFailure.reason(error))")
         }
         return process
+    }
+
+    /// Starts all stopped nodes.
+    ///
+    /// - Throws: `portInUse` before any node starts, because the others would connect to the process that has the port.
+    package func startAll() throws(LocalClusterError) {
+        for node in self.nodes where self.process(of: node) == nil { try self.checkPorts(of: node) }
+        for node in self.nodes { try self.start(node) }
     }
 
     /// Kills a node with SIGKILL.

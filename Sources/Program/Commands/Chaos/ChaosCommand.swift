@@ -3,6 +3,7 @@ import Chaos
 import CommandLineArguments
 import FoundationEssentials
 import Glibc
+import LocalCluster
 
 /// `apus chaos`: chaos tests with real processes.
 struct ChaosCommand {
@@ -129,7 +130,12 @@ struct ChaosCommand {
         if FileManager.default.fileExists(atPath: folder) {
             throw CommandFailure("\(folder) already exists; specify a new directory")
         }
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        try LocalCluster.check(folder: folder)
+        do {
+            try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        } catch {
+            throw CommandFailure("cannot create \(folder): \(FileFailure.reason(error))")
+        }
         let run = ScenarioRun(
             scenario, program: program, folder: folder, isSecured: self.parsed.has("--secured"),
             interruption: interruption
@@ -155,7 +161,7 @@ struct ChaosCommand {
         do {
             try FileManager.default.removeItem(atPath: folder)
         } catch {
-            self.terminal.complain("cannot remove \(folder): \(error)")
+            self.terminal.complain("cannot remove \(folder): \(FileFailure.reason(error))")
         }
     }
 
@@ -220,7 +226,7 @@ struct ChaosCommand {
             try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
             try text.write(toFile: path, atomically: true, encoding: .utf8)
         } catch {
-            throw CommandFailure("cannot write \(path): \(error)")
+            throw CommandFailure("cannot write \(path): \(FileFailure.reason(error))")
         }
     }
 

@@ -1,6 +1,7 @@
 import Chaos
 import CommandLineArguments
 import FoundationEssentials
+import LocalCluster
 
 /// `apus chaos report`: creates the page of existing results.
 enum ChaosPage {
@@ -26,7 +27,7 @@ enum ChaosPage {
         do {
             try ReportPage(results).html.write(toFile: output, atomically: true, encoding: .utf8)
         } catch {
-            throw CommandFailure("cannot write \(output): \(error)")
+            throw CommandFailure("cannot write \(output): \(FileFailure.reason(error))")
         }
         terminal.line(output)
         return 0

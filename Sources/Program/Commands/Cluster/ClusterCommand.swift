@@ -157,7 +157,7 @@ enum ClusterCommand {
                 nodeCount: nodes ?? 3, firstPort: port ?? 19092, clusterID: RandomUUID.next(), extraProperties: configs)
             cluster = try LocalCluster(creating: layout, in: self.folder(parsed), program: self.program(parsed))
         }
-        for node in cluster.nodes { try cluster.start(node) }
+        try cluster.startAll()
         try ClusterReadiness.wait(for: cluster, started: cluster.nodes)
         let layout = cluster.layout
         var lines = added.map { "node \($0) was added as a broker in \(layout.zone(of: $0))" }

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import Glibc
+import LocalCluster
 
 /// The default directory of a demo.
 enum DemoFolder {
@@ -13,7 +14,7 @@ enum DemoFolder {
     ///
     /// - Throws: `CommandFailure` if neither can be used.
     static func path(_ name: String) throws(CommandFailure) -> String {
-        if let here = self.workingDirectory(), self.fitsIntoConfigs(here) {
+        if let here = self.workingDirectory(), LocalCluster.fitsIntoConfigs(here) {
             let base = here == "/" ? "" : here
             let nearest = ["\(base)/.local/\(name)", "\(base)/.local"].first { path in
                 var status = stat()
@@ -29,11 +30,6 @@ enum DemoFolder {
         guard let path = getcwd(nil, 0) else { return nil }
         defer { free(path) }
         return String(validatingCString: path)
-    }
-
-    /// A comma separates the entries of `log.dirs`, and a backslash begins an escape in a properties file.
-    private static func fitsIntoConfigs(_ path: String) -> Bool {
-        !path.utf8.contains { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "\\") || $0 < 0x20 }
     }
 
     /// Tries it, because `access` tells root that `/proc` is writable.

@@ -56,7 +56,7 @@ struct DemoStage {
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
         }
         do throws(LocalClusterError) {
-            for node in cluster.nodes { try cluster.start(node) }
+            try cluster.startAll()
         } catch {
             cluster.stop(cluster.nodes)
             guard error.code == .portInUse else { throw error }

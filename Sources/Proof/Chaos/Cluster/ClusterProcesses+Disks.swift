@@ -19,7 +19,7 @@ extension ClusterProcesses {
             try FileManager.default.removeItem(atPath: self.dataFolder(of: node))
             try (lines.joined(separator: "\n") + "\n").write(toFile: file, atomically: true, encoding: .utf8)
         } catch {
-            throw ChaosError(.file, "cannot replace the disk of node \(node): \(error)")
+            throw ChaosError(.file, "cannot replace the disk of node \(node): \(FileFailure.reason(error))")
         }
         let arguments = ["storage", "format", "-t", clusterID, "-c", file, "--no-initial-controllers"]
         var status: Int32 = 0

@@ -53,7 +53,8 @@ final class ClusterProcesses {
                 try settings.properties(of: node, dataFolder: self.dataFolder(of: node.id)).write(
                     toFile: self.propertiesFile(of: node.id), atomically: true, encoding: .utf8)
             } catch {
-                throw ChaosError(.file, "cannot write the node's folder \(self.folder)/\(node.id): \(error)")
+                throw ChaosError(
+                    .file, "cannot write the node's folder \(self.folder)/\(node.id): \(FileFailure.reason(error))")
             }
             let arguments =
                 ["storage", "format", "-t", clusterID, "-c", self.propertiesFile(of: node.id)]
@@ -160,7 +161,7 @@ final class ClusterProcesses {
         do {
             try text.write(toFile: file, atomically: true, encoding: .utf8)
         } catch {
-            throw ChaosError(.file, "cannot write \(file): \(error)")
+            throw ChaosError(.file, "cannot write \(file): \(FileFailure.reason(error))")
         }
     }
 }
