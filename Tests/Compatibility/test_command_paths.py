@@ -37,3 +37,7 @@ def test_no_node_starts_if_the_port_of_a_later_one_is_in_use(apus, tmp_path):
             shell.run("cluster down", code=None)
     assert error == f"node 1 cannot start, because another process uses port {port + 1}\n"
     assert list(tmp_path.glob("*/process")) == []
+
+
+def test_a_scenario_comes_from_a_pipe(apus):
+    assert "has no key 'sumary'" in Shell(apus).error("chaos run /dev/stdin", input="sumary: piped\n")

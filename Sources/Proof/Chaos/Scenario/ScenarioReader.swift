@@ -1,15 +1,26 @@
 import ApusCore
+import EventLoop
 import FoundationEssentials
+import Glibc
 
 /// Parses scenario files.
 package enum ScenarioReader {
     /// The maximum duration of a scenario.
     static let lengthMax = Interval.seconds(300)
 
+    /// Larger input is not a scenario.
+    private static let bytesMax = 1 << 20
+
+    /// Reads a file or a pipe.
+    ///
     /// - Throws: `ScenarioError` with the line number.
     package static func read(path: String) throws(ScenarioError) -> Scenario {
-        guard let contents = FileManager.default.contents(atPath: path) else {
-            throw ScenarioError(.file, file: path, line: 0, "there is no such file, or it cannot be read")
+        let contents: [UInt8]
+        do {
+            contents = try InputFile.contents(of: path, bytesMax: self.bytesMax)
+        } catch {
+            throw ScenarioError(
+                .file, file: path, line: 0, error.number == ENOENT ? "there is no such file" : "\(error)")
         }
         return try self.read(String(decoding: contents, as: UTF8.self), file: path)
     }
