@@ -1,6 +1,7 @@
 """The commands take what Kafka's tools take, and name the cause when they cannot connect or are denied."""
 
 import os
+import pathlib
 import select
 import subprocess
 
@@ -83,6 +84,16 @@ def test_producer_and_consumer_take_their_config_files(secured):
                "--consumer-property", "group.id=from-file", "--consumer-property", "auto.offset.reset=earliest",
                user=None) == "x" * 100_000 + "\n"
     assert "from-file" in run(secured, "groups", "list")
+
+
+def test_a_command_config_sets_a_consumer_but_not_its_group(secured, tmp_path):
+    run(secured, "produce", "-t", "looked-at", lines="record\n")
+    file = tmp_path / "application"
+    login = pathlib.Path(secured.client_file()).read_text()
+    file.write_text(f"{login}auto.offset.reset=earliest\ngroup.id=application\n")
+    assert run(secured, "consume", "-t", "looked-at", "-e", "-b", secured.plain, "--command-config", file,
+               user=None) == "record\n"
+    assert "application" not in run(secured, "groups", "list")
 
 
 def test_a_line_without_its_key_ends_the_input(secured):

@@ -9,10 +9,6 @@ struct ClientProperties {
     private var properties = Properties()
     /// Where they come from, for errors.
     private let file: String
-    /// Whether they were given as the configs of a producer or consumer. Otherwise only those of connections apply.
-    var isForRole = false
-
-    var ofRole: ClientProperties? { self.isForRole ? self : nil }
 
     /// - Parameter assignments: `key=value` pairs that replace those of the file.
     init(file: String?, assignments: [String] = []) throws {

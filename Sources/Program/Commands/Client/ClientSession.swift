@@ -32,7 +32,8 @@ struct ClientSession: Sendable {
     static func options(of role: String, configs: String) -> [OptionDeclaration] {
         [
             OptionDeclaration(
-                "--\(role).config", value: "FILE", completion: .files, "Like --command-config, and also for \(configs)."
+                "--\(role).config", value: "FILE", completion: .files,
+                "The same as --command-config. These configs apply too: \(configs)."
             ),
             OptionDeclaration(
                 "--\(role)-property", value: "NAME=VALUE", repeated: true, "A config that replaces that file's."),
@@ -43,11 +44,9 @@ struct ClientSession: Sendable {
     static func properties(_ parsed: ParsedCommand, role: String? = nil) throws -> ClientProperties {
         let file = role.flatMap { parsed.value("--\($0).config") }
         let assignments = role.map { parsed.values("--\($0)-property") } ?? []
-        var properties = try ClientProperties(
+        return try ClientProperties(
             file: file ?? parsed.value("--command-config"),
             assignments: parsed.values("--command-property") + assignments)
-        properties.isForRole = file != nil || !assignments.isEmpty
-        return properties
     }
 
     /// Parses the options and starts the client's thread.
@@ -56,6 +55,10 @@ struct ClientSession: Sendable {
         let text = bootstrapServers ?? parsed.value("--bootstrap-server") ?? properties["bootstrap.servers"]
         var configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(text ?? "localhost:9092"))
         configuration.clientID = parsed.value("--client-id") ?? properties["client.id"] ?? "apus"
+        if let timeout = try parsed.interval("--timeout") {
+            // A broker that knows the timeout of a request has a second to report it.
+            configuration.requestTimeout = min(configuration.requestTimeout, min(timeout, .seconds(3600)) + .seconds(1))
+        }
         // The demos kill the nodes of their own clusters.
         if bootstrapServers == nil { configuration.notice = { Terminal.standard.complain($0) } }
         let authority = parsed.value("--tls-ca")

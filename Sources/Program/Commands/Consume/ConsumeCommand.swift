@@ -53,20 +53,18 @@ enum ConsumeCommand {
         let format = try RecordFormat(properties: parsed.values("--property") + parsed.values("--formatter-property"))
         let limit = try parsed.integer("--max-messages", least: 1)
         let quiet = try parsed.integer("--timeout-ms", least: 1)
-        let properties = try ClientSession.properties(parsed, role: "consumer")
-        let configs = properties.ofRole
+        let configs = try ClientSession.properties(parsed, role: "consumer")
         let start = try self.start(parsed, configs)
-        let isAssigned = parsed.value("--partition") != nil || parsed.value("--offset") != nil
-        let group = parsed.value("--group") ?? (isAssigned ? nil : configs?["group.id"])
+        let group = parsed.value("--group") ?? self.group(in: configs, parsed, terminal)
         // Signals must be blocked before threads are started. A member leaves its group when it is interrupted.
         if group != nil { try ProcessSignal.takeOver() }
-        let session = try ClientSession(parsed, properties)
+        let session = try ClientSession(parsed, configs)
         defer { session.close() }
         var configuration = ConsumerConfiguration()
-        configuration.rack = parsed.value("--client-rack") ?? configs?["client.rack"] ?? ""
+        configuration.rack = parsed.value("--client-rack") ?? configs["client.rack"] ?? ""
         let isolation =
             try parsed.value("--isolation-level")
-            ?? configs?.choice("isolation.level", of: ["read_uncommitted", "read_committed"])
+            ?? configs.choice("isolation.level", of: ["read_uncommitted", "read_committed"])
         configuration.readsCommitted = isolation == "read_committed"
         configuration.endsAtStableOffset = configuration.readsCommitted
         // As in Kafka's console consumer, an offset that does not exist means the end.
@@ -118,9 +116,22 @@ enum ConsumeCommand {
             })
     }
 
-    private static func start(_ parsed: ParsedCommand, _ configs: ClientProperties?) throws -> StartPosition {
+    /// The file of `--command-config` may be that of an application, whose offsets a look at its topic must not move.
+    private static func group(in configs: ClientProperties, _ parsed: ParsedCommand, _ terminal: Terminal) -> String? {
+        guard let group = configs["group.id"], !parsed.isGiven("--partition"), !parsed.isGiven("--offset") else {
+            return nil
+        }
+        let assignments = parsed.values("--command-property") + parsed.values("--consumer-property")
+        if parsed.isGiven("--consumer.config") || assignments.contains(where: { $0.hasPrefix("group.id") }) {
+            return group
+        }
+        terminal.complain("group.id of --command-config is ignored; pass --group to read as a member of that group")
+        return nil
+    }
+
+    private static func start(_ parsed: ParsedCommand, _ configs: ClientProperties) throws -> StartPosition {
         if parsed.has("--from-beginning") { return .earliest }
-        switch try parsed.value("--offset") ?? configs?.choice("auto.offset.reset", of: ["earliest", "latest"]) {
+        switch try parsed.value("--offset") ?? configs.choice("auto.offset.reset", of: ["earliest", "latest"]) {
         case nil, "latest": return .latest
         case "earliest": return .earliest
         case .some:

@@ -49,7 +49,7 @@ enum ProduceCommand {
         defer { cluster.close() }
         let topic = parsed.required("--topic")
         let format = try self.format(parsed)
-        let configuration = try self.configuration(parsed, properties.ofRole, linger: 5)
+        let configuration = try self.configuration(parsed, properties, linger: 5)
         let partitionCount = try self.partitionCount(of: topic, session, creating: true)
         let only = try parsed.integer("--partition").map { PartitionIndex(Int32(clamping: $0)) }
         if let only, only.rawValue >= partitionCount {
