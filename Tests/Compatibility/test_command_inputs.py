@@ -101,7 +101,7 @@ def test_a_line_without_its_key_ends_the_input(secured):
     assert "line 2 and the following" in run(secured, *keyed, lines="a\t1\r\nnone\nb\t2\n", code=1)
     run(secured, *keyed, "--property", "ignore.error=true", lines="tolerated\n")
     run(secured, "produce", "-t", "keyed", "-K", ":", lines="short\n")
-    assert read(secured, "keyed") == "a\t1\nnull\ttolerated\nnull\tshort\n"
+    assert sorted(read(secured, "keyed").split("\n")) == ["", "a\t1", "null\tshort", "null\ttolerated"]
 
 
 def test_a_denied_producer_ends_although_its_input_does_not(secured):

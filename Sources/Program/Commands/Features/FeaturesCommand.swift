@@ -29,7 +29,7 @@ enum FeaturesCommand {
     private static let levelOptions = [
         OptionDeclaration(
             "--release-version", short: "-r", value: "RELEASE",
-            "The levels of a Kafka release such as 4.3, except kraft.version."),
+            "The levels of a Kafka release such as 4.3, except those of kraft, share and streams."),
         OptionDeclaration("--metadata", value: "RELEASE", "Only metadata.version, such as 4.3-IV0."),
         OptionDeclaration(
             "--feature", short: "-f", value: "NAME=LEVEL", repeated: true,
@@ -98,7 +98,8 @@ enum FeaturesCommand {
                 throw parsed.invalid(option, "a release from 3.3 to \(KafkaRelease.newest.name)")
             }
             levels[self.metadataVersion] = release.level
-            for entry in release.features where option == "--release-version" && entry.feature != .kraft {
+            for entry in release.features
+            where option == "--release-version" && ![.kraft, .share, .streams].contains(entry.feature) {
                 defaults[entry.feature.rawValue] = entry.level
             }
         }
