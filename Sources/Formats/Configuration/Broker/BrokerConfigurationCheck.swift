@@ -159,6 +159,8 @@ struct BrokerConfigurationCheck {
 
     private static func isKnown(_ key: String) -> Bool {
         if ConfigTable.broker[key] != nil || AuthorizerConfiguration.ownKeys.contains(key) { return true }
+        // The rates of throttles also take effect from the file.
+        if ConfigTable.dynamicBroker[key] != nil { return true }
         guard let suffix = ListenerConfig.suffix(of: key) else { return false }
         return ConfigTable.broker[suffix] != nil
     }

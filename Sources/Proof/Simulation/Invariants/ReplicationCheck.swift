@@ -61,8 +61,9 @@ package final class ReplicationCheck: Check {
         guard let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id] else { return }
         let end = min(now.highWatermark, log.batches.endOffset)
         guard end > log.verifiedEnd else { return }
+        // A leader knows no epochs below its log start, so a follower's records there may diverge. No client can read them.
         if let conflict = log.firstDifference(
-            from: committed, upTo: end, isCompacted: memory.isCompacted(now.id))
+            from: committed, since: now.logStartOffset, upTo: end, isCompacted: memory.isCompacted(now.id))
         {
             throw Violation(
                 .samePrefix, "\(now.name) on node \(node) has \(conflict.own), committed is \(conflict.other)")

@@ -93,8 +93,10 @@ extension ObservedLog {
     /// that were not compared before.
     ///
     /// - Parameter isCompacted: records, and whole batches, may be missing in this log.
-    func firstDifference(from other: BatchList, upTo end: Offset, isCompacted: Bool = false) -> BatchConflict? {
-        let from = max(self.verifiedEnd, max(self.batches.startOffset, other.startOffset))
+    func firstDifference(
+        from other: BatchList, since start: Offset = 0, upTo end: Offset, isCompacted: Bool = false
+    ) -> BatchConflict? {
+        let from = max(start, self.verifiedEnd, self.batches.startOffset, other.startOffset)
         let end = min(end, other.endOffset)
         guard from < end else { return nil }
         var (one, two) = (self.batches.index(after: from), other.index(after: from))

@@ -120,7 +120,7 @@ struct VoterChangeTests {
 
     @Test("the new address of a voter is recorded only if the voter answers there")
     func moved() {
-        let moved = Voter(key: Scene.key(2), endpoints: Self.voter(9).endpoints)
+        let moved = Voter(key: Scene.key(2), endpoints: Self.voter(8).endpoints)
         var scene = Self.leader()
         _ = scene.fail(5, .unreachable)
         #expect(scene.receive(.changeVoters(.update(moved, epoch: 1))) == [.send(7, to: 2, .supportedVersions)])

@@ -184,6 +184,21 @@ extension AccessCase {
             request.brokerId = 77
             return try $0.ask(request, through: $1).errorCode
         },
+        AccessCase("AddRaftVoter", [.cluster(.alter)], denial: .clusterAuthorizationFailed) {
+            try $0.ask(AddRaftVoterRequest(), through: $1).errorCode
+        },
+        AccessCase("RemoveRaftVoter", [.cluster(.alter)], denial: .clusterAuthorizationFailed) {
+            try $0.ask(RemoveRaftVoterRequest(), through: $1).errorCode
+        },
+        AccessCase("AlterReplicaLogDirs", [.cluster(.alter)], denial: .clusterAuthorizationFailed) {
+            var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
+            (topic.name, topic.partitions) = ("events", [0])
+            var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
+            (directory.path, directory.topics) = ("/data", [topic])
+            var request = AlterReplicaLogDirsRequest()
+            request.dirs = [directory]
+            return try $0.ask(request, through: $1).results.first?.partitions.first?.errorCode
+        },
         AccessCase("DescribeQuorum", [.cluster(.describe)], [.cluster(.alter)], denial: .clusterAuthorizationFailed) {
             try $0.ask(DescribeQuorumRequest(), through: $1).errorCode
         },

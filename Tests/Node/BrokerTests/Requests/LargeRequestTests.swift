@@ -15,8 +15,13 @@ struct LargeRequestTests {
 
     /// A node with a topic, and a coordinator that takes its offsets.
     init() throws {
+        // New metadata is also work for the loop of large requests, on which the balancer runs.
         self.node = try TestNode(
-            seed: 21, properties: ["offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1"])
+            seed: 21,
+            properties: [
+                "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1",
+                "metadata.max.idle.interval.ms": "0",
+            ])
         try self.node.start()
         try #require(self.node.runUntilServing())
         try self.create(["many"], partitions: Self.partitionCount)

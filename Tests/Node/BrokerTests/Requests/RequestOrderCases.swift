@@ -319,6 +319,8 @@ struct OrderCases {
             OrderedRequest(ListPartitionReassignmentsRequest.self, 0), OrderedRequest(DescribeQuorumRequest.self, 2),
             OrderedRequest(UpdateFeaturesRequest.self, 1),
             OrderedRequest(UnregisterBrokerRequest.self, 0) { $0.brokerId = 77 },
+            OrderedRequest(AddRaftVoterRequest.self, 1), OrderedRequest(RemoveRaftVoterRequest.self, 0),
+            OrderedRequest(AlterReplicaLogDirsRequest.self, 2),
         ]
     }
 }
