@@ -160,7 +160,7 @@ struct BrokerConfigurationCheck {
     private static func isKnown(_ key: String) -> Bool {
         if ConfigTable.broker[key] != nil || AuthorizerConfiguration.ownKeys.contains(key) { return true }
         // The rates of throttles also take effect from the file.
-        if ConfigTable.dynamicBroker[key] != nil { return true }
+        if ConfigTable.dynamicBroker[key] != nil { return !key.hasPrefix("apus.") }
         guard let suffix = ListenerConfig.suffix(of: key) else { return false }
         return ConfigTable.broker[suffix] != nil
     }
