@@ -78,6 +78,12 @@ struct VoterChangeTests {
         #expect(answers == [.noError, .requestTimedOut])
     }
 
+    @Test("a leader changes nothing before it has committed a record of its own epoch, even if its set is committed")
+    func beforeEstablished() {
+        var scene = Scene.leader()
+        #expect(scene.node.upgradeKRaftVersion(id: 50, now: scene.now).answers == [.requestTimedOut])
+    }
+
     @Test("invalid requests get Kafka's errors")
     func refusals() {
         func error(_ request: VoterRequest, _ scene: Scene = Self.leader()) -> [ErrorCode] {

@@ -84,6 +84,16 @@ import Testing
         #expect(try self.poll(test) { try self.committed(test) == .offset(Self.offset) })
     }
 
+    @Test("A coordinator gives up its state in an epoch that does not continue its leadership")
+    func interruptedLeadership() throws {
+        let test = try self.start()
+        #expect(try self.poll(test) { try self.commit(test) == .noError })
+        let groups = try #require(test.node?.parts.broker?.coordinators.groups)
+        let partition = try #require(groups[0]?.partition)
+        groups.leadershipChanged(of: partition, isLeader: true, epoch: partition.figures.leaderEpoch + 2)
+        #expect(try self.poll(test) { try self.committed(test) != .offset(Self.offset) })
+    }
+
     @Test("An epoch that is over does not end the coordinator of the next one")
     func staleEpoch() throws {
         let test = try self.start()

@@ -83,9 +83,14 @@ private final class TwoDisks {
         return partition
     }
 
-    func append(_ count: Int, to partition: Partition, flushing: Bool) throws {
-        for _ in 0..<count {
-            var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+    func append(_ count: Int, to partition: Partition, flushing: Bool, producer: ProducerID = .none) throws {
+        for index in 0..<count {
+            var options = RecordBatchBuilder.Options()
+            if producer != .none {
+                (options.producerID, options.producerEpoch) = (producer, 0)
+                options.baseSequence = SequenceNumber(Int32(index))
+            }
+            var builder = RecordBatchBuilder(options)
             builder.append(timestamp: Self.time, key: nil, value: ByteSlice(Array("value".utf8)))
             let batch = try RecordBatchView(at: try #require(try builder.finish(scratch: CompressionScratch())))
             let reply = partition.append(
@@ -131,6 +136,16 @@ private final class TwoDisks {
 
 @Suite("A replica that moves to another log directory")
 struct FutureLogTests {
+    @Test("still recognizes a retry of an idempotent producer")
+    func retry() throws {
+        let disks = try TwoDisks()
+        let (store, partition, future) = try disks.moving()
+        try disks.append(1, to: partition, flushing: false, producer: 7)
+        try disks.finish(future, in: store)
+        try disks.append(1, to: partition, flushing: false, producer: 7)
+        #expect(partition.figures.logEndOffset == 7)
+    }
+
     @Test("keeps the records that arrive after its copy has caught up, and is listed twice until then")
     func lateRecords() throws {
         let disks = try TwoDisks()

@@ -4,6 +4,18 @@ import Testing
 
 @Suite("Changes of the voters in simulations")
 struct VoterWorkloadTests {
+    @Test("brokers follow the leadership to a controller that is not among the bootstrap servers")
+    func unknownController() throws {
+        var shape = ClusterShape.combined(5)
+        // The bootstrap servers are 3 and 1.
+        shape.voterPlan = VoterPlan(initialVoters: [3, 4, 5], pause: .seconds(3600))
+        try Scenario.run(shape) { s in
+            _ = try s.topic("before", on: [4])
+            try s.inflict(.kill(3))
+            _ = try s.topic("after", on: [4])
+        }
+    }
+
     @Test("a static quorum is upgraded, voters are removed and added, and disks are replaced, without a violation")
     func changes() {
         var plan = SeedPlan(seed: 1, events: 10_000)
