@@ -138,13 +138,6 @@ extension Admin {
     private func askQuorum(
         _ what: String, _ attempt: () async throws(ClientError) -> (ErrorCode, String?)
     ) async throws(ClientError) {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
-        while true {
-            let (code, words) = try await attempt()
-            if code == .noError { return }
-            let mayPass = code == .notLeaderOrFollower || code == .notController || code == .requestTimedOut
-            guard mayPass, ContinuousClock.now < deadline else { throw .refused(code, words, what) }
-            await self.pause()
-        }
+        try await self.repeating(what, while: [.notLeaderOrFollower, .notController, .requestTimedOut], attempt)
     }
 }

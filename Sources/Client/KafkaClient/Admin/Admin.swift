@@ -181,15 +181,16 @@ package struct Admin: Sendable {
         return snapshot
     }
 
+    /// Repeats `attempt` until the timeout while its error is one of `passing`.
     func repeating(
-        _ what: String, _ attempt: () async throws(ClientError) -> (ErrorCode, String?)
+        _ what: String, while passing: Set<ErrorCode> = [.notController, .leaderNotAvailable, .brokerNotAvailable],
+        _ attempt: () async throws(ClientError) -> (ErrorCode, String?)
     ) async throws(ClientError) {
         let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
         while true {
             let (code, words) = try await attempt()
             if code == .noError { return }
-            let mayPass = code == .notController || code == .leaderNotAvailable || code == .brokerNotAvailable
-            guard mayPass, ContinuousClock.now < deadline else { throw .refused(code, words, what) }
+            guard passing.contains(code), ContinuousClock.now < deadline else { throw .refused(code, words, what) }
             await self.pause()
         }
     }
