@@ -236,9 +236,11 @@ let targets: [Target] =
     + room(
         "Service",
         [
+            shim("CConsole"),
+            target("Console", ["CConsole"], exclude: ["Site"]),
             target(
                 "Scaling",
-                ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient", "KafkaProtocol"])
+                ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient", "KafkaProtocol"]),
         ])
     + room(
         "Proof",
