@@ -16,6 +16,7 @@ TOOLCHAIN = {"Swift", "Synchronization", "Glibc", "Foundation", "FoundationEssen
 PURE = {
     "ApusCore", "Configuration", "StateMachine", "Raft", "Authorization", "ClusterMetadata", "Controller",
     "Replication", "Groups", "Transactions", "Balancing",
+    "TimeZones", "Tiering", "Inspection", "Alerts", "Throughput", "Metering",
 }
 WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch"}
 IMPORT = re.compile(r"^(?:@\w+(?:\(\w+\))? )?(?:(?:public|package|internal|fileprivate|private) )?import (?:\w+ )?(\w+)", re.M)

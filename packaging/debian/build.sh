@@ -58,7 +58,7 @@ Version: $version
 Architecture: $architecture
 Maintainer: $maintainer
 Installed-Size: $size
-Depends: ${libraries#shlibs:Depends=}, adduser, ca-certificates, libsasl2-modules, openssl, procps
+Depends: ${libraries#shlibs:Depends=}, adduser, ca-certificates, libsasl2-modules, openssl, procps, tzdata
 Suggests: kcat
 Section: net
 Priority: optional

@@ -36,7 +36,7 @@ if command -v dpkg-query >/dev/null; then
     # dpkg knows a file either below /lib or below /usr/lib.
     paths=$(realpath "${libraries[@]}" "${plugins[@]}" | sed 'p; s|^/usr||')
     owners=$(xargs dpkg-query --search <<<"$paths" 2>/dev/null | grep -oP '^\S+(?=: /)' | sort -u || true)
-    for owner in $owners ca-certificates; do
+    for owner in $owners ca-certificates tzdata; do
         package=${owner%:*}
         dpkg-query --status "$owner" >"$root/var/lib/dpkg/status.d/$package"
         notice=/usr/share/doc/$package/copyright
@@ -51,6 +51,9 @@ mkdir -p "$root"/{etc/ssl/certs,usr/lib/ssl,etc/kafka/secrets,mnt/shared/config}
 awk 1 /usr/share/ca-certificates/mozilla/*.crt >"$root/etc/ssl/certs/ca-certificates.crt" ||
     fail "the certificate authorities are missing; install ca-certificates"
 ln -s /etc/ssl/certs/ca-certificates.crt "$root/usr/lib/ssl/cert.pem"
+
+# For schedules and daily reports. Zones have capitals; the other entries are aliases of the whole set, or of this machine.
+cp -R --parents /usr/share/zoneinfo/[A-Z]* "$root" || fail "the time zones are missing; install tzdata"
 
 printf '%s\n' root:x:0:0::/:/nonexistent apus:x:1000:1000::/var/lib/kafka:/nonexistent >"$root/etc/passwd"
 printf '%s\n' root:x:0: apus:x:1000: >"$root/etc/group"
