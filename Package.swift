@@ -106,6 +106,7 @@ let targets: [Target] =
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
             target("Configuration", ["ApusCore", "JavaPatterns"]),
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
+            target("TimeZones"),
         ])
     + room(
         "Storage",
@@ -326,6 +327,7 @@ let targets: [Target] =
                 resources: [.copy("Golden")]),
             tests("Configuration", ["ApusCore"], resources: [.copy("Fixtures")]),
             tests("KafkaRecords", ["ApusCore", "KafkaPrimitives"], resources: [.copy("Golden")]),
+            tests("TimeZones"),
         ])
     + room(
         "Storage",

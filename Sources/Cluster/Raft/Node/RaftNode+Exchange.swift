@@ -73,6 +73,8 @@ extension RaftNode {
             self.receiveSnapshotPiece(header, piece, now, &effects)
         case .changeVoters(let header, _):
             self.receiveVoterResponse(header, now)
+        case .supportedVersions(let header, _) where request.peer == Self.ownAddressID:
+            self.noteOwnAddress(answers: header.error == .noError, now, &effects)
         case .supportedVersions(let header, let versions) where header.error == .noError:
             self.receiveSupportedVersions(versions, from: request.peer, &effects)
         case .vote, .beginQuorumEpoch, .endQuorumEpoch, .supportedVersions:
@@ -99,6 +101,8 @@ extension RaftNode {
             self.record(self.openVote(now), of: request.peer, now, &effects)
         case .follower(let state):
             self.retryFetch(state, isLeaderGone: failure == .unreachable, now, &effects)
+        case .leader where request.peer == Self.ownAddressID:
+            self.noteOwnAddress(answers: false, now, &effects)
         case .leader(var state):
             self.noteNoticeFailed(to: request.peer, now, &state)
             self.role = .leader(state)

@@ -65,6 +65,7 @@ extension RaftNode {
 
     /// Where this replica connects to a voter, the leader, or a bootstrap server; nil if it is unknown.
     package func endpoint(of id: NodeID) -> QuorumEndpoint? {
+        if id == Self.ownAddressID { return self.advertisedEndpoints.named(self.configuration.listenerName) }
         guard id < .none else { return self.endpoint(of: id, listenerName: self.configuration.listenerName) }
         let servers = self.bootstrapServers
         let index = Self.firstBootstrapID - Int(id.rawValue)
@@ -98,7 +99,9 @@ extension RaftNode {
 
     /// The endpoints that this replica announces as leader.
     var ownEndpoints: [QuorumEndpoint] {
-        if self.isDynamic, !self.configuration.endpoints.isEmpty { return self.advertisedEndpoints }
+        if self.isDynamic, !self.configuration.endpoints.isEmpty, !self.isOwnAddressSilent {
+            return self.advertisedEndpoints
+        }
         return self.voters[self.localID]?.endpoints ?? []
     }
 

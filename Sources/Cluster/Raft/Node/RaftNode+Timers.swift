@@ -49,7 +49,9 @@ extension RaftNode {
         case .prospective(let state): self.sendVoteRequests(state.tally, isPreVote: true, now, &effects)
         case .candidate(let state): self.sendVoteRequests(state.tally, isPreVote: false, now, &effects)
         case .follower: self.sendFetch(now, &effects)
-        case .leader: self.sendBeginQuorumEpoch(now, &effects)
+        case .leader:
+            self.sendBeginQuorumEpoch(now, &effects)
+            self.checkOwnAddress(now, &effects)
         case .resigned: self.sendEndQuorumEpoch(now, &effects)
         }
     }
@@ -79,6 +81,7 @@ extension RaftNode {
             next = min(next, state.electionDeadline, state.fetching.due ?? .distantFuture)
         case .leader(let state):
             next = min(next, self.checkQuorumDeadline(of: state), state.change?.deadline ?? .distantFuture)
+            next = min(next, self.ownAddressCheckDue(state))
             for voter in state.voters where !self.isWaiting(for: voter.replica.id) {
                 next = min(next, self.noticeDue(for: voter))
             }

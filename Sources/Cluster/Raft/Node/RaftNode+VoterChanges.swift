@@ -26,7 +26,7 @@ extension RaftNode {
     mutating func receiveVoterRequest(
         _ request: VoterRequest, _ id: InboundRequestID, _ now: Instant, _ effects: inout [RaftEffect]
     ) {
-        if let refusal = self.refusal(of: request) { return self.respond(id, refusal, &effects) }
+        if let refusal = self.refusal(of: request, now) { return self.respond(id, refusal, &effects) }
         guard case .leader(var leader) = self.role else { return }
         let patience = now + self.configuration.fetchTimeout
         switch request {
@@ -57,7 +57,7 @@ extension RaftNode {
         if case .remove = request { self.answerParked(now, &effects) { _ in true } }
     }
 
-    private func refusal(of request: VoterRequest) -> Refusal? {
+    private func refusal(of request: VoterRequest, _ now: Instant) -> Refusal? {
         switch request {
         case .add(let key, let endpoints, _, _):
             if let refusal = self.refusal(of: key, endpoints) ?? self.refusalOfChange(needsDynamic: true) {
@@ -70,7 +70,10 @@ extension RaftNode {
         case .remove(let key):
             if let refusal = self.refusal(of: key, nil) ?? self.refusalOfChange(needsDynamic: true) { return refusal }
             guard self.voters.contains(key) else { return self.notFound(key) }
-            return self.voters.voters.count > 1 ? nil : Refusal(.voterNotFound, "The last voter cannot be removed.")
+            guard self.voters.voters.count > 1 else {
+                return Refusal(.voterNotFound, "The last voter cannot be removed.")
+            }
+            return self.refusalOfReplacement(of: key, now)
         case .update(let voter, let epoch):
             guard epoch == self.epoch else {
                 let error: ErrorCode = epoch < self.epoch ? .fencedLeaderEpoch : .unknownLeaderEpoch
@@ -105,6 +108,25 @@ extension RaftNode {
                     + "have 1 to \(Self.nameBytesMax) bytes.")
         }
         return nil
+    }
+
+    /// Checks that a voter has stopped if another directory runs with its node id. Two controllers that join
+    /// automatically would otherwise remove each other without end.
+    private func refusalOfReplacement(of key: ReplicaKey, _ now: Instant) -> Refusal? {
+        guard case .leader(let leader) = self.role else { return nil }
+        let recently = now - self.configuration.fetchTimeout
+        guard
+            let twin = leader.observers.first(where: { $0.replica.id == key.id && $0.lastFetch ?? recently > recently })
+        else { return nil }
+        let voter = leader.voters.first { $0.replica == key }
+        let lastSign = voter.map { $0.lastFetch ?? leader.electedAt } ?? now
+        guard lastSign > recently else { return nil }
+        guard lastSign > twin.firstContact ?? now else {
+            return Refusal(.requestTimedOut, "\(key) may still run beside \(twin.replica); try again.")
+        }
+        return Refusal(
+            .invalidRequest,
+            "Both \(key) and \(twin.replica) are running. Stop one of them, or give the new one another node.id.")
     }
 
     /// Checks that a change can begin now.
@@ -190,7 +212,7 @@ extension RaftNode {
     /// Takes the change as far as it can go now. A removed leader resigns when its removal is committed.
     mutating func advanceVoterChange(_ now: Instant, _ effects: inout [RaftEffect]) {
         guard case .leader(var leader) = self.role else { return }
-        if self.isListedWrongly, self.refusalOfChange(needsDynamic: true) == nil {
+        if self.mayRecordOwnEndpoints(leader), self.refusalOfChange(needsDynamic: true) == nil {
             leader.change = VoterChange(
                 requestID: nil, voters: self.voters.setting(self.localVoter), phase: .ready,
                 deadline: .distantFuture, commitDeadline: nil)

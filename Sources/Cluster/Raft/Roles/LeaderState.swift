@@ -19,6 +19,14 @@ package struct LeaderState: Hashable, Sendable {
     var change: VoterChange?
     /// What static voters have reported about themselves, for the upgrade of `kraft.version`.
     var reportedVoters: [Voter] = []
+    var ownAddress = OwnAddress.unchecked
+
+    /// What the leader knows about an advertised address that is not in the voter set yet.
+    enum OwnAddress: Hashable, Sendable {
+        case unchecked
+        case silent(nextCheck: Instant)
+        case answers
+    }
 
     init(epochStartOffset: Offset, voters: VoterSet, local: ReplicaKey, now: Instant) {
         self.epochStartOffset = epochStartOffset

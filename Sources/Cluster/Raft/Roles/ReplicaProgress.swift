@@ -8,6 +8,8 @@ package struct ReplicaProgress: Hashable, Sendable {
     package internal(set) var fetchOffset: Offset = .unknown
     /// The time of its last fetch in this epoch.
     package internal(set) var lastFetch: Instant?
+    /// The time of its first fetch in this epoch.
+    private(set) var firstContact: Instant?
     /// The latest time at which the replica had all records of the leader (KIP-836).
     package internal(set) var lastCaughtUp: Instant?
     /// The log end offset of the leader at the replica's last valid fetch.
@@ -30,12 +32,13 @@ package struct ReplicaProgress: Hashable, Sendable {
             self.lastCaughtUp = self.lastFetch
         }
         self.fetchOffset = offset
-        self.lastFetch = now
+        self.noteContact(now: now)
         self.endOffsetAtLastFetch = endOffset
     }
 
     /// The replica sent a request that does not contain its log end offset.
     mutating func noteContact(now: Instant) {
+        self.firstContact = self.firstContact ?? now
         self.lastFetch = now
     }
 }

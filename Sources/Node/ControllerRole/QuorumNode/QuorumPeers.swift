@@ -114,7 +114,7 @@ final class QuorumPeers: RequestChannelObserver {
             var message = ApiVersionsRequest()
             (message.clientSoftwareName, message.clientSoftwareVersion) = ("apus", ApusVersion.current)
             // From version 5 on, another node at this address returns an error.
-            message.nodeId = channel.peer
+            message.nodeId = channel.peer == RaftNode.ownAddressID ? self.localID : channel.peer
             self.send(message, on: channel, completion) { QuorumResponse($0) }
         }
     }

@@ -364,7 +364,13 @@ extension QuorumRuntime {
     }
 
     func report(_ anomaly: RaftAnomaly) {
-        self.log.warn("protocol violation by another replica", ["what": LogValue("\(anomaly)")])
+        guard case .silentOwnAddress(let endpoint) = anomaly else {
+            return self.log.warn("protocol violation by another replica", ["what": LogValue("\(anomaly)")])
+        }
+        self.log.warn(
+            "this controller does not answer at its advertised address, so the voters keep its previous one; correct "
+                + "advertised.listeners",
+            ["listener": LogValue(endpoint.listenerName), "address": LogValue("\(endpoint.host):\(endpoint.port)")])
     }
 
     func failed(_ error: QuorumError) {

@@ -18,10 +18,10 @@ struct VoterChangeTests {
     }
 
     /// A replica that was formatted with voters 1, 2 and 3, and has other voters in its configuration.
-    private static func formatted(_ id: NodeID = 1) -> Scene {
+    private static func formatted(_ id: NodeID = 1, at address: NodeID? = nil) -> Scene {
         var scene = Scene()
         var configuration = RaftConfiguration(local: Scene.key(id), voters: VoterSet(staticVoters: [7, 8]))
-        configuration.endpoints = Self.voter(id).endpoints
+        configuration.endpoints = Self.voter(address ?? id).endpoints
         scene.node = RaftNode(
             configuration: configuration, election: .initial, log: EpochHistory(), snapshotID: .zero,
             voterHistory: VoterHistory(snapshotID: .zero, voters: Self.set(1, 2, 3)), seed: 1)
@@ -31,8 +31,8 @@ struct VoterChangeTests {
 
     /// Leads epoch 1 with three flushed records, of which the last has the voters. If `isEstablished`, nodes 2 to 4
     /// have fetched them.
-    private static func leader(isEstablished: Bool = true) -> Scene {
-        var scene = Self.formatted()
+    private static func leader(isEstablished: Bool = true, at address: NodeID? = nil) -> Scene {
+        var scene = Self.formatted(at: address)
         _ = scene.pass(.milliseconds(100))
         _ = scene.receive(.vote(.init(leaderID: nil, epoch: 0), isGranted: true), to: 1)
         let effects = scene.receive(.vote(.init(leaderID: nil, epoch: 1), isGranted: true), to: 3)
@@ -136,6 +136,36 @@ struct VoterChangeTests {
         #expect(wrong.node.endpoint(of: 2) == Self.voter(2).endpoints.first)
         let voters = VoterSet(members: [Self.voter(1), moved, Self.voter(3)])
         #expect(scene.receive(.versions(.supported), to: 7) == [.appendVoters(voters, isUpgrade: false)])
+    }
+
+    @Test("a leader records its own new address only if it answers there, and otherwise announces the listed one")
+    func movedLeader() {
+        var scene = Self.leader(at: 8)
+        let (listed, moved) = (Self.voter(1).endpoints, Self.voter(8).endpoints)
+        #expect(scene.node.voters == Self.set(1, 2, 3) && scene.node.endpoint(of: 1) == moved.first)
+        var wrong = scene
+        #expect(wrong.fail(7, .unreachable).contains(.report(.silentOwnAddress(moved[0]))))
+        #expect(wrong.node.endpoint(of: 1) == listed.first)
+        #expect(
+            wrong.pass(.seconds(2)).contains {
+                if case .send(_, .none, .supportedVersions) = $0 { true } else { false }
+            })
+        let voters = VoterSet(members: [Voter(key: Scene.key(1), endpoints: moved), Self.voter(2), Self.voter(3)])
+        #expect(scene.receive(.versions(.supported), to: 7) == [.appendVoters(voters, isUpgrade: false)])
+    }
+
+    @Test("a voter is not replaced by another directory with its node id while it still fetches")
+    func twin() {
+        var scene = Self.leader()
+        func remove() -> [ErrorCode] {
+            _ = scene.pass(.milliseconds(900))
+            _ = scene.fetch(Scene.key(3), from: 3) + scene.fetch(Self.wiped, from: 3)
+            return scene.receive(.changeVoters(.remove(Scene.key(2)))).answers
+        }
+        #expect(remove() == [.requestTimedOut])
+        _ = scene.pass(.milliseconds(1)) + scene.fetch(Scene.key(2), from: 3)
+        #expect([remove(), remove(), remove()] == [[.invalidRequest], [.invalidRequest], []])
+        #expect(scene.fetch(Scene.key(3), from: 3).contains(.appendVoters(Self.set(1, 3), isUpgrade: false)))
     }
 
     @Test("a new disk with the id of a voter neither acknowledges records nor votes")
