@@ -211,7 +211,7 @@ let targets: [Target] =
                 "Balancer",
                 [
                     "ApusCore", "Balancing", "ClusterMetadata", "Configuration", "EventLoop", "KafkaProtocol",
-                    "Networking", "RequestChannels", "SASL", "Serving", "Telemetry",
+                    "RequestChannels", "Serving", "Telemetry",
                 ]),
             target(
                 "NodeAssembly",

@@ -22,6 +22,7 @@ package struct BrokerParts: Sendable {
     let components: [any NodeComponent]
     let listeners: NodeListeners
     let throttle: ClientThrottle
+    let calls: NodeCalls
 
     init(
         _ node: SharedParts, store: LogStore, channel: ControllerChannel, seed: UInt64,
@@ -52,6 +53,7 @@ package struct BrokerParts: Sendable {
             network: platform.dataNetwork, listener: interBroker, tls: try node.security.client(interBroker),
             login: try node.security.login(to: interBroker, clock: platform.clock))
         self.store = store
+        self.calls = NodeCalls(localID: configuration.nodeID, metadata: metadata, access: access)
         self.services = BrokerServices(
             replication: replication, clusterID: node.clusterID, metadata: metadata, loops: loops, threads: threads,
             topicCreation: topicCreation)
@@ -70,6 +72,7 @@ package struct BrokerParts: Sendable {
         self.listeners = NodeListeners(.broker, of: node)
         self.components = [
             ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle, self.coordinators,
+            self.calls,
             BrokerAPIs.ofBroker(
                 self.services, store, self.coordinators.transactions, producerIDs: producerIDs, forwarded: forwarded,
                 loggers: node.loggers),

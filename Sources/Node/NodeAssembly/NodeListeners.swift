@@ -37,7 +37,8 @@ final class NodeListeners: NodeComponent {
     func bind(throttle: ClientThrottle) throws(StartError) {
         let node = self.node
         try self.bind(credentials: ScramCredentials(metadata: node.metadata, tokens: node.tokens)) { name in
-            let table = Self.table(node.components.apis(at: .broker))
+            let isForNodes = name == node.configuration.listeners.interBrokerName
+            let table = Self.table(node.components.apis(at: .broker).filter { isForNodes || $0.key != .nodeCall })
             return RequestDispatcher(
                 table: table, gate: .ofBrokers, access: node.access, apiVersions: self.apiVersions,
                 throttle: throttle, largeRequests: node.platform.largeRequests,

@@ -2,6 +2,7 @@
 
 #include <re2/re2.h>
 
+#include <cstring>
 #include <new>
 
 // In the worst case, each byte of a text takes a step for each instruction.
@@ -25,6 +26,16 @@ struct CRegularExpression *c_regular_expression_create(const char *pattern, size
 
 bool c_regular_expression_matches(const struct CRegularExpression *expression, const char *text, size_t length) {
     return re2::RE2::FullMatch(re2::StringPiece(text, length), expression->pattern);
+}
+
+bool c_regular_expression_occurs(const struct CRegularExpression *expression, const char *text, size_t length) {
+    return re2::RE2::PartialMatch(re2::StringPiece(text, length), expression->pattern);
+}
+
+int c_regular_expression_size(const struct CRegularExpression *expression) { return expression->pattern.ProgramSize(); }
+
+bool c_literal_occurs(const void *part, size_t part_length, const void *text, size_t length) {
+    return memmem(text, length, part, part_length) != nullptr;
 }
 
 void c_regular_expression_destroy(struct CRegularExpression *expression) { delete expression; }

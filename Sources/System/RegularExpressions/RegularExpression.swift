@@ -26,6 +26,21 @@ package final class RegularExpression: @unchecked Sendable {
 
     deinit { c_regular_expression_destroy(self.expression) }
 
+    /// The number of instructions. In the worst case, each byte of a text takes a step for each of them.
+    package var size: Int { Int(c_regular_expression_size(self.expression)) }
+
+    /// Whether the pattern matches a part of `bytes`, which need not be valid UTF-8.
+    package func occurs(in bytes: UnsafeRawBufferPointer) -> Bool {
+        c_regular_expression_occurs(
+            self.expression, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
+    }
+
+    /// Whether `bytes` contain `literal`. This is several times faster than a pattern.
+    package static func literal(_ literal: [UInt8], occursIn bytes: UnsafeRawBufferPointer) -> Bool {
+        guard let start = bytes.baseAddress else { return literal.isEmpty }
+        return c_literal_occurs(literal, literal.count, start, bytes.count)
+    }
+
     /// Whether the pattern matches all of `text`.
     package func matches(_ text: String) -> Bool {
         var text = text

@@ -65,6 +65,10 @@ extension FetchReads {
         guard size > 0 else { return }
         let ownZone = self.services.configuration.rack
         guard self.reader.isFollower else {
+            for index in self.replies.indices where self.replies[index].byteCount > 0 {
+                guard case .here(let replica) = self.replicas[index] else { continue }
+                replica.traffic.consumed(bytes: self.replies[index].byteCount)
+            }
             return self.services.traffic.consumed.add(size, zone: self.reader.rack, ownZone: ownZone)
         }
         // A follower's request does not contain its rack, but its registration does.

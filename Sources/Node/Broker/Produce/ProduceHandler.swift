@@ -329,6 +329,7 @@ struct ProduceCall {
             traffic.producedBatches.increment()
             traffic.producedRecords.increment(by: Int(batch.header.recordCount))
             traffic.producedBytes.increment(by: batch.header.sizeInBytes)
+            partition.traffic.produced(bytes: batch.header.sizeInBytes, records: Int(batch.header.recordCount))
         }
         self.services.storageWork.follow(reply, of: partition)
         produce.pace(reply, to: partition)

@@ -29,6 +29,8 @@ package final class Connection: @unchecked Sendable {
 
     /// The handler's state for the connection. Only on the loop.
     package var userState: AnyObject?
+    /// What the peer has said about itself, possibly before its login.
+    package var software: ClientSoftware?
     /// The principal of the peer, from its certificate or from SASL. Only on the loop.
     package private(set) var principal = PeerPrincipal.anonymous
     /// The authenticator's state for the connection, which is kept after the authentication. Only on the loop.

@@ -84,6 +84,8 @@ final class Lane: @unchecked Sendable {
         return idlest != nil
     }
 
+    var accepted: [Connection] { self.sockets.compactMap { $0.owner as? Connection } }
+
     /// Closes the accepted connections for which `reason` returns a reason.
     func closeAccepted(_ reason: (Connection) -> CloseReason?) {
         for socket in self.sockets.reversed() {

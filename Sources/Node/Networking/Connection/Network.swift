@@ -71,6 +71,11 @@ package final class Network: Sendable {
         for lane in self.lanes { lane.loop.execute { lane.closeAccepted(reason) } }
     }
 
+    /// Calls `body` once on each loop, with the accepted connections of that loop.
+    package func visitAccepted(_ body: @escaping @Sendable ([Connection]) -> Void) {
+        for lane in self.lanes { lane.loop.execute { body(lane.accepted) } }
+    }
+
     /// Closes all connections, including those opened later. Their handlers are notified on the loops.
     package func closeAll() {
         for lane in self.lanes { lane.loop.execute { lane.close() } }

@@ -27,6 +27,8 @@ package final class Partition: Sendable {
     package let isInternal: Bool
     /// The id of this broker.
     package let localID: NodeID
+    /// What clients have written to this replica and read from it.
+    package let traffic = PartitionTraffic()
     private let state: Mutex<State>
     private let effectHandler: any ReplicaEffectHandler
     /// The running compaction of the log. Its lock must be acquired before that of the state.

@@ -1,6 +1,7 @@
 package import ApusCore
 package import ClusterMetadata
 import KafkaProtocol
+import Networking
 
 /// ApiVersions, key 18, versions 0-5: the supported APIs, from the table that also routes requests.
 ///
@@ -49,6 +50,14 @@ package struct ApiVersionsHandler: Sendable {
             response.errorCode = .rebootstrapRequired
         }
         response.apiKeys = table.apis.map { Self.entry($0.key, $0.versions) }
+        if request.apiVersion >= 3, request.envelope == nil {
+            request.connection.software = ClientSoftware(
+                name: message.clientSoftwareName, version: message.clientSoftwareVersion)
+        }
+        // Kafka's tools would list the private API as an unknown one.
+        if let api = table.nodeCall, message.clientSoftwareName == "apus" {
+            response.apiKeys.append(Self.entry(api.key, api.versions))
+        }
         self.addFeatures(to: &response, version: request.apiVersion)
         request.respond(response)
     }

@@ -94,6 +94,7 @@ package final class RequestDispatcher: FrameHandler {
             try reader.skipTaggedFields()
         }
         let served = connection.served
+        served?.received(api.key, version: version, clientID: clientID)
         let identity =
             served?.caller(of: connection, access: self.access) ?? CallerIdentity(connection, access: self.access)
         let times = served?.times

@@ -36,9 +36,12 @@ package struct ServedAPITable: Sendable {
     package let apis: [ServedAPI]
     /// The position in `apis` by API key; -1 if the API is not supported.
     private let positions: [Int8]
+    /// The private API between nodes, which is not among `apis`; nil on all listeners but the inter-broker one.
+    let nodeCall: ServedAPI?
 
     package init(_ apis: [ServedAPI]) {
-        let sorted = apis.sorted { $0.key.rawValue < $1.key.rawValue }
+        self.nodeCall = apis.first { $0.key == .nodeCall }
+        let sorted = apis.filter { $0.key != .nodeCall }.sorted { $0.key.rawValue < $1.key.rawValue }
         var positions = [Int8](repeating: -1, count: 128)
         for (index, api) in sorted.enumerated() {
             precondition(positions[Int(api.key.rawValue)] == -1, "\(api.key) is in the table twice")
@@ -49,7 +52,9 @@ package struct ServedAPITable: Sendable {
     }
 
     package subscript(key: Int16) -> ServedAPI? {
-        guard key >= 0, Int(key) < self.positions.count, self.positions[Int(key)] >= 0 else { return nil }
+        guard key >= 0, Int(key) < self.positions.count, self.positions[Int(key)] >= 0 else {
+            return key == APIKey.nodeCall.rawValue ? self.nodeCall : nil
+        }
         return self.apis[Int(self.positions[Int(key)])]
     }
 }

@@ -1,4 +1,5 @@
 package import ApusCore
+import KafkaProtocol
 import Networking
 
 /// The broker's state for a client connection, stored in its `userState`.
@@ -16,6 +17,19 @@ package final class ServedConnection: @unchecked Sendable {
     package var producedAt: Instant?
     /// The latest fetch that had to wait.
     var fetch: ConnectionFetch?
+    /// The client id of the latest request that was the first of its API and version.
+    package private(set) var clientID: String?
+    /// The version of the last request by API key; -1 for APIs that the peer has not used.
+    package private(set) var versions: [Int8] = []
+
+    /// Notes which API the peer uses. Private APIs are left out.
+    func received(_ key: APIKey, version: Int16, clientID: String?) {
+        let (index, version) = (Int(key.rawValue), Int8(clamping: version))
+        guard key != .nodeCall, index >= self.versions.count || self.versions[index] != version else { return }
+        self.versions += repeatElement(-1, count: max(0, index + 1 - self.versions.count))
+        self.versions[index] = version
+        self.clientID = clientID
+    }
 
     /// The identity of the peer of `connection`, which owns this object. It may change when the client
     /// re-authenticates.

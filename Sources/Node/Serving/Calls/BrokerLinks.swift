@@ -1,20 +1,19 @@
-import ApusCore
-import ClusterMetadata
+package import ApusCore
+package import ClusterMetadata
 import EventLoop
-import KafkaProtocol
-import Networking
-import RequestChannels
+package import KafkaProtocol
+package import Networking
+package import RequestChannels
 import SASL
-import Serving
 
 /// Connections to brokers, which are opened on demand. Runs on one data loop; its functions may be called on any thread.
-final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {
+package final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {
     // Unchecked: the mutable state is accessed on the loop only; every entry point schedules its work there.
 
     private struct Link {
         let endpoint: Endpoint
         let channel: RequestChannel
-        /// Requests that wait for the connection. The balancer has at most one for each broker.
+        /// Requests that wait for the connection. Their senders limit their number.
         var waiting: [(Result<RequestChannel, ChannelError>) -> Void] = []
     }
 
@@ -23,14 +22,14 @@ final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {
     private let clientID: String
     private var links: [NodeID: Link] = [:]
 
-    init(access: PeerAccess, clientID: String) {
+    package init(access: PeerAccess, clientID: String) {
         self.loop = access.network.loops.loops[0]
         self.access = access
         self.clientID = clientID
     }
 
     /// Sends a request once. `completion` is called once, on any thread.
-    func send<Message: KafkaRequest>(
+    package func send<Message: KafkaRequest>(
         _ message: Message, to broker: BrokerRegistration?, timeout: Interval,
         completion: @escaping @Sendable (Result<Message.Response, ChannelError>) -> Void
     ) {
@@ -48,14 +47,14 @@ final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {
     }
 
     /// Closes the connections to all other brokers.
-    func keep(only brokers: Set<NodeID>) {
+    package func keep(only brokers: Set<NodeID>) {
         self.loop.execute {
             for id in self.links.keys.sorted() where !brokers.contains(id) { self.close(id) }
         }
     }
 
     /// The loops of the node were stopped.
-    func abandon() { self.links = [:] }
+    package func abandon() { self.links = [:] }
 
     private func connect(
         to id: NodeID, _ endpoint: Endpoint, then use: @escaping (Result<RequestChannel, ChannelError>) -> Void
@@ -76,20 +75,20 @@ final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {
         channel.open()
     }
 
-    private func close(_ id: NodeID, reason: CloseReason = .requested("the balancer no longer uses the broker")) {
+    private func close(_ id: NodeID, reason: CloseReason = .requested("the broker is no longer used")) {
         guard let link = self.links.removeValue(forKey: id) else { return }
         link.channel.close()
         for use in link.waiting { use(.failure(.disconnected(reason))) }
     }
 
-    func channelOpened(_ channel: RequestChannel) {
+    package func channelOpened(_ channel: RequestChannel) {
         guard let link = self.links[channel.peer], link.channel === channel else { return }
         self.links[channel.peer]?.waiting = []
         for use in link.waiting { use(.success(channel)) }
     }
 
     /// The channel does not reconnect. The next request opens a new one.
-    func channelClosed(_ channel: RequestChannel, reason: CloseReason) {
+    package func channelClosed(_ channel: RequestChannel, reason: CloseReason) {
         self.loop.execute {
             if self.links[channel.peer]?.channel === channel { self.close(channel.peer, reason: reason) }
         }

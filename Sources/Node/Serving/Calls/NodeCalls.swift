@@ -1,0 +1,186 @@
+package import ApusCore
+import Authorization
+package import ClusterMetadata
+import EventLoop
+package import KafkaPrimitives
+import KafkaProtocol
+import Networking
+import RequestChannels
+import Synchronization
+
+/// The subject of a call between nodes. Each component declares its own. A number never changes its meaning.
+///
+/// Reports use 1 to 15, the inspection 16 to 31, throughput and metering 32 to 47, storage 48 to 63.
+package struct NodeCallKind: Hashable, Sendable {
+    let number: Int16
+    /// Part of the client id of the connections.
+    let name: String
+
+    package init(_ number: Int16, _ name: String) {
+        self.number = number
+        self.name = name
+    }
+}
+
+/// The reason why a call has no result.
+package enum NodeCallError: Error, Equatable, Sendable, CustomStringConvertible {
+    /// The broker is one of Apache Kafka, or does not serve the kind.
+    case unsupported
+    /// There was no response in time. The broker may have executed the call.
+    case unreachable(String)
+    /// The error of the handler, or CLUSTER_AUTHORIZATION_FAILED.
+    case refused(ErrorCode)
+
+    package var description: String {
+        switch self {
+        case .unsupported: "the broker does not support the call"
+        case .unreachable(let reason): reason
+        case .refused(let code): "the broker refused the call: \(code)"
+        }
+    }
+}
+
+/// The private API between brokers: components serve their kinds of calls, and call other brokers. Thread-safe.
+///
+/// It is served on the inter-broker listener only, and requires CLUSTER_ACTION on the cluster. Each kind has its own
+/// connection to a broker, which the first call opens. Calls of different kinds therefore never wait for each other.
+package final class NodeCalls: NodeComponent {
+    package typealias Reply = @Sendable (Result<ByteSlice, NodeCallError>) -> Void
+    /// Called on any thread, also on a data loop, so it must not block. It calls `reply` once, on any thread.
+    package typealias Handler = @Sendable (_ payload: ByteSlice, _ reply: @escaping Reply) -> Void
+
+    private struct Line: Hashable {
+        var kind: Int16
+        var broker: NodeID
+    }
+
+    private struct State {
+        var handlers: [Int16: Handler] = [:]
+        var links: [Int16: BrokerLinks] = [:]
+        var pendingCounts: [Line: Int] = [:]
+        var isStopped = false
+    }
+
+    private let localID: NodeID
+    private let metadata: PublishedMetadata
+    private let access: PeerAccess
+    private let state = Mutex(State())
+
+    /// The most calls of one kind that wait for one broker. Further ones fail at once.
+    private static let pendingMax = 256
+
+    package init(localID: NodeID, metadata: PublishedMetadata, access: PeerAccess) {
+        self.localID = localID
+        self.metadata = metadata
+        self.access = access
+    }
+
+    /// Registers the handler of a kind.
+    package func serve(_ kind: NodeCallKind, _ handler: @escaping Handler) {
+        let replaced = self.state.withLock { $0.handlers.updateValue(handler, forKey: kind.number) }
+        precondition(replaced == nil, "the kind \(kind.number) has two handlers")
+    }
+
+    /// Calls a broker once. `completion` is called once, on any thread, at the latest after `timeout`. A call of this
+    /// broker uses no connection.
+    package func call(
+        _ kind: NodeCallKind, _ payload: ByteSlice, to broker: NodeID, timeout: Interval, completion: @escaping Reply
+    ) {
+        let reply = self.limited(completion, to: timeout, broker: broker)
+        guard broker != self.localID else { return self.handle(kind.number, payload, reply) }
+        let line = Line(kind: kind.number, broker: broker)
+        guard let links = self.enter(line, name: kind.name) else {
+            return reply(.failure(.unreachable("too many calls wait for broker \(broker), or this node stops")))
+        }
+        let request = NodeCallRequest(kind: kind.number, payload: payload)
+        links.send(request, to: self.metadata.current.image.brokers[broker], timeout: timeout) { result in
+            self.state.withLock { $0.pendingCounts[line, default: 1] -= 1 }
+            switch result {
+            case .success(let response) where response.errorCode == .noError: reply(.success(response.payload))
+            case .success(let response) where response.errorCode == .unsupportedVersion: reply(.failure(.unsupported))
+            case .success(let response): reply(.failure(.refused(response.errorCode)))
+            case .failure(.unsupported): reply(.failure(.unsupported))
+            case .failure(let error): reply(.failure(.unreachable("broker \(broker): \(error)")))
+            }
+        }
+    }
+
+    /// A reply that passes on the first result, or a failure after `timeout`.
+    private func limited(_ completion: @escaping Reply, to timeout: Interval, broker: NodeID) -> Reply {
+        let loop = self.access.network.loops.loops[0]
+        let waiting = WaitingCall(completion)
+        let isAccepted = loop.execute {
+            _ = loop.schedule(after: timeout) {
+                waiting.finish(.failure(.unreachable("broker \(broker) did not respond in \(timeout.milliseconds) ms")))
+            }
+        }
+        if !isAccepted { waiting.finish(.failure(.unreachable("this node stops"))) }
+        return { waiting.finish($0) }
+    }
+
+    private func enter(_ line: Line, name: String) -> BrokerLinks? {
+        self.state.withLock { state in
+            guard !state.isStopped, state.pendingCounts[line, default: 0] < Self.pendingMax else { return nil }
+            state.pendingCounts[line, default: 0] += 1
+            let links =
+                state.links[line.kind] ?? BrokerLinks(access: self.access, clientID: "broker-\(self.localID)-\(name)")
+            state.links[line.kind] = links
+            return links
+        }
+    }
+
+    private func handle(_ kind: Int16, _ payload: ByteSlice, _ reply: @escaping Reply) {
+        guard let handler = self.state.withLock({ $0.handlers[kind] }) else { return reply(.failure(.unsupported)) }
+        handler(payload, reply)
+    }
+
+    private func handle(_ received: Request) throws(DecodeError) {
+        guard received.envelope == nil, received.allows(.clusterAction, on: .cluster, ResourceType.clusterName) else {
+            return received.respond(NodeCallResponse(errorCode: .clusterAuthorizationFailed))
+        }
+        let call = try received.decode(NodeCallRequest.self)
+        var request = received.withoutBytes()
+        request.throttle = nil
+        self.handle(call.kind, call.payload) { [request] result in
+            switch result {
+            case .success(let payload): request.respond(NodeCallResponse(payload: payload))
+            case .failure(.unsupported): request.respond(NodeCallResponse(errorCode: .unsupportedVersion))
+            case .failure(.unreachable): request.respond(NodeCallResponse(errorCode: .brokerNotAvailable))
+            case .failure(.refused(let code)): request.respond(NodeCallResponse(errorCode: code))
+            }
+        }
+    }
+
+    // MARK: - The component
+
+    private var links: [BrokerLinks] { self.state.withLock { $0.links.sorted { $0.key < $1.key }.map(\.value) } }
+
+    package func apis(at place: APIPlace) -> [ServedAPI] {
+        place == .broker ? [ServedAPI(.nodeCall, NodeCallRequest.validVersions) { try self.handle($0) }] : []
+    }
+
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        guard !publication.delta.changedBrokers.isEmpty else { return }
+        for links in self.links { links.keep(only: Set(publication.image.brokers.keys)) }
+    }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.state.withLock { $0.isStopped = true }
+        for links in self.links { links.keep(only: []) }
+        completion()
+    }
+
+    package func abandon() {
+        for links in self.links { links.abandon() }
+        self.state.withLock { $0 = State(isStopped: true) }
+    }
+}
+
+/// The completion of a call, until its result or its timeout.
+private final class WaitingCall: Sendable {
+    private let completion: Mutex<NodeCalls.Reply?>
+
+    init(_ completion: @escaping NodeCalls.Reply) { self.completion = Mutex(completion) }
+
+    func finish(_ result: Result<ByteSlice, NodeCallError>) { self.completion.withLock { $0.take() }?(result) }
+}
