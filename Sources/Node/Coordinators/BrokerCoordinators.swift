@@ -12,6 +12,8 @@ package import Telemetry
 package final class BrokerCoordinators: NodeComponent {
     package let groups: CoordinatorShards<GroupCoordinator>
     package let transactions: TransactionService
+    /// For the state machine of the inspector.
+    package let management: HostedCoordinator
     private let census: GroupCensus
     private let hangingTransactions: HangingTransactions
     private let services: CoordinatorServices
@@ -38,6 +40,7 @@ package final class BrokerCoordinators: NodeComponent {
         ) { groups.end($1, in: $0, reply: $2) }
         self.hangingTransactions = HangingTransactions(
             services: services, replicas: replicas.replicas, transactions: self.transactions, access: access)
+        self.management = HostedCoordinator(topic: InternalTopic.management, services: services)
         self.services = services
         self.replicas = replicas
         self.topicCreation = topicCreation
@@ -47,7 +50,10 @@ package final class BrokerCoordinators: NodeComponent {
 
     /// The observers of the internal topics' leadership, by topic.
     package var observers: [String: any LeadershipObserver] {
-        [InternalTopic.offsets: self.groups, InternalTopic.transactions: self.transactions.shards]
+        [
+            InternalTopic.offsets: self.groups, InternalTopic.transactions: self.transactions.shards,
+            InternalTopic.management: self.management.observer,
+        ]
     }
 
     package func apis(at place: APIPlace) -> [ServedAPI] {
@@ -84,6 +90,7 @@ package final class BrokerCoordinators: NodeComponent {
 
     package func abandon() {
         self.groups.abandon()
+        self.management.abandon()
         self.transactions.shards.abandon()
     }
 }

@@ -59,7 +59,7 @@ extension Controller {
                 "The topic \(request.name) currently has \(present) partition(s); \(request.count) would not be an "
                     + "increase.")
         }
-        guard !InternalTopic.isInternal(topic.name) else {
+        guard !InternalTopic.isInternal(topic.name) || topic.name == InternalTopic.probe else {
             throw ControllerError(
                 .invalidPartitions,
                 "The internal topic \(topic.name) must keep its \(present) partition(s). Their number determines where "

@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 
 /// The numbers of groups, members and offsets of a coordinator. Groups of unsupported types do not count.
 package struct GroupFigures: Equatable, Sendable {
@@ -45,7 +46,9 @@ extension GroupCoordinator {
     package var figures: GroupFigures {
         var figures = GroupFigures()
         for position in self.groups.positionRange {
-            guard let entry = self.groups[position: position] else { continue }
+            guard let entry = self.groups[position: position], !InternalTopic.isProbeGroup(entry.id.text) else {
+                continue
+            }
             figures.offsetCount += entry.offsets.count
             switch entry.group {
             case .simple: break
@@ -63,7 +66,7 @@ extension GroupCoordinator {
         var positions: [GroupPosition] = []
         for position in self.groups.positionRange {
             guard let entry = self.groups[position: position], entry.offsets.count > 0,
-                entry.offsets.count <= countMax - positions.count
+                entry.offsets.count <= countMax - positions.count, !InternalTopic.isProbeGroup(entry.id.text)
             else { continue }
             for (topic, offsets) in entry.offsets.sortedTopics {
                 let name = self.topics[topic]

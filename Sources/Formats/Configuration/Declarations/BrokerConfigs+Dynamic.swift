@@ -1,6 +1,8 @@
 extension BrokerConfigs {
     /// Configs that can only be set dynamically, not in `server.properties`.
-    static let dynamicOnly: [ConfigKey] = [
+    static let dynamicOnly: [ConfigKey] = Self.operations + Self.alertReceivers
+
+    private static let operations: [ConfigKey] = [
         ConfigKey(
             "apus.zones.drained", .list, "", valid: .list(), .medium, update: .clusterWide,
             "Drained zones (broker.rack): their brokers lead no partitions that another in-sync replica can lead."

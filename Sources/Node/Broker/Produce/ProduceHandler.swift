@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import Configuration
 import Coordinators
 import EventLoop
@@ -39,12 +40,22 @@ struct ProduceHandler: Sendable {
             requestBytes: request.frame.count,
             deadline: loop.loop.now + .milliseconds(Int64(max(0, message.timeoutMs))),
             transactionalID: message.transactionalId, urgency: self.urgency(of: request, message),
-            mayWriteInternalTopics: request.caller.clientID == Self.administratorID)
+            writer: self.writer(of: request))
         let produce = WaitingProduce(
             request, services: self.services, loop: loop, response: Self.places(for: message))
         let turn = Turn(
             first: WaitingProduce.Place(topic: 0, partition: 0), denial: Self.transactionDenial(message, request))
         self.append(message, turn, call, for: produce, request)
+    }
+
+    private func writer(of request: Request) -> ProduceCall.Writer {
+        let clientID = request.caller.clientID
+        if clientID == Self.administratorID { return .administrator }
+        guard clientID == InternalTopic.writerID, request.envelope == nil,
+            request.caller.listener == self.services.configuration.listeners.interBrokerName,
+            request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
+        else { return .client }
+        return .inspector
     }
 
     private func urgency(of request: Request, _ message: ProduceRequest) -> AppendUrgency {
@@ -168,8 +179,24 @@ struct ProduceCall {
     let deadline: Instant
     let transactionalID: String?
     let urgency: AppendUrgency
-    /// Records of other clients could prevent a coordinator from loading an internal topic.
-    let mayWriteInternalTopics: Bool
+    let writer: Writer
+
+    /// Who sent the request. Records of clients could prevent a coordinator from loading an internal topic.
+    enum Writer {
+        case client
+        /// One of Kafka's tools that repair internal topics.
+        case administrator
+        /// A broker that probes or writes history.
+        case inspector
+
+        func mayWrite(internalTopic name: String) -> Bool {
+            switch self {
+            case .client: false
+            case .administrator: !InternalTopic.isOwn(name)
+            case .inspector: name == InternalTopic.probe || name == InternalTopic.history
+            }
+        }
+    }
 
     /// Validates and appends the batch of one partition, and reports the result to `produce`.
     ///
@@ -190,7 +217,7 @@ struct ProduceCall {
             produce.refused(place, outcome)
             return nil
         }
-        guard !partition.isInternal || self.mayWriteInternalTopics else {
+        guard !partition.isInternal || self.writer.mayWrite(internalTopic: partition.topicPartition.topic) else {
             outcome.errorCode = .invalidTopicException
             produce.refused(place, outcome)
             return nil
@@ -324,7 +351,7 @@ struct ProduceCall {
             batch, requiredAcks: self.acks, waiter: waiter, transaction: transaction, urgency: self.urgency,
             now: self.loop.loop.now,
             time: self.services.clock.wall)
-        if reply.error == .noError {
+        if reply.error == .noError, self.writer != .inspector {
             let traffic = self.services.traffic
             traffic.producedBatches.increment()
             traffic.producedRecords.increment(by: Int(batch.header.recordCount))

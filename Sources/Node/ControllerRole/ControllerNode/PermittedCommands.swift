@@ -15,10 +15,32 @@ struct PermittedCommands {
     let request: Request
 
     private static let refusal = "Authorization failed."
+    private static let reserved =
+        "This internal topic belongs to inspection. Clients cannot create, alter or delete it."
 
     private static func repeated(_ names: [String]) -> Set<String> {
         var seen: Set<String> = []
         return Set(names.filter { !seen.insert($0).inserted })
+    }
+
+    /// Whether a broker forwarded the request for a client, and it concerns a topic that only brokers may change.
+    private func isReserved(_ topic: String) -> Bool { self.request.envelope != nil && InternalTopic.isOwn(topic) }
+
+    /// Why the caller may not change a topic; nil if it may.
+    private func refusal(of topic: String, message: String?) -> (code: ErrorCode, message: String?)? {
+        if let error = self.request.denial(.topic, topic) { return (error, message) }
+        return self.isReserved(topic) ? (.invalidTopicException, Self.reserved) : nil
+    }
+
+    /// Why the caller may not change configs; nil if it may.
+    ///
+    /// - Parameter onlyThrottles: whether only the throttles of a reassignment change, which every topic allows.
+    private func refusal(ofConfigs type: Int8, _ name: String, onlyThrottles: Bool = false) -> (
+        code: ErrorCode, message: String
+    )? {
+        if let error = self.request.configDenial(type, name) { return (error, Self.refusal) }
+        let isRefused = type == ConfigResource.Kind.topic.rawValue && !onlyThrottles && self.isReserved(name)
+        return isRefused ? (.invalidTopicException, Self.reserved) : nil
     }
 
     // MARK: - Topics
@@ -30,13 +52,13 @@ struct PermittedCommands {
         let repeated = Self.repeated(given.topics.map(\.name))
         var refused: [CreateTopicsResponse.CreatableTopicResult] = []
         message.topics.removeAll { topic in
-            guard !repeated.contains(topic.name), let error = self.request.denial(.topic, topic.name) else {
+            guard !repeated.contains(topic.name), let refusal = self.refusal(of: topic.name, message: Self.refusal)
+            else {
                 return false
             }
             var result = CreateTopicsResponse.CreatableTopicResult()
             result.name = topic.name
-            result.errorCode = error
-            result.errorMessage = Self.refusal
+            (result.errorCode, result.errorMessage) = refusal
             refused.append(result)
             return true
         }
@@ -58,13 +80,12 @@ struct PermittedCommands {
         let repeated = Self.repeated(given.topics.map(\.name))
         var refused: [CreatePartitionsResponse.CreatePartitionsTopicResult] = []
         message.topics.removeAll { topic in
-            guard !repeated.contains(topic.name), let error = self.request.denial(.topic, topic.name) else {
+            guard !repeated.contains(topic.name), let refusal = self.refusal(of: topic.name, message: nil) else {
                 return false
             }
             var result = CreatePartitionsResponse.CreatePartitionsTopicResult()
             result.name = topic.name
-            result.errorCode = error
-            result.errorMessage = nil
+            (result.errorCode, result.errorMessage) = refusal
             refused.append(result)
             return true
         }
@@ -103,6 +124,15 @@ struct PermittedCommands {
             refused.append(Self.deletion(isVisible ? name : nil, target.topicId))
             return true
         }
+        func isReserved(_ name: String?, _ id: TopicID) -> Bool {
+            guard let name = name ?? image.topic(id: id)?.name, self.isReserved(name) else { return false }
+            var result = Self.deletion(name, id)
+            (result.errorCode, result.errorMessage) = (.invalidTopicException, Self.reserved)
+            refused.append(result)
+            return true
+        }
+        message.topicNames.removeAll { isReserved($0, .zero) }
+        message.topics.removeAll { isReserved($0.name, $0.topicId) }
         var result = controller.deleteTopics(message, context: context)
         result.response.responses += refused
         return result
@@ -132,14 +162,14 @@ struct PermittedCommands {
         var message = given
         var refused: [AlterConfigsResponse.AlterConfigsResourceResponse] = []
         message.resources.removeAll { resource in
-            guard let error = self.request.configDenial(resource.resourceType, resource.resourceName) else {
+            guard let refusal = self.refusal(ofConfigs: resource.resourceType, resource.resourceName) else {
                 return false
             }
             var result = AlterConfigsResponse.AlterConfigsResourceResponse()
             result.resourceType = resource.resourceType
             result.resourceName = resource.resourceName
-            result.errorCode = error
-            result.errorMessage = Self.refusal
+            result.errorCode = refusal.code
+            result.errorMessage = refusal.message
             refused.append(result)
             return true
         }
@@ -154,14 +184,18 @@ struct PermittedCommands {
         var message = given
         var refused: [IncrementalAlterConfigsResponse.AlterConfigsResourceResponse] = []
         message.resources.removeAll { resource in
-            guard let error = self.request.configDenial(resource.resourceType, resource.resourceName) else {
+            let onlyThrottles = resource.configs.allSatisfy { $0.name.hasSuffix(".replication.throttled.replicas") }
+            guard
+                let refusal = self.refusal(
+                    ofConfigs: resource.resourceType, resource.resourceName, onlyThrottles: onlyThrottles)
+            else {
                 return false
             }
             var result = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
             result.resourceType = resource.resourceType
             result.resourceName = resource.resourceName
-            result.errorCode = error
-            result.errorMessage = Self.refusal
+            result.errorCode = refusal.code
+            result.errorMessage = refusal.message
             refused.append(result)
             return true
         }

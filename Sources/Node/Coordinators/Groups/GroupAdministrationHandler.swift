@@ -28,7 +28,7 @@ struct GroupAdministrationHandler: Sendable {
                 // The coordinator has moved to another broker, which lists its groups.
                 if answer.errorCode == .notCoordinator { continue }
                 if response.errorCode == .noError { response.errorCode = answer.errorCode }
-                response.groups += answer.groups
+                response.groups += answer.groups.filter { !InternalTopic.isProbeGroup($0.groupId) }
             }
             if response.errorCode != .noError { response.groups = [] }
             // Callers that may describe the cluster see all groups, others only those that they may describe.

@@ -107,10 +107,18 @@ package final class AccessControl: Sendable {
         let snapshot = self.metadata.current
         let stamp = snapshot.image.accessControl.stamp
         if let known = caller.decisions.withLock({ $0.operations(on: type, name, under: stamp) }) { return known }
-        let allowed = authorizer.operations(
-            allowedTo: caller.subject, on: type, name, in: snapshot.image.accessControl)
+        let allowed =
+            self.isInspecting(caller, type, name)
+            ? .every
+            : authorizer.operations(allowedTo: caller.subject, on: type, name, in: snapshot.image.accessControl)
         if isRemembered { caller.decisions.withLock { $0.remember(allowed, on: type, name, under: stamp) } }
         return allowed
+    }
+
+    /// Brokers need no ACL besides CLUSTER_ACTION for the topics and groups of inspection.
+    private func isInspecting(_ caller: CallerIdentity, _ type: ResourceType, _ name: String) -> Bool {
+        (type == .topic && InternalTopic.isOwn(name) || type == .group && InternalTopic.isProbeGroup(name))
+            && self.operations(allowedTo: caller, on: .cluster, ResourceType.clusterName).allows(.clusterAction)
     }
 
     /// Whether `caller` is allowed `operation` on any resource of `type`.

@@ -2,7 +2,7 @@ import ApusCore
 import ClusterMetadata
 package import Configuration
 import KafkaPrimitives
-import KafkaProtocol
+package import KafkaProtocol
 import Networking
 import Replicas
 import Synchronization
@@ -24,7 +24,7 @@ package final class AutoTopicCreation: Sendable {
     /// `caller`, or of this broker if `caller` is nil, which is used for internal topics. Thread-safe.
     package func create(_ names: [String], for caller: Caller?) {
         let fresh = self.underWay.withLock { underWay in
-            names.filter { underWay.insert($0).inserted }
+            names.filter { !InternalTopic.isOwn($0) && underWay.insert($0).inserted }
         }
         guard !fresh.isEmpty else { return }
         let timeout = self.configuration.network.requestTimeout
@@ -41,6 +41,25 @@ package final class AutoTopicCreation: Sendable {
                 request, isMisdirected: { $0.topics.contains { $0.errorCode == .notController } },
                 completion: { _ in done() })
         }
+    }
+
+    /// Creates topics on behalf of this broker. `completion` gets the first error as text, on any thread. Thread-safe.
+    package func create(_ request: CreateTopicsRequest, completion: @escaping @Sendable (String?) -> Void) {
+        self.queue.send(request, isMisdirected: { $0.topics.contains { $0.errorCode == .notController } }) { result in
+            switch result {
+            case .success(let response):
+                let refused = response.topics.first { $0.errorCode != .noError && $0.errorCode != .topicAlreadyExists }
+                completion(refused.map { $0.errorMessage ?? "\($0.errorCode)" })
+            case .failure(let failure): completion("\(failure)")
+            }
+        }
+    }
+
+    /// Adds partitions on behalf of this broker, and calls `completion` on any thread, whatever the result. Thread-safe.
+    package func grow(_ request: CreatePartitionsRequest, completion: @escaping @Sendable () -> Void) {
+        self.queue.send(
+            request, isMisdirected: { $0.results.contains { $0.errorCode == .notController } },
+            completion: { _ in completion() })
     }
 
     private func topic(named name: String) -> CreateTopicsRequest.CreatableTopic {
