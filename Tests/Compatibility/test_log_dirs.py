@@ -160,6 +160,24 @@ def test_a_move_is_described_redirected_cancelled_and_ends_with_its_topic(disks)
     disks.throttle(None)
 
 
+def test_reassign_sees_cancels_and_undoes_moves_between_directories(disks):
+    def reassign(*words, plan=None):
+        result = subprocess.run([disks.program, "reassign", *words, "--json", "-b", disks.plain], check=False,
+                                input=json.dumps(plan), capture_output=True, text=True)
+        return json.loads(result.stdout)
+
+    slow_move(disks, "planned")
+    assert [(row["topic"], row["state"]) for row in reassign("verify")["partitions"]] == [("planned", "moving")]
+    assert [row["cancelled"] for row in reassign("cancel", "--all")["partitions"]] == [True]
+    disks.await_home("planned", "two")
+    disks.throttle(None)
+    entry = {"topic": "planned", "partition": 0, "replicas": [0, 1, 2], "log_dirs": [disks.path("one") + "/", "any", "any"]}
+    rollback = reassign("execute", "-f", "-", plan={"partitions": [entry]})["rollback"]
+    disks.await_home("planned", "one")
+    reassign("execute", "-f", "-", plan=rollback)
+    disks.await_home("planned", "two")
+
+
 def test_clients_notice_nothing_while_leader_and_follower_move(disks):
     disks.create("busy", **{"segment.bytes": "1048576"})
     errors, committed, done = [], [], threading.Event()

@@ -1,6 +1,5 @@
 """Dynamic voters (KIP-853) with real processes, Kafka's tools, and nodes of Kafka."""
 
-import contextlib
 import json
 import os
 import shutil
@@ -175,6 +174,21 @@ def test_controllers_join_by_themselves(nodes):
     wait_until(lambda: nodes.has_voters(1, 2), 20, "node 2 is a voter", pause=0.2)
 
 
+def test_a_wiped_first_controller_joins_its_cluster_and_starts_no_second_one(nodes):
+    start_three(nodes, "controller.quorum.auto.join.enable=true")
+    nodes.create("before")
+    nodes.end(1)
+    nodes.create("without")
+    shutil.rmtree(nodes.folder / "data-1")
+    with open(nodes.folder / "1.log", "wb") as log:
+        nodes.processes[1] = subprocess.Popen(
+            [nodes.apus, "server", "--from-environment", nodes.file(1)], stderr=log,
+            env=dict(os.environ, CLUSTER_ID=CLUSTER_ID, KAFKA_INITIAL_CONTROLLERS="standalone"))
+    wait_until(lambda: is_listening(nodes.port + 1), 10, "the node listens")
+    assert "so this controller joins it" in (nodes.folder / "1.log").read_text()
+    wait_until(lambda: nodes.has_voters(1, 2, 3), 20, "the new directory is a voter", pause=0.2)
+
+
 def test_voters_in_the_initial_snapshot_do_not_override_a_static_quorum_that_has_run(nodes):
     """The snapshot comes from another directory, because formatting refuses both kinds of voters together."""
     nodes.configure(1)
@@ -193,25 +207,23 @@ def test_voters_in_the_initial_snapshot_do_not_override_a_static_quorum_that_has
     assert "kraft.version" in nodes.quorum("remove", 1).stderr
 
 
-def test_a_quorum_that_is_upgraded_with_wrong_advertised_addresses_works_after_their_correction(nodes):
+def test_a_quorum_that_is_upgraded_with_wrong_advertised_addresses_keeps_working_and_names_them(nodes):
     def configure(node, shift):
         static = ",".join(f"{voter}@{nodes.controller(voter)}" for voter in (1, 2, 3))
         nodes.configure(node, f"controller.quorum.voters={static}", "advertised.listeners="
                         f"PLAINTEXT://localhost:{nodes.port + node},CONTROLLER://{nodes.controller(node + shift)}")
-
-    def is_upgraded():
-        """The command cannot succeed, because the followers lose the leader before the commit."""
-        command = [nodes.apus, "features", "upgrade", "--feature", "kraft.version=1", "-b", nodes.plain]
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            subprocess.run(command, check=False, capture_output=True, timeout=2)
-        return all(f"voters=1@{nodes.directory(1)}" in (nodes.folder / f"{node}.log").read_text() for node in (1, 2, 3))
 
     for node in (1, 2, 3):
         configure(node, 5)
         nodes.format(node)
     nodes.start(1, 2, 3)
     nodes.create("before")
-    wait_until(is_upgraded, 10, "all logs have the voters", pause=0.2)
+    subprocess.run([nodes.apus, "features", "upgrade", "--feature", "kraft.version=1", "-b", nodes.plain],
+                   check=False, capture_output=True)
+    nodes.create("during")
+    log = nodes.folder / f"{nodes.describe()['leader']}.log"
+    wait_until(lambda: "does not answer at its advertised address" in log.read_text(), 10, "the leader names the cause")
+    assert nodes.has_voters(1, 2, 3)
     for node in (1, 2, 3):
         nodes.end(node)
         configure(node, 0)

@@ -74,7 +74,9 @@ extension Admin {
             response = try await self.cluster.request(request, timeout: self.timeout)
             guard response.errorCode == .noError else { return (response.errorCode, response.errorMessage) }
             let partition = response.topics.first?.partitions.first
-            return (partition?.errorCode ?? .unknownServerError, partition?.errorMessage)
+            let remedy = "this controller does not lead the quorum; ask a broker, which finds the leader"
+            let error = partition?.errorCode ?? .unknownServerError
+            return (error, error == .notLeaderOrFollower ? remedy : partition?.errorMessage)
         }
         let partition = response.topics.first?.partitions.first ?? DescribeQuorumResponse.PartitionData()
         // The leader reports its current time as its own last fetch.

@@ -4,7 +4,6 @@ import ClusterMetadata
 import Configuration
 import ControllerRole
 import EventLoop
-import Logins
 import Networking
 import Serving
 import Synchronization
@@ -156,7 +155,10 @@ final class StandingWatch: NodeComponent {
     private func prepareProbes() {
         do throws(StartError) {
             let known = self.state.withLock { $0.access }
-            let access = if let known { known } else { try self.access() }
+            let access =
+                if let known { known } else {
+                    try OutgoingConfiguration(toControllersOf: self.configuration, clock: self.platform.clock)
+                }
             self.state.withLock { $0.access = access }
             let quorum = self.configuration.quorum
             let addresses = quorum.bootstrapServers.isEmpty ? quorum.voters.map(\.endpoint) : quorum.bootstrapServers
@@ -164,15 +166,6 @@ final class StandingWatch: NodeComponent {
         } catch {
             self.probed([error.message])
         }
-    }
-
-    private func access() throws(StartError) -> OutgoingConfiguration {
-        let security = try ListenerSecurity(configuration: self.configuration, log: .disabled, audit: .disabled)
-        let name = self.configuration.listeners.controllerNames[0]
-        var access = OutgoingConfiguration(host: "", port: 0)
-        access.tls = try security.client(name)
-        access.login = try security.login(to: name, clock: self.platform.clock)
-        return access
     }
 
     /// Probes the configured addresses, and then the one that the active controller advertises.

@@ -1,6 +1,7 @@
 import ApusCore
 package import CommandLineArguments
 import Configuration
+import FoundationEssentials
 import Glibc
 
 /// The program `apus`.
@@ -54,6 +55,11 @@ package enum ApusProgram {
             return 2
         } catch let failure as CommandFailure {
             for line in failure.lines { terminal.complain(line) }
+            return 1
+        } catch let error as CocoaError {
+            let code = (error.underlying as? POSIXError)?.code.rawValue
+            let cause = code.map { String(cString: strerror($0)) } ?? "it is not a readable text file"
+            terminal.complain("cannot use \(error.filePath ?? "a file"): \(cause)")
             return 1
         } catch {
             terminal.complain("\(error)")

@@ -178,7 +178,7 @@ enum ReassignCommand {
         let outcomes = try ClientSession.administer(parsed) { admin in
             var partitions = plan?.entries.map(\.partition)
             if !choices.isEmpty { partitions = try await PartitionChoice.partitions(of: choices, admin) }
-            return try await admin.cancelMoves(of: partitions.map(Set.init), plan: plan)
+            return try await admin.cancelMoves(of: partitions.map(Set.init))
         }
         let cancelled = outcomes.count { $0.error == nil }
         if !parsed.has("--json") { terminal.line("Cancelled \(AdminOutput.counted(cancelled, "move")).") }

@@ -97,7 +97,9 @@ enum BalancerCommand {
         }
         for obstacle in plan.obstacles { terminal.line("Note: \(obstacle).") }
         if !plan.isEmpty, brokers.isEmpty, survey.configuration.mode == .off {
-            terminal.line("The balancer is off. 'apus balancer set --mode continuous' makes these changes.")
+            terminal.line(
+                "The balancer is off. 'apus balancer set --mode membership' fills brokers that join; "
+                    + "'--mode continuous' makes all these changes, and keeps correcting any imbalance.")
         }
         return 0
     }
@@ -119,7 +121,9 @@ enum BalancerCommand {
         if !survey.decommissioned.isEmpty {
             terminal.line("Decommissioned brokers: \(BrokersCommand.text(survey.decommissioned)).")
         }
-        if !survey.pending.isEmpty {
+        if survey.configuration.mode == .off {
+            terminal.line("Only decommissioned brokers are emptied. 'apus balancer plan' shows what else could move.")
+        } else if !survey.pending.isEmpty {
             terminal.line(
                 "Brokers that joined or left: \(BrokersCommand.text(survey.pending)). Evening out starts "
                     + "\(self.text(survey.configuration.stableAfter)) after the last change of a broker.")

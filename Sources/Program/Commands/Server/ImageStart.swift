@@ -2,6 +2,8 @@ import CommandLineArguments
 import Configuration
 import EventLoop
 import FileSystem
+import KafkaClient
+import NodeAssembly
 import StorageFormat
 import Telemetry
 
@@ -38,11 +40,17 @@ struct ImageStart {
         let survey = DirectorySurvey(configuration)
         // The node takes an unreadable directory offline, or refuses to start on it.
         guard survey.unreadable.isEmpty || survey.formatted.isEmpty else { return try self.checkCluster(survey) }
-        let formatter = StorageFormatter(
-            configuration: configuration, clusterID: self.image.clusterID,
-            quorum: try self.quorum(configuration, survey),
-            ignoresFormatted: true, fileSystem: PosixFileSystem())
+        var quorum = try self.quorum(configuration, survey)
         try self.checkCluster(survey)
+        if case .standalone = quorum, let server = try self.runningController(configuration) {
+            self.terminal.complain(
+                "Cluster \(self.image.clusterID) is running at \(server), so this controller joins it and starts no new one. "
+                    + "Set \(ImageEnvironment.initialControllersVariable) to none.")
+            quorum = .none
+        }
+        let formatter = StorageFormatter(
+            configuration: configuration, clusterID: self.image.clusterID, quorum: quorum, ignoresFormatted: true,
+            fileSystem: PosixFileSystem())
         var random = SystemRandomNumberGenerator()
         for directory in try formatter.format(now: WallClock.now(), using: &random) {
             self.terminal.complain(
@@ -55,6 +63,17 @@ struct ImageStart {
         let survey = DirectorySurvey(configuration)
         try self.checkCluster(survey)
         try self.quorum(configuration, survey).check(configuration, kraftLevel: nil)
+    }
+
+    private func runningController(_ configuration: BrokerConfiguration) throws -> HostPort? {
+        // Threads inherit the signal mask, and that of a slow name lookup may outlive this call.
+        try ProcessSignal.takeOver()
+        let (runtime, found) = (try ClientRuntime(), OneShot<HostPort?>())
+        defer { runtime.stop() }
+        try RunningQuorum.find(
+            configuration, clusterID: self.image.clusterID, on: runtime.network, loop: runtime.loop,
+            completion: found.give)
+        return found.wait()
     }
 
     private func checkCluster(_ survey: DirectorySurvey) throws(CommandFailure) {

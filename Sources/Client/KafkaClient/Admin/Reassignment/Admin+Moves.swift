@@ -16,7 +16,7 @@ package struct ReassignmentOptions: Hashable, Sendable {
 
 /// The result of executing a plan.
 package struct StartedReassignment: Sendable {
-    /// The plan that restores the previous replicas.
+    /// The plan that restores the previous replicas and log directories.
     package var rollback: ReassignmentPlan
     /// Sorted by partition. The value is false if the partition was as planned already.
     package var outcomes: [AdminOutcome<TopicPartition, Bool>]
@@ -64,6 +64,7 @@ extension Admin {
                 "\(moves.count) reassignments are running; wait for them ('apus reassign list'), or use --additional")
         }
         let states = try await self.existingStates(of: plan.entries.map(\.partition))
+        let disks = try await self.disks(of: plan.placedReplicas)
         var rollback: [ReassignmentPlan.Entry] = []
         var targets: [TopicPartition: [NodeID]?] = [:]
         for entry in plan.entries {
@@ -74,7 +75,11 @@ extension Admin {
                     "the plan changes the replication factor of \(entry.partition) from \(source.count) to "
                         + "\(entry.replicas.count), which is disallowed")
             }
-            rollback.append(.init(entry.partition, source))
+            var previous = ReassignmentPlan.Entry(entry.partition, source)
+            for node in source where entry.directories[node] != nil {
+                previous.directories[node] = disks[node]?.replicas[entry.partition]?.directory
+            }
+            rollback.append(previous)
             guard source != entry.replicas || moves[entry.partition] != nil else { continue }
             targets[entry.partition] = entry.replicas
             let adding = entry.replicas.filter { !source.contains($0) }
@@ -100,14 +105,13 @@ extension Admin {
         return StartedReassignment(rollback: ReassignmentPlan(rollback), outcomes: outcomes, begun: begun)
     }
 
-    /// The progress of a plan, or of all running reassignments.
+    /// The progress of a plan, or of all running moves between brokers and between log directories.
     package func progress(of plan: ReassignmentPlan?) async throws(ClientError) -> ReassignmentProgress {
         let deadline = ContinuousClock.now + Self.metadataLagMax
         while true {
             let moves = try await self.runningMoves()
-            let placed = (plan?.entries ?? []).map { ($0.partition, Array($0.directories.keys)) }
-            let disks = try await self.disks(of: moves.map { ($0.partition, $0.replicas) } + placed)
-            guard let plan else { return ReassignmentProgress(moves.map { $0.measured(by: disks) }) }
+            guard let plan else { return try await self.progress(ofAll: moves) }
+            let disks = try await self.disks(of: moves.map { ($0.partition, $0.replicas) } + plan.placedReplicas)
             let states = try await self.partitionStates(of: plan.topics)
             let progress = ReassignmentProgress(plan, moves: moves, states: states, disks: disks)
             // A broker that has not seen the end of a move yet lists the old replicas after the new ones.
@@ -117,25 +121,31 @@ extension Admin {
         }
     }
 
-    /// Cancels the running moves of partitions, or all. Their replicas become what they were before.
+    private func progress(ofAll moves: [RunningMove]) async throws(ClientError) -> ReassignmentProgress {
+        let disks = try await self.allDisks()
+        let copied = Set(disks.values.flatMap(\.futureReplicas.keys)).subtracting(moves.map(\.partition))
+        let states = copied.isEmpty ? [:] : try await self.partitionStates(of: Set(copied.map(\.topic)))
+        return ReassignmentProgress(
+            moves.map { $0.measured(by: disks) }, betweenDirectories: states.filter { copied.contains($0.key) })
+    }
+
+    /// Cancels the running moves of partitions, or all, between brokers and between log directories. The replicas
+    /// become what they were before.
     ///
-    /// - Parameter plan: its moves between log directories are cancelled too.
     /// - Returns: the outcomes of the partitions that were moving, sorted.
     package func cancelMoves(
-        of partitions: Set<TopicPartition>?, plan: ReassignmentPlan? = nil
+        of partitions: Set<TopicPartition>?
     ) async throws(ClientError) -> [AdminOutcome<TopicPartition, Void>] {
         let moving = try await self.runningMoves().map(\.partition).filter { partitions?.contains($0) ?? true }
         var errors = try await self.setTargets(Dictionary(moving.map { ($0, nil) }, uniquingKeysWith: { $1 }))
-        let entries = plan?.entries ?? []
-        let disks = try await self.disks(of: entries.map { ($0.partition, Array($0.directories.keys)) })
-        let reverted = entries.map { entry in
-            var entry = entry
-            for node in entry.directories.keys {
-                let isMoving = disks[node]?.futureReplicas[entry.partition] != nil
-                entry.directories[node] = isMoving ? disks[node]?.replicas[entry.partition]?.directory : nil
+        var reverted: [ReassignmentPlan.Entry] = []
+        for (node, disks) in try await self.allDisks() {
+            for partition in disks.futureReplicas.keys where partitions?.contains(partition) ?? true {
+                var entry = ReassignmentPlan.Entry(partition, [node])
+                entry.directories[node] = disks.replicas[partition]?.directory
+                reverted.append(entry)
             }
-            return entry
-        }.filter { !$0.directories.isEmpty }
+        }
         errors.merge(await self.setDirectories(reverted)) { $1 }
         // A move may have ended in the meantime.
         return Set(moving + reverted.map(\.partition)).sorted()
@@ -147,9 +157,8 @@ extension Admin {
     ///
     /// - Returns: nil if a move is running.
     package func removeIdleThrottles(of plan: ReassignmentPlan?) async throws(ClientError) -> RemovedThrottles? {
-        let placed = (plan?.entries ?? []).map { ($0.partition, Array($0.directories.keys)) }
         guard try await self.runningMoves().isEmpty,
-            try await self.disks(of: placed).values.allSatisfy(\.futureReplicas.isEmpty)
+            try await self.allDisks().values.allSatisfy(\.futureReplicas.isEmpty)
         else { return nil }
         return try await self.removeThrottles(of: plan?.topics)
     }
@@ -222,17 +231,7 @@ extension Admin {
         _ entries: [ReassignmentPlan.Entry], on node: NodeID
     ) async throws(ClientError) -> [TopicPartition: ClientError] {
         let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
-        var request = AlterReplicaLogDirsRequest()
-        request.dirs = Dictionary(grouping: entries) { $0.directories[node] ?? "" }.map { path, entries in
-            var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
-            directory.path = path
-            directory.topics = Self.byTopic(entries, \.partition.topic).map { name, entries in
-                var topic = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
-                (topic.name, topic.partitions) = (name, entries.map(\.partition.partition))
-                return topic
-            }
-            return directory
-        }
+        let request = AlterReplicaLogDirsRequest(entries.map { ($0.partition, $0.directories[node] ?? "") })
         while true {
             var errors: [TopicPartition: ClientError] = [:]
             for topic in try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).results {

@@ -45,7 +45,8 @@ package struct ReassignmentPlan: Hashable, Sendable {
                         "the \"log_dirs\" of \(partition) need \"any\" or an absolute path for each replica")
                 }
                 for (node, path) in zip(replicas, paths) where path != Self.anyDirectory {
-                    entry.directories[node] = path
+                    // A broker knows its directories only in this form.
+                    entry.directories[node] = "/" + path.split(separator: "/").joined(separator: "/")
                 }
             }
             entries.append(entry)
@@ -54,6 +55,9 @@ package struct ReassignmentPlan: Hashable, Sendable {
     }
 
     package var topics: Set<String> { Set(self.entries.map(\.partition.topic)) }
+
+    /// The replicas for which the plan names a log directory.
+    var placedReplicas: [(TopicPartition, [NodeID])] { self.entries.map { ($0.partition, Array($0.directories.keys)) } }
 
     /// The plan in Kafka's format.
     package var json: JSONValue {

@@ -29,10 +29,16 @@ package struct ReassignmentProgress: Hashable, Sendable {
     package var otherMoveCount = 0
 
     /// The progress of running moves.
-    package init(_ moves: [RunningMove]) {
+    ///
+    /// - Parameter betweenDirectories: the other partitions of which a broker is moving a replica.
+    package init(_ moves: [RunningMove], betweenDirectories: [TopicPartition: DescribedPartition] = [:]) {
         self.rows = moves.map {
             Row(partition: $0.partition, state: .moving, replicas: $0.source, target: $0.target, move: $0)
         }
+        self.rows += betweenDirectories.map {
+            Row(partition: $0, state: .moving, replicas: $1.replicas, target: $1.replicas)
+        }
+        self.rows.sort { $0.partition < $1.partition }
     }
 
     /// The progress of a plan.

@@ -114,11 +114,18 @@ extension Admin {
     func disks(of replicas: [(TopicPartition, [NodeID])]) async throws(ClientError) -> [NodeID: BrokerDisks] {
         var grouped: [NodeID: [TopicPartition]] = [:]
         for (partition, nodes) in replicas { for node in nodes { grouped[node, default: []].append(partition) } }
-        guard !grouped.isEmpty else { return [:] }
-        let wanted = grouped
-        let running = try await self.describeCluster().brokers.map(\.node).filter { wanted[$0] != nil }
+        return grouped.isEmpty ? [:] : try await self.disks(wanted: grouped)
+    }
+
+    /// All replicas of the brokers that run and respond.
+    func allDisks() async throws(ClientError) -> [NodeID: BrokerDisks] { try await self.disks(wanted: nil) }
+
+    private func disks(wanted: [NodeID: [TopicPartition]]?) async throws(ClientError) -> [NodeID: BrokerDisks] {
+        let running = try await self.describeCluster().brokers.map(\.node).filter {
+            wanted == nil || wanted?[$0] != nil
+        }
         let outcomes = await self.onEach(of: running) { node async throws(ClientError) in
-            try await self.disks(of: node, wanted[node])
+            try await self.disks(of: node, wanted?[node])
         }
         return Dictionary(
             outcomes.compactMap { outcome in outcome.value.map { (outcome.subject, $0) } }, uniquingKeysWith: { $1 })
