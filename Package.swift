@@ -94,6 +94,7 @@ let targets: [Target] =
             target("CommandLineArguments", ["ApusCore"]),
             target("RegularExpressions", ["CRegularExpression"]),
             target("JavaPatterns", ["CPCRE2"]),
+            target("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem"]),
         ])
     + room(
         "Formats",
@@ -166,7 +167,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
-                    "StateMachine", "Replication", "Transactions", "RequestChannels",
+                    "StateMachine", "Replication", "Transactions", "RequestChannels", "ObjectStore",
                 ]),
             target(
                 "Serving",
@@ -174,7 +175,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
                     "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages",
                     "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Telemetry",
+                    "RequestChannels", "SASL", "Telemetry", "ObjectStore",
                 ]),
             target(
                 "Logins",
@@ -216,11 +217,10 @@ let targets: [Target] =
             target(
                 "NodeAssembly",
                 [
-                    "Balancer",
-                    "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller", "ControllerRole",
-                    "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "LogStorage",
-                    "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels", "Serving",
-                    "Telemetry",
+                    "Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller",
+                    "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
+                    "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
+                    "Serving", "Telemetry", "ObjectStore",
                 ]),
             target("Monitoring", ["ApusCore", "CHTTP", "Configuration", "EventLoop", "Telemetry"]),
         ])
@@ -252,7 +252,7 @@ let targets: [Target] =
             .executableTarget(name: "FaultClockProbe"),
             .executableTarget(name: "FaultDiskProbe"),
             target("History", ["ApusCore"]),
-            target("SimulatedStorage", ["ApusCore", "FileSystem"]),
+            target("SimulatedStorage", ["ApusCore", "FileSystem", "ByteSlices", "ObjectStore"]),
             target(
                 "Simulation",
                 [

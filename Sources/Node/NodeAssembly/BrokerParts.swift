@@ -39,7 +39,8 @@ package struct BrokerParts: Sendable {
         let threads = RequestThreads(storage: storageWork, computing: platform.computing, clock: platform.clock)
         let replication = ReplicaServices(
             configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
-            delayedRequests: loops, storageWork: storageWork, log: logs.logger("replica"), clock: platform.clock,
+            delayedRequests: loops, storageWork: storageWork, objectStore: platform.objectStore,
+            log: logs.logger("replica"), clock: platform.clock,
             seed: random.next())
         let producerIDs = ProducerIDBlocks(
             controller: channel, brokerID: configuration.nodeID, brokerEpoch: replication.brokerEpoch)

@@ -24,6 +24,8 @@ package struct BrokerConfiguration: Hashable, Sendable {
     package let transactionTopic: InternalTopicConfiguration
     /// `apus.http.listener`: the address that serves metrics and health. An empty host means all interfaces.
     package let httpListener: HTTPListenerAddress?
+    /// Nil without `apus.cloud.store`.
+    package let cloud: CloudConfiguration?
     /// The values of all declared configs.
     package let settings: ConfigSettings
     /// The sources of the values.
@@ -59,6 +61,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
         self.offsetsTopic = .offsets(settings)
         self.transactionTopic = .transactions(settings)
         self.httpListener = try check.httpListener()
+        self.cloud = try CloudConfiguration(settings, layers: layers)
         try check.quorum(self.quorum, nodeID: self.nodeID, roles: roles)
         try check.relations()
         try check.unsupported()

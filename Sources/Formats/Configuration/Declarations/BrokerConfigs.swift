@@ -13,7 +13,7 @@ enum BrokerConfigs {
             ("Quotas", Self.quotas), ("Consumer groups", Self.groups), ("Share groups", Self.shareGroups),
             ("Transactions", Self.transactions), ("Tiered storage", Self.tieredStorage), ("Security", Self.security),
             ("SASL", Self.sasl), ("Metrics", Self.metrics), ("Apus", Self.apus),
-            ("Balancer", Self.balancer), ("Inspection and alerts", Self.inspection),
+            ("Balancer", Self.balancer), ("Object store", Self.cloud), ("Inspection and alerts", Self.inspection),
         ]
     }
 }

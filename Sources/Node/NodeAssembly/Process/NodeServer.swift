@@ -4,6 +4,7 @@ import EventLoop
 import FileSystem
 import Glibc
 import Networking
+import ObjectStore
 package import Serving
 import Synchronization
 package import Telemetry
@@ -19,6 +20,7 @@ package final class NodeServer: Sendable {
     private let pool: BlockingPool
     private let computing: BlockingPool
     private let quorumFlushes: BlockingPool
+    private let objectStore: ObjectStore?
     private let node: Node
     private let ending: NodeEnding
     private let watch: StandingWatch
@@ -63,6 +65,8 @@ package final class NodeServer: Sendable {
         platform.computing = self.computing
         platform.quorumFlushes = self.quorumFlushes
         platform.openFilesMax = descriptors.openFilesMax
+        if let cloud = configuration.cloud { platform.objectStore = try ObjectStore.open(cloud) }
+        self.objectStore = platform.objectStore
         let ending = NodeEnding()
         self.ending = ending
         self.node = try Node(configuration: configuration, logs: logs, platform: platform) {
@@ -152,6 +156,7 @@ package final class NodeServer: Sendable {
         let stopped = ThreadSignal()
         self.node.stop { stopped.signal() }
         stopped.wait()
+        self.objectStore?.stop()
         self.controlLoops.stop()
         self.dataLoops.stop()
         for loop in [self.storage, self.largeRequests] {

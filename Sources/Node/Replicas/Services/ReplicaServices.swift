@@ -1,6 +1,7 @@
 package import ApusCore
 package import Configuration
 package import EventLoop
+package import ObjectStore
 package import Replication
 package import Synchronization
 package import Telemetry
@@ -21,6 +22,8 @@ package final class ReplicaServices: Sendable {
     package let replicas = ReplicaRegistry()
     package let controller: ControllerChannel
     package let storageWork: StorageWork
+    /// The store of tiered and cloud topics; nil without `apus.cloud.store`.
+    package let objectStore: ObjectStore?
     package let log: Logger
     package let clock: NodeClock
     /// Creates seeds for components with their own random number generator.
@@ -49,11 +52,13 @@ package final class ReplicaServices: Sendable {
 
     package init(
         configuration: BrokerConfiguration, controller: ControllerChannel, dataLoops: [EventLoop],
-        delayedRequests: any DelayedRequests, storageWork: StorageWork, log: Logger, clock: NodeClock, seed: UInt64
+        delayedRequests: any DelayedRequests, storageWork: StorageWork, objectStore: ObjectStore?, log: Logger,
+        clock: NodeClock, seed: UInt64
     ) {
         self.configuration = configuration
         self.controller = controller
         self.storageWork = storageWork
+        self.objectStore = objectStore
         self.log = log
         self.clock = clock
         self.seeds = SeedSource(seed: seed)

@@ -1,6 +1,7 @@
 package import EventLoop
 package import FileSystem
 package import Networking
+package import ObjectStore
 
 /// The execution environment of a node: event loops, networks, file system and random seed. `NodeServer` creates the
 /// one of a process; simulations create their own.
@@ -20,6 +21,8 @@ package struct NodePlatform: Sendable {
     /// Flushes the metadata log, which must not wait behind the disk work for clients.
     package var quorumFlushes: BlockingPool
     package let fileSystem: FileSystemPort
+    /// The store of tiered and cloud topics; nil without `apus.cloud.store`.
+    package var objectStore: ObjectStore?
     /// The seed for all random numbers of the node. It must be different for each start, because the broker's
     /// incarnation id is derived from it.
     package let seed: UInt64

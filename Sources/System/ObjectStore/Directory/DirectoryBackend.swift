@@ -1,0 +1,48 @@
+package import EventLoop
+import FileSystem
+import Synchronization
+
+extension ObjectStore {
+    /// Opens the store in a directory. It does not touch the directory, which may be missing for now.
+    ///
+    /// - Throws: if its threads cannot be created.
+    package static func directory(_ root: String) throws(SystemError) -> ObjectStore {
+        ObjectStore(name: root, backend: try DirectoryBackend(ObjectDirectory(root: root, files: PosixFileSystem())))
+    }
+}
+
+/// Runs the requests to a directory on threads of their own, so that a share that hangs never holds a disk thread.
+private final class DirectoryBackend: ObjectStoreBackend {
+    private static let threadsPerLane = 4
+
+    private let directory: ObjectDirectory
+    /// By lane.
+    private let pools: [BlockingPool]
+    private let isStopped = Atomic(false)
+
+    init(_ directory: ObjectDirectory) throws(SystemError) {
+        self.directory = directory
+        self.pools = try ObjectLane.allCases.map { lane throws(SystemError) in
+            try BlockingPool(threadCount: Self.threadsPerLane, name: "store-\(lane.rawValue)")
+        }
+    }
+
+    func perform(_ request: ObjectRequest, lane: ObjectLane, completion: @escaping Completion) {
+        let isQueued = self.pools[lane.rawValue].submit {
+            if !self.isStopped.load(ordering: .relaxed) { completion(self.directory.perform(request), 1) }
+        }
+        if isQueued { return }
+        completion(.failure(ObjectStoreError(.retriable, key: request.subject, "too many requests are waiting")), 0)
+    }
+
+    func stop() {
+        self.isStopped.store(true, ordering: .relaxed)
+        do {
+            // Stopping a pool waits for its threads, which may hang with the share.
+            _ = try WorkerThread(name: "store-stop") { for pool in self.pools { pool.stop() } }
+        } catch {
+            // The idle threads end with the process.
+            return
+        }
+    }
+}

@@ -1,0 +1,72 @@
+package import ApusCore
+
+/// What a process has asked of its store, and whether the store works.
+package struct ObjectStoreStatus: Sendable {
+    /// The totals of one operation.
+    package struct Totals: Equatable, Sendable {
+        /// Requests as a cloud bills them, with pages and repetitions.
+        package var requests = 0
+        /// Requests that failed in the end. A missing object is no failure.
+        package var failures = 0
+        /// The bytes of objects that were stored or read.
+        package var bytes = 0
+    }
+
+    /// Failures of one operation without a success between them.
+    private struct FailureRun {
+        let first: Instant
+        var last: Instant
+        var error: ObjectStoreError
+    }
+
+    /// Single failures are normal in a cloud, so only those that go on for this long are a problem.
+    private static let failingMin = Interval.seconds(2)
+    /// Callers repeat what they need more often than this. An older failure says nothing about the present.
+    private static let failureAgeMax = Interval.seconds(30)
+    /// A store that completes no request for this long hangs.
+    private static let silenceMax = Interval.seconds(10)
+
+    /// Requests that have begun and not completed.
+    package private(set) var pendingCount = 0
+    private var totals: [ObjectOperation: Totals] = [:]
+    /// By operation, because a full store still lists and reads.
+    private var failures: [ObjectOperation: FailureRun] = [:]
+    private var lastProgress = Instant(nanoseconds: 0)
+
+    package init() {}
+
+    package subscript(operation: ObjectOperation) -> Totals { self.totals[operation] ?? Totals() }
+
+    /// Why the store does not work; nil if it does.
+    package func problem(at now: Instant) -> String? {
+        for operation in ObjectOperation.allCases {
+            guard let run = self.failures[operation], now - run.last < Self.failureAgeMax else { continue }
+            if run.error.code == .refused || run.last - run.first >= Self.failingMin {
+                return "cannot \(operation.rawValue) \(run.error)"
+            }
+        }
+        guard self.pendingCount > 0, now - self.lastProgress >= Self.silenceMax else { return nil }
+        return "it has not responded for more than \(Self.silenceMax.milliseconds / 1000) seconds"
+    }
+
+    package mutating func began(at now: Instant) {
+        if self.pendingCount == 0 { self.lastProgress = now }
+        self.pendingCount += 1
+    }
+
+    package mutating func completed(
+        _ operation: ObjectOperation, error: ObjectStoreError?, requests: Int, bytes: Int, at now: Instant
+    ) {
+        self.pendingCount -= 1
+        self.totals[operation, default: Totals()].requests += requests
+        guard let error, error.code != .missing else {
+            self.totals[operation, default: Totals()].bytes += bytes
+            self.failures[operation] = nil
+            self.lastProgress = now
+            return
+        }
+        self.totals[operation, default: Totals()].failures += 1
+        let earlier = self.failures[operation].flatMap { now - $0.last < Self.failureAgeMax ? $0.first : nil }
+        self.failures[operation] = FailureRun(first: earlier ?? now, last: now, error: error)
+    }
+}
