@@ -38,7 +38,11 @@ extension Controller {
             let isComplete = self.relocateLeaders(&draft)
             self.schedule.relocated(
                 now: now, isComplete: isComplete, isDraining: !self.image.drainedZones.isEmpty)
+        } else if self.schedule.cloudDeadline <= now {
+            let isComplete = self.placeCloudPartitions(&draft)
+            self.schedule.placedCloudPartitions(now: now, isComplete: isComplete)
         } else if self.schedule.balanceDeadline <= now {
+            self.reviewCloudOwners()
             let isComplete = self.balanceLeaders(&draft)
             self.schedule.balanced(now: now, isComplete: isComplete)
         } else if self.schedule.tokenSweepDeadline <= now {

@@ -58,6 +58,7 @@ package struct Controller: ReplicatedStateMachine {
         image.topics.forEach { _, topic in self.noteName(topic.name) }
         for (_, token) in image.delegationTokens { self.tokenCounts.replace(nil, by: token) }
         if !image.drainedZones.isEmpty { self.schedule.relocate() }
+        self.reviewCloudOwners()
     }
 
     package mutating func apply(
@@ -78,6 +79,7 @@ package struct Controller: ReplicatedStateMachine {
         case .registerBroker(let record):
             self.sessions.registered(record.brokerId, epoch: record.brokerEpoch, at: offset)
         case .unregisterBroker(let record): self.sessions.unregistered(record.brokerId)
+        case .brokerRegistrationChange: self.reviewCloudOwners()
         case .topic(let record): self.noteName(record.name)
         case .clientQuota(let record):
             let entity = ClientQuotaEntity(record.entity.map { .init(type: $0.entityType, name: $0.entityName) })
@@ -89,7 +91,13 @@ package struct Controller: ReplicatedStateMachine {
             // Leaders leave drained zones immediately. Leaders return to restored zones with the next check.
             self.schedule.relocate()
             self.schedule.balance()
+            self.reviewCloudOwners()
+        case .config(let record) where record.name == BrokerListConfig.decommissioned.rawValue:
+            self.reviewCloudOwners()
         case .config(let record) where record.name == ZoneConfigKey.leaders:
+            if self.image.isCloudTopic(record.resourceName), self.concerns(record, partitionsWhere: { _ in true }) {
+                self.reviewCloudOwners()
+            }
             let preference = self.image.leaderPreference(ofTopic: record.resourceName)
             let hasOtherLeaders = self.concerns(record) {
                 $0.leader != preference.preferredLeader(of: $0.replicas, brokers: self.image.brokers)
@@ -99,6 +107,11 @@ package struct Controller: ReplicatedStateMachine {
             self.schedule.balance()
         default: break
         }
+    }
+
+    /// Checks the owners of cloud partitions with the next tick, if the cluster can have any.
+    mutating func reviewCloudOwners() {
+        if self.image.brokers.values.contains(where: \.hasObjectStore) { self.schedule.placeCloudPartitions() }
     }
 
     /// The configs that affect elections.

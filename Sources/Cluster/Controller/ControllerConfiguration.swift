@@ -11,6 +11,8 @@ package struct ControllerConfiguration: Sendable {
     package var defaultPartitionCount: Int32 = 1
     /// `default.replication.factor`.
     package var defaultReplicationFactor: Int16 = 1
+    /// `apus.log.storage`, if the cluster does not set it.
+    package var defaultStorage: String?
     /// `delete.topic.enable`
     package var isTopicDeletionEnabled = true
     /// `min.insync.replicas`, if neither the topic nor the cluster sets it.

@@ -10,6 +10,8 @@ import StateMachine
 struct RecordDraft {
     private(set) var image: MetadataImage
     private(set) var records: [MetadataRecord] = []
+    /// Nil until the command places a cloud partition; see `withOwners`.
+    var cloudOwners: CloudOwners?
     private let appendOffset: Offset
 
     /// The maximum number of records of a request, which is also that of a batch.

@@ -12,6 +12,8 @@ struct Schedule: Sendable {
     private(set) var tokenSweepDeadline: Instant
     /// When to check for leaders in zones that should not lead.
     private(set) var relocationDeadline: Instant = .distantFuture
+    /// When to check the owners of cloud partitions.
+    private(set) var cloudDeadline: Instant = .distantFuture
 
     init(_ configuration: ControllerConfiguration, now: Instant) {
         self.idleInterval = configuration.idleIntervalMax > .zero ? configuration.idleIntervalMax : nil
@@ -28,7 +30,7 @@ struct Schedule: Sendable {
     var nextDeadline: Instant {
         min(
             self.idleDeadline, self.balanceDeadline, self.uncleanElectionDeadline, self.relocationDeadline,
-            self.tokenSweepDeadline)
+            self.tokenSweepDeadline, self.cloudDeadline)
     }
 
     /// Records were written, so the log is not idle.
@@ -65,6 +67,15 @@ struct Schedule: Sendable {
     /// Checks the zones of leaders with the next tick, because the preferred zones have changed.
     mutating func relocate() {
         self.relocationDeadline = Instant(nanoseconds: .min)
+    }
+
+    /// Checks the owners of cloud partitions with the next tick.
+    mutating func placeCloudPartitions() {
+        self.cloudDeadline = Instant(nanoseconds: .min)
+    }
+
+    mutating func placedCloudPartitions(now: Instant, isComplete: Bool) {
+        self.cloudDeadline = isComplete ? .distantFuture : now
     }
 
     /// Checks the leader balance with the next tick, if it is enabled.

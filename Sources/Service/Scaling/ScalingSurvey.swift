@@ -166,6 +166,8 @@ package struct ScalingSurvey: Sendable {
         let running = Dictionary(listed.topics.map { ($0.name, $0.partitions) }, uniquingKeysWith: +)
         let zones =
             includesLeaderZones ? try await admin.setting(ZoneConfigKey.leaders, of: described.map(\.name)) : [:]
+        let single = described.filter { $0.partitions.first?.replicas.count == 1 }.map(\.name)
+        let storage = single.isEmpty ? [:] : try await admin.setting(CloudConfigKey.storage, of: single)
         return described.map { topic in
             var partitions = topic.partitions.map {
                 ClusterLoad.Partition(replicas: $0.replicas, isr: $0.isr, leader: $0.leader)
@@ -179,7 +181,9 @@ package struct ScalingSurvey: Sendable {
             }
             let preference = LeaderPreference(
                 zones: MetadataImage.zoneList(zones[topic.name]), drainedZones: drainedZones)
-            return ClusterLoad.Topic(name: topic.name, id: topic.id, preference: preference, partitions: partitions)
+            return ClusterLoad.Topic(
+                name: topic.name, id: topic.id, preference: preference, partitions: partitions,
+                isCloud: CloudConfigKey.isCloud(storage[topic.name]))
         }
     }
 }

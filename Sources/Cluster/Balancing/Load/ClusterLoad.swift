@@ -36,8 +36,13 @@ package struct ClusterLoad: Equatable, Sendable {
         package var preference: LeaderPreference
         /// By index.
         package var partitions: [Partition]
+        /// The controller moves the partitions of a cloud topic, so plans leave them out.
+        package var isCloud: Bool
 
-        package init(name: String, id: TopicID, preference: LeaderPreference, partitions: [Partition]) {
+        package init(
+            name: String, id: TopicID, preference: LeaderPreference, partitions: [Partition], isCloud: Bool = false
+        ) {
+            self.isCloud = isCloud
             self.name = name
             self.id = id
             self.preference = preference
@@ -100,7 +105,7 @@ package struct ClusterLoad: Equatable, Sendable {
                     partition.adding = state.addingReplicas
                     partition.removing = state.removingReplicas
                     return partition
-                })
+                }, isCloud: image.isCloudTopic(topic.name))
         }
         self.init(
             brokers: image.brokers.values.map(Broker.init), topics: topics,

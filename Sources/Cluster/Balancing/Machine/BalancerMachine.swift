@@ -247,7 +247,9 @@ package struct BalancerMachine: Sendable {
         if isStable, !self.pending.isEmpty || !self.unrecorded.isEmpty { return plan(.newMembership) }
         if isStable {
             // A broker may have joined before the balancer was on, or returned after its replicas were rebuilt.
-            let holdings = load.holdings
+            var local = load
+            local.topics.removeAll(where: \.isCloud)
+            let holdings = local.holdings
             let empty = Set(load.brokers.filter { $0.isUp && !$0.isDecommissioned && holdings[$0.id] == nil }.map(\.id))
             if !empty.isEmpty {
                 let filling = plan(.newMembership)

@@ -85,7 +85,7 @@ final class Layout {
         }
         for (number, topic) in load.topics.enumerated() {
             let start = self.partitions.count
-            for (index, partition) in topic.partitions.enumerated() {
+            for (index, partition) in topic.partitions.enumerated() where !topic.isCloud {
                 self.add(partition, topic: number, index: index, positions)
             }
             self.topics.append(start..<self.partitions.count)

@@ -63,7 +63,8 @@ extension Controller {
                     throw ControllerError(.invalidRequest, "Null value not supported for : \(config.name)")
                 }
                 var changes = target.configs.map { ConfigurationChange(key: $0.name, value: $0.value) }
-                let kept = Set(target.configs.map(\.name))
+                // The kind of a topic is fixed, so clients that do not know it need not repeat it.
+                let kept = Set(target.configs.map(\.name) + (resource.kind == .topic ? [CloudConfigKey.storage] : []))
                 changes += current.keys.sorted().filter { !kept.contains($0) }.map { .init(key: $0, value: nil) }
                 try self.write(changes, to: resource, current: current, in: &draft)
             } catch {
@@ -191,6 +192,9 @@ extension Controller {
         if let problem = self.rules.problem(in: configuration, previous: current, of: resource) { throw problem }
         for change in changes { try Self.checkAllowed(change, of: resource, in: draft.image) }
         if resource.kind == .topic { try self.checkExists(resource, in: draft.image) }
+        if resource.kind == .topic, let topic = draft.image.topic(named: resource.name) {
+            try Self.checkStorage(of: topic, changingFrom: current, to: configuration, in: draft.image)
+        }
         guard draft.records.count + records.count <= RecordDraft.userRecordsMax else {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")
         }

@@ -10,6 +10,10 @@ extension RecordDraft {
         guard let topic = self.image.topic(id: partition.topicID), let before = topic[partition.partition] else {
             return nil
         }
+        var eligibility = eligibility
+        if self.image.isCloudTopic(topic.name) {
+            eligibility.excluded += before.replicas.filter { self.image.brokers[$0]?.hasObjectStore != true }
+        }
         var change = PartitionChange(
             topic: partition.topicID, partition: partition.partition, before: before, eligibility: eligibility,
             minInsyncReplicas: policy.minInsyncReplicas(of: topic, in: self.image),
@@ -22,7 +26,7 @@ extension RecordDraft {
     /// The brokers as registered in the draft.
     var eligibility: LeaderEligibility { LeaderEligibility(brokers: self.image.brokers) }
 
-    /// Removes brokers from the ISR of partitions and elects leaders if necessary.
+    /// Removes brokers from the ISR of partitions and elects leaders if necessary. Cloud partitions get new owners.
     ///
     /// - Parameters:
     ///   - partitions: the partitions to change.
@@ -38,6 +42,7 @@ extension RecordDraft {
         eligibility.excluded = gone
         eligibility.included = joining
         for partition in partitions {
+            if self.replaceOwner(of: partition, eligibility: eligibility) { continue }
             guard var change = self.change(of: partition, eligibility: eligibility, policy: policy) else { continue }
             if let crashed { change.uncleanShutdownReplicas = [crashed] }
             change.targetISR = change.before.isr.filter { !gone.contains($0) }

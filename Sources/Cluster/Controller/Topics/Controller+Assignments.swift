@@ -5,12 +5,15 @@ import KafkaProtocol
 extension Controller {
     /// The partitions of a new topic, placed automatically or as specified in the request.
     ///
-    /// - Parameter preference: the leader preference of the new topic.
+    /// - Parameters:
+    ///   - cloudID: the id of the topic if it is a cloud topic, which accepts any replication factor and has one replica.
+    ///   - preference: the leader preference of the new topic.
     mutating func newPartitions(
-        of topic: CreateTopicsRequest.CreatableTopic, preference: LeaderPreference, in image: MetadataImage
+        of topic: CreateTopicsRequest.CreatableTopic, storage: TopicStorage, cloudID: TopicID?,
+        preference: LeaderPreference, in draft: inout RecordDraft
     ) throws(ControllerError) -> [PartitionState] {
         guard topic.assignments.isEmpty else {
-            return try self.assignedPartitions(of: topic, preference: preference, in: image)
+            return try self.assignedPartitions(of: topic, storage: storage, preference: preference, in: draft.image)
         }
         guard topic.replicationFactor == -1 || topic.replicationFactor > 0 else {
             throw ControllerError(
@@ -22,13 +25,18 @@ extension Controller {
                 .invalidPartitions, "Number of partitions was set to an invalid non-positive value.")
         }
         let count = topic.numPartitions == -1 ? self.configuration.defaultPartitionCount : topic.numPartitions
+        if let cloudID {
+            return try Self.cloudPartitions(count: Int(count), of: cloudID, preference: preference, in: &draft)
+        }
         let factor =
             topic.replicationFactor == -1 ? self.configuration.defaultReplicationFactor : topic.replicationFactor
         return try self.placedPartitions(
-            count: Int(count), replicationFactor: Int(factor), preference: preference, in: image)
+            count: Int(count), replicationFactor: Int(factor), storage: storage, preference: preference,
+            in: draft.image)
     }
 
-    /// Places partitions on the brokers that are neither cordoned nor decommissioned.
+    /// Places partitions on the brokers that are neither cordoned nor decommissioned, and have an object store if the
+    /// topic needs one.
     ///
     /// The first replica is in the best preferred zone of the topic that can lead. Drained zones get replicas like
     /// others, because they will lead again after they are restored. A broker that is shutting down or has shut down
@@ -36,12 +44,12 @@ extension Controller {
     ///
     /// - Parameter present: the existing partitions of the topic.
     mutating func placedPartitions(
-        count: Int, replicationFactor: Int, preference: LeaderPreference, present: [PartitionState] = [],
-        in image: MetadataImage
+        count: Int, replicationFactor: Int, storage: TopicStorage, preference: LeaderPreference,
+        present: [PartitionState] = [], in image: MetadataImage
     ) throws(ControllerError) -> [PartitionState] {
         let decommissioned = image.brokers(in: .decommissioned)
         let candidates = image.brokers.values
-            .filter { !$0.isCordoned && !decommissioned.contains($0.id) }
+            .filter { !$0.isCordoned && !decommissioned.contains($0.id) && (storage == .local || $0.hasObjectStore) }
             .map { ReplicaPlacer.Candidate(id: $0.id, rack: $0.rack, isFenced: !$0.isActive) }
         var placer = ReplicaPlacer(candidates: candidates, random: SeededRandom(seed: self.random.next()))
         placer.leaderZones = preference.zones
@@ -54,14 +62,16 @@ extension Controller {
             throw ControllerError(
                 .invalidReplicationFactor,
                 "Unable to replicate the partition \(replicationFactor) time(s): \(error.message)"
-                    + (count == 0 ? "" : " \(count) decommissioned broker(s) are not counted."))
+                    + (count == 0 ? "" : " \(count) decommissioned broker(s) are not counted.")
+                    + (storage == .local ? "" : " A tiered topic can only use brokers with apus.cloud.store."))
         }
         // The first replica of each placement is on an active broker, so every partition has a leader.
         return placements.map { Self.newPartition(replicas: $0, preference: preference, in: image) }
     }
 
     private func assignedPartitions(
-        of topic: CreateTopicsRequest.CreatableTopic, preference: LeaderPreference, in image: MetadataImage
+        of topic: CreateTopicsRequest.CreatableTopic, storage: TopicStorage, preference: LeaderPreference,
+        in image: MetadataImage
     ) throws(ControllerError) -> [PartitionState] {
         guard topic.replicationFactor == -1 else {
             throw ControllerError(
@@ -82,7 +92,8 @@ extension Controller {
             }
             try Self.checkAssignment(assignment.brokerIds, replicationFactor: replicationFactor, in: image)
             replicationFactor = assignment.brokerIds.count
-            let state = Self.newPartition(replicas: assignment.brokerIds, preference: preference, in: image)
+            let replicas = try storage.replicas(for: assignment.brokerIds, preference: preference, in: image)
+            let state = Self.newPartition(replicas: replicas, preference: preference, in: image)
             guard state.hasLeader else { throw Self.allFenced(assignment.partitionIndex.rawValue) }
             states[assignment.partitionIndex] = state
         }

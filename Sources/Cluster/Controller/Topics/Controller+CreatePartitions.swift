@@ -77,13 +77,15 @@ extension Controller {
         }
         let factor = topic.partitions.first?.replicas.count ?? 0
         let preference = draft.image.leaderPreference(ofTopic: topic.name)
+        let storage = TopicStorage(draft.image.configuration(of: .topic(topic.name)))
         let states: [PartitionState]
         if let assignments = request.assignments {
             var assigned: [PartitionState] = []
             for (index, assignment) in assignments.enumerated() {
-                try Self.checkAssignment(assignment.brokerIds, replicationFactor: factor, in: draft.image)
-                let state = Self.newPartition(
-                    replicas: assignment.brokerIds, preference: preference, in: draft.image)
+                try Self.checkAssignment(
+                    assignment.brokerIds, replicationFactor: storage == .cloud ? nil : factor, in: draft.image)
+                let replicas = try storage.replicas(for: assignment.brokerIds, preference: preference, in: draft.image)
+                let state = Self.newPartition(replicas: replicas, preference: preference, in: draft.image)
                 guard state.hasLeader else { throw Self.allFenced(Int32(present + index)) }
                 assigned.append(state)
             }
@@ -91,9 +93,12 @@ extension Controller {
         } else {
             // Throttled topics do not count for the limit above, so they must not cause work.
             try self.charge(0, to: &charge)
-            states = try self.placedPartitions(
-                count: additional, replicationFactor: factor, preference: preference, present: topic.partitions,
-                in: draft.image)
+            states =
+                storage == .cloud
+                ? try Self.cloudPartitions(count: additional, of: topic.id, preference: preference, in: &draft)
+                : try self.placedPartitions(
+                    count: additional, replicationFactor: factor, storage: storage, preference: preference,
+                    present: topic.partitions, in: draft.image)
         }
         try self.charge(additional, to: &charge)
         for (index, state) in states.enumerated() {

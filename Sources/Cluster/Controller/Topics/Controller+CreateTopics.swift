@@ -79,9 +79,13 @@ extension Controller {
         let zones = overrides.first { $0.key == ZoneConfigKey.leaders }?.value
         let preference = LeaderPreference(
             zones: MetadataImage.zoneList(zones), drainedZones: draft.image.drainedZones)
-        let states = try self.newPartitions(of: topic, preference: preference, in: draft.image)
+        let storage = TopicStorage(Dictionary(uniqueKeysWithValues: overrides))
+        // The owners of cloud partitions are counted by topic id.
+        let cloudID = storage == .cloud ? self.newTopicID(in: draft.image) : nil
+        let states = try self.newPartitions(
+            of: topic, storage: storage, cloudID: cloudID, preference: preference, in: &draft)
         try self.charge(states.count, to: &charge)
-        let id = self.newTopicID(in: draft.image)
+        let id = cloudID ?? self.newTopicID(in: draft.image)
         var record = TopicRecord()
         record.name = topic.name
         record.topicId = id
@@ -139,6 +143,7 @@ extension Controller {
             if let value = config.value { overrides[config.name] = value }
         }
         if let tooLong = Self.valueTooLong(overrides) { throw tooLong }
+        try self.fixStorage(in: &overrides, of: topic.name)
         let resource = ConfigResource.topic(topic.name)
         if let problem = self.rules.problem(in: overrides, previous: [:], of: resource) { throw problem }
         return overrides.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }

@@ -20,6 +20,8 @@ package struct ZoneRiskCensus: Equatable, Sendable {
         let zone = { (broker: NodeID) in image.brokers[broker]?.rack }
         var zones: Set<String> = []
         image.topics.forEach { _, topic in
+            // A broker in another zone takes over the partitions of a cloud topic.
+            guard !image.isCloudTopic(topic.name) else { return }
             var minimum: Int?
             for (index, state) in zip(topic.partitionIndexes, topic.partitions) where state.leader == leader {
                 let configured =

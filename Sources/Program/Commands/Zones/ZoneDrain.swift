@@ -120,8 +120,10 @@ enum ZoneDrain {
     /// - Parameter zone: a zone that was just drained, in case the broker does not know it yet.
     private static func survey(_ admin: Admin, drained zone: String? = nil) async throws(ClientError) -> ZoneSurvey {
         let drained = try await self.drainedZones(admin) + (zone.map { [$0] } ?? [])
+        let topics = try await admin.topics()
         return ZoneSurvey(
-            try await admin.describeCluster(includesFenced: true), topics: try await admin.topics(), drained: drained)
+            try await admin.describeCluster(includesFenced: true), topics: topics, drained: drained,
+            cloudTopics: try await ZoneSurvey.cloudTopics(among: topics, admin))
     }
 
     private static func unknownZone(_ zone: String, _ survey: ZoneSurvey) -> CommandFailure {

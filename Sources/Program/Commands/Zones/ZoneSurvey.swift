@@ -28,8 +28,10 @@ package struct ZoneSurvey: Equatable, Sendable {
     /// - Parameters:
     ///   - drained: the drained zones.
     ///   - minInsyncReplicas: by topic; 1 if it is not known.
+    ///   - cloudTopics: any broker can lead their partitions, so they depend on no zone.
     package init(
-        _ cluster: DescribedCluster, topics: [TopicMetadata], drained: [String], minInsyncReplicas: [String: Int] = [:]
+        _ cluster: DescribedCluster, topics: [TopicMetadata], drained: [String],
+        minInsyncReplicas: [String: Int] = [:], cloudTopics: Set<String> = []
     ) {
         var racks: [NodeID: String] = [:]
         for broker in cluster.brokers { racks[broker.node] = broker.rack }
@@ -45,6 +47,7 @@ package struct ZoneSurvey: Equatable, Sendable {
             self.zones[place].brokers.append(broker.node)
             if cluster.fenced.contains(broker.node) { self.zones[place].fenced.append(broker.node) }
         }
+        let hasOpenBroker = self.zones.contains { !$0.isDrained && $0.brokers.count > $0.fenced.count }
         let isMeaningful = ZoneRisk.isMeaningful(cluster.brokers.map(\.rack))
         for topic in topics.sorted(by: { $0.name < $1.name }) {
             for (index, partition) in topic.partitions.enumerated() {
@@ -57,10 +60,12 @@ package struct ZoneSurvey: Equatable, Sendable {
                         let name = TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(index)))
                         let isStuck = partition.isr.allSatisfy { racks[$0].map { drained.contains($0) } ?? false }
                         self.zones[place].remainingLeaders.append(name)
-                        if isStuck { self.zones[place].stuck.append(name) }
+                        if isStuck, !cloudTopics.contains(topic.name) || !hasOpenBroker {
+                            self.zones[place].stuck.append(name)
+                        }
                     }
                 }
-                guard isMeaningful else { continue }
+                guard isMeaningful, !cloudTopics.contains(topic.name) else { continue }
                 let minimum = min(minInsyncReplicas[topic.name] ?? 1, partition.replicas.count)
                 let lost = ZoneRisk.zones(isr: partition.isr, minInsyncReplicas: minimum) { racks[$0] }
                 for zone in lost {
@@ -68,6 +73,14 @@ package struct ZoneSurvey: Equatable, Sendable {
                 }
             }
         }
+    }
+
+    /// Asks the cluster which of the topics are cloud topics.
+    static func cloudTopics(among topics: [TopicMetadata], _ admin: Admin) async throws(ClientError) -> Set<String> {
+        let single = topics.filter { $0.partitions.first?.replicas.count == 1 }.map(\.name)
+        guard !single.isEmpty else { return [] }
+        return Set(
+            try await admin.setting(CloudConfigKey.storage, of: single).filter { CloudConfigKey.isCloud($1) }.keys)
     }
 
     package func zone(_ name: String) -> Zone? { self.zones.first { $0.name == name } }

@@ -71,7 +71,8 @@ extension ZoneSurvey {
         let minimums = try await admin.setting("min.insync.replicas", of: topics.map(\.name))
         return ZoneSurvey(
             try await admin.describeCluster(includesFenced: true), topics: topics,
-            drained: try await ZoneDrain.drainedZones(admin), minInsyncReplicas: minimums.compactMapValues { Int($0) })
+            drained: try await ZoneDrain.drainedZones(admin), minInsyncReplicas: minimums.compactMapValues { Int($0) },
+            cloudTopics: try await ZoneSurvey.cloudTopics(among: topics, admin))
     }
 
     /// The zones as a table.
