@@ -25,7 +25,7 @@ package final class Connection: @unchecked Sendable {
     private let budget: (any ConnectionAdmission)?
     private let observer: (any ListenerObserver)?
     private let accepted: AcceptedConnections
-    private let socket: FramedSocket
+    let socket: FramedSocket
 
     /// The handler's state for the connection. Only on the loop.
     package var userState: AnyObject?
@@ -271,7 +271,7 @@ extension Connection {
 // MARK: Socket events
 
 extension Connection: FramedSocketOwner {
-    var isBusy: Bool { self.order.outstanding > 0 }
+    var isBusy: Bool { self.socket.stream?.isBusy ?? (self.order.outstanding > 0) }
 
     func socketSecured() {
         if let subject = self.socket.tls?.peerName {

@@ -62,6 +62,8 @@ final class FramedSocket: @unchecked Sendable {
     var exitNotice = ExitNotice()
     var requestMemory: RequestMemory?
     var memoryClaim: RequestMemory.Claim?
+    /// Takes the received bytes instead of the owner, if they are not frames.
+    var stream: (any StreamReader)?
     private(set) var owner: (any FramedSocketOwner)?
     private(set) var isClosed = false
     private(set) var bytesIn: UInt64 = 0
@@ -169,7 +171,9 @@ extension FramedSocket: ReadinessHandler {
             return
         } else if readiness.contains(.peerClosed) {
             // Bytes that the peer sent before closing are still read when reading continues.
-            if self.receive.pending == 0, !self.wire.hasReadableBytes, self.tls?.hasUnreadBytes != true {
+            if let stream = self.stream {
+                stream.streamEnded()
+            } else if self.receive.pending == 0, !self.wire.hasReadableBytes, self.tls?.hasUnreadBytes != true {
                 self.close(.peerClosed)
                 return
             }
@@ -257,6 +261,11 @@ extension FramedSocket: ReadinessHandler {
 
     /// Delivers the complete frames in the buffer until reading is paused.
     private func deliver() {
+        if let stream = self.stream {
+            // A copy, so that a paused connection keeps no buffer of the loop.
+            if self.receive.pending > 0 { stream.streamReceived(self.receive.take(0..<self.receive.pending).array) }
+            return
+        }
         while !self.isClosed, self.pauses.isEmpty {
             switch self.receive.scan(limit: self.limits.frameBytesMax) {
             case .frame(let payload):
@@ -385,6 +394,7 @@ extension FramedSocket {
         self.tls = nil
         self.exitNotice.end()
         self.wire.close()
+        self.stream = nil
         let owner = self.owner
         self.owner = nil
         // The owner may have called this function, so it is notified after it has returned.
@@ -397,6 +407,7 @@ extension FramedSocket {
         self.registration = nil
         self.output.removeAll()
         self.wire.close()
+        self.stream = nil
         self.owner?.socketAbandoned()
         self.owner = nil
     }

@@ -41,6 +41,11 @@ package final class Network: Sendable {
         self.lanes = loops.loops.map { Lane(loop: $0, blocking: blocking, lookups: lookups, virtual: virtual) }
     }
 
+    /// A network on another loop that shares the threads and the limit of connections with this one.
+    package func sibling(on loop: EventLoop) -> Network {
+        Network(loops: EventLoopGroup([loop]), blocking: self.blocking, virtual: self.virtual, accepted: self.accepted)
+    }
+
     /// The id of the next accepted connection.
     func nextConnectionID() -> UInt64 {
         self.connectionCount.wrappingAdd(1, ordering: .relaxed).newValue

@@ -26,6 +26,15 @@ package struct OutgoingMessage: Sendable {
         self.body = body
     }
 
+    /// A message without a length field.
+    init(unframed body: ByteSlice) {
+        self.prefix = 0
+        self.count = body.count
+        self.splices = []
+        self.tag = 0
+        self.body = body
+    }
+
     /// A contiguous part of a message.
     package enum Piece: Sendable {
         /// The length field, starting with byte `skip`.
@@ -48,7 +57,10 @@ package struct OutgoingMessage: Sendable {
 
     /// The piece at `index` without its first `skip` bytes.
     func piece(at index: Int, skip: Int) -> Piece {
-        guard index > 0 else { return .prefix(self.prefix, skip: skip) }
+        guard index > 0 else {
+            let isFramed = self.count > self.body.count
+            return .prefix(self.prefix, skip: isFramed ? skip : FrameScan.prefixBytes)
+        }
         let splice = (index - 1) / 2
         guard index % 2 == 1 else {
             let region = self.splices[splice].region

@@ -1,0 +1,135 @@
+import ApusCore
+import EventLoop
+
+/// Carries out what the `HTTPConnectionMachine` of a connection decides. Only on the loop.
+final class HTTPConnection: StreamReader {
+    private let connection: Connection
+    private let server: HTTPServer
+    private var machine: HTTPConnectionMachine
+    private var exchange: HTTPExchange?
+    private var reader: ((Result<[UInt8]?, HTTPFailure>) -> Void)?
+    /// The writes that wait for room.
+    private var writers: [(Result<Void, HTTPFailure>) -> Void] = []
+    private var timer: (id: TimerID, deadline: Instant)?
+
+    /// A streamed response waits while this many bytes are unsent.
+    private static let unsentBytesMax = 256 << 10
+
+    init(_ connection: Connection, server: HTTPServer) {
+        self.connection = connection
+        self.server = server
+        self.machine = HTTPConnectionMachine(rules: server.rules, now: connection.loop.now)
+    }
+
+    private var loop: EventLoop { self.connection.loop }
+    private var socket: FramedSocket { self.connection.socket }
+
+    // MARK: Events of the socket
+
+    func start() { self.perform([]) }
+
+    func streamReceived(_ bytes: [UInt8]) { self.perform(self.machine.received(bytes, now: self.loop.now)) }
+
+    func streamEnded() {
+        self.machine.peerFinished(now: self.loop.now)
+        self.perform([])
+    }
+
+    /// A client that neither sends its body nor reads its response is idle.
+    var isBusy: Bool { self.exchange != nil && !self.machine.wantsInput && self.socket.output.isEmpty }
+
+    func outputShrank() {
+        if self.socket.output.unsentBytes < Self.unsentBytesMax { self.resumeWriters(.success(())) }
+        guard self.socket.output.isEmpty, !self.socket.isClosed else { return }
+        self.perform(self.machine.outputDrained(now: self.loop.now))
+    }
+
+    func closed() {
+        if let timer = self.timer.take() { self.loop.cancel(timer.id) }
+        self.exchange.take()?.disconnected()
+        self.reader.take()?(.failure(.gone))
+        self.resumeWriters(.failure(.gone))
+    }
+
+    // MARK: Calls of the handler
+
+    func read(_ completion: @escaping (Result<[UInt8]?, HTTPFailure>) -> Void) {
+        precondition(self.reader == nil, "the body is already being read")
+        self.reader = completion
+        self.perform(self.machine.readBody())
+    }
+
+    func begin(_ given: HTTPResponseHead, length: Int?) {
+        var head = given
+        head.headers["Date"] = HTTPResponseHead.date(self.loop.clock.wall)
+        self.perform(self.machine.beginResponse(head, length: length))
+    }
+
+    func write(_ bytes: [UInt8], _ completion: @escaping (Result<Void, HTTPFailure>) -> Void) {
+        guard !self.socket.isClosed else { return completion(.failure(.gone)) }
+        self.perform(self.machine.write(bytes))
+        guard self.socket.output.unsentBytes >= Self.unsentBytesMax else { return completion(.success(())) }
+        self.writers.append(completion)
+    }
+
+    func end() {
+        self.exchange.take()?.completed()
+        self.reader.take()?(.failure(.gone))
+        self.perform(self.machine.endResponse())
+        self.outputShrank()
+    }
+
+    // MARK: Effects
+
+    private func perform(_ effects: [HTTPConnectionMachine.Effect]) {
+        for effect in effects where !self.socket.isClosed {
+            switch effect {
+            case .serve(let head):
+                let exchange = HTTPExchange(
+                    head: head, connection: self.connection, driver: self, rules: self.server.rules)
+                self.exchange = exchange
+                self.server.serve(exchange)
+            case .passBody(let bytes): self.pass(bytes)
+            case .failBody(let failure): self.reader.take()?(.failure(failure))
+            case .send(let bytes): self.socket.sendUnframed(bytes)
+            case .finishSending: self.socket.finishSending()
+            case .close: self.socket.closeWhenSent(.requested("the last response was sent"))
+            case .disconnect: self.socket.close(.idle)
+            }
+        }
+        guard !self.socket.isClosed else { return }
+        if self.machine.wantsInput { self.socket.resume(.order) } else { self.socket.pause(.order) }
+        self.updateTimer()
+    }
+
+    private func pass(_ bytes: [UInt8]) {
+        guard let reader = self.reader.take(), let exchange = self.exchange else { return }
+        let claim = exchange.claim ?? HTTPBodyMemory.Claim(on: self.server.memory, user: self.connection.principal.name)
+        exchange.claim = claim
+        do {
+            try claim.grow(by: bytes.count)
+            reader(.success(bytes.isEmpty ? nil : bytes))
+        } catch {
+            self.machine.bodyRefused(error)
+            reader(.failure(error))
+        }
+    }
+
+    private func resumeWriters(_ result: Result<Void, HTTPFailure>) {
+        let writers = self.writers
+        self.writers = []
+        for writer in writers { writer(result) }
+    }
+
+    private func updateTimer() {
+        let deadline = self.machine.deadline
+        guard deadline != self.timer?.deadline else { return }
+        if let timer = self.timer.take() { self.loop.cancel(timer.id) }
+        guard let deadline else { return }
+        let id = self.loop.schedule(at: deadline) {
+            self.timer = nil
+            self.perform(self.machine.timerFired(now: self.loop.now))
+        }
+        self.timer = (id, deadline)
+    }
+}
