@@ -105,9 +105,9 @@ let targets: [Target] =
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
-            target("Configuration", ["ApusCore", "JavaPatterns"]),
-            target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
             target("TimeZones"),
+            target("Configuration", ["ApusCore", "JavaPatterns", "TimeZones"]),
+            target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
         ])
     + room(
         "Storage",

@@ -32,7 +32,7 @@ package struct BalancerConfiguration: Hashable, Sendable {
     ///
     /// - Parameter text: returns the value of a config.
     package init(text: (String) -> String?) {
-        self.mode = Mode(rawValue: Self.value("apus.balancer.mode", text).text ?? "") ?? .off
+        self.mode = Mode(rawValue: ConfigTable.broker.value(of: "apus.balancer.mode", text).text ?? "") ?? .off
         self.bytesPerSecond = Self.number("apus.balancer.bytes.per.second", text)
         self.diskPercentMax = Int(Self.number("apus.balancer.disk.percent.max", text))
         self.planInterval = .milliseconds(Self.number("apus.balancer.interval.ms", text))
@@ -43,19 +43,9 @@ package struct BalancerConfiguration: Hashable, Sendable {
     }
 
     private static func number(_ name: String, _ text: (String) -> String?) -> Int64 {
-        guard case .integer(let number) = Self.value(name, text) else {
+        guard case .integer(let number) = ConfigTable.broker.value(of: name, text) else {
             preconditionFailure("\(name) is an integer with a default")
         }
         return number
-    }
-
-    private static func value(_ name: String, _ text: (String) -> String?) -> ConfigValue {
-        guard let key = ConfigTable.broker[name] else { preconditionFailure("undeclared config \(name)") }
-        guard let text = text(name) else { return key.defaultValue }
-        do throws(ConfigValueError) {
-            return try key.parse(text)
-        } catch {
-            return key.defaultValue
-        }
     }
 }

@@ -4,7 +4,7 @@ extension BrokerConfigs {
         ConfigKey(
             "apus.inspection.enable", .boolean, nil, .medium,
             "Whether the cluster probes and inspects itself, and keeps its state in the topics __apus_*. If it is not "
-                + "set, a management listener enables it."),
+                + "set, a management listener, an edition or a throughput in this file enables it."),
         ConfigKey(
             "apus.inspection.interval.ms", .long, "60000", valid: .between(200, 600_000), .low,
             "How often the checks run. Below one minute, the times that checks wait shrink in proportion."),

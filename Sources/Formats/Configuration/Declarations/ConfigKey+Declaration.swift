@@ -23,4 +23,15 @@ extension ConfigTable {
 
     /// All configs of a group.
     package static let group = ConfigTable(GroupConfigs.all)
+
+    /// The value of a declared config, or its default if `text` has none or an invalid one.
+    func value(of name: String, _ text: (String) -> String?) -> ConfigValue {
+        guard let key = self[name] else { preconditionFailure("undeclared config \(name)") }
+        guard let text = text(name) else { return key.defaultValue }
+        do throws(ConfigValueError) {
+            return try key.parse(text)
+        } catch {
+            return key.defaultValue
+        }
+    }
 }

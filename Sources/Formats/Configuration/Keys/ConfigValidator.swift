@@ -22,6 +22,8 @@ package enum ConfigValidator: Hashable, Sendable {
     case brokerIDs
     /// Rules for `PrincipalMapping`.
     case principalMapping
+    /// Entries for `ThroughputSchedule`.
+    case throughputSchedules
 
     /// - Throws: `ConfigValueError` with Kafka's message if `value` is invalid.
     func check(_ value: ConfigValue, name: String) throws(ConfigValueError) {
@@ -64,6 +66,12 @@ package enum ConfigValidator: Hashable, Sendable {
                 _ = try PrincipalMapping(text)
             } catch {
                 throw .invalid(text, for: name, error.message, detail: error.message)
+            }
+        case (.throughputSchedules, .list(let entries)):
+            do throws(ThroughputSchedule.Refusal) {
+                _ = try ThroughputSchedule.list(entries)
+            } catch {
+                throw ConfigValueError("Invalid schedule in \(name): \(error)")
             }
         default: preconditionFailure("the validator of \(name) does not fit its type")
         }
