@@ -242,6 +242,12 @@ let targets: [Target] =
             target(
                 "Scaling",
                 ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient", "KafkaProtocol"]),
+            target(
+                "ManagementAPI",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaClient", "KafkaPrimitives", "Networking",
+                    "Serving", "Telemetry", "TimeZones",
+                ]),
         ])
     + room(
         "Proof",

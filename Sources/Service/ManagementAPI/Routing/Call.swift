@@ -1,0 +1,207 @@
+package import ApusCore
+package import Authorization
+package import ClusterMetadata
+package import KafkaClient
+package import Serving
+import Synchronization
+
+/// One HTTP request and its response, as the router needs them. May be used on any thread.
+package protocol APIExchange: Sendable {
+    var method: String { get }
+    /// Not decoded, without the query.
+    var path: String { get }
+    /// Not decoded, without the question mark.
+    var query: String { get }
+    /// The scheme and the host by which the client has reached this node.
+    var baseURL: String { get }
+
+    func header(_ name: String) -> String?
+    /// The whole body, up to the server's limit.
+    func readBody() async throws(APIError) -> [UInt8]
+    /// The next piece of the body; nil at its end. It counts against the server's limit until it is released.
+    func readPiece() async throws(APIError) -> [UInt8]?
+    func release(_ count: Int)
+
+    func respond(status: Int, headers: [(String, String)], body: [UInt8])
+    func begin(status: Int, headers: [(String, String)])
+    /// Returns when there is room for more. Throws if the client has left.
+    func writePiece(_ bytes: [UInt8]) async throws(APIError)
+    func end()
+    /// Closes the connection, so that the client sees that the response is incomplete.
+    func abort()
+}
+
+/// The broker that serves the API.
+package struct APINode: Sendable {
+    package let id: NodeID
+    package let clusterID: String
+    /// Nil if everything is allowed.
+    package let authorizer: Authorizer?
+    package let metadata: PublishedMetadata
+
+    package init(id: NodeID, clusterID: String, authorizer: Authorizer?, metadata: PublishedMetadata) {
+        self.id = id
+        self.clusterID = clusterID
+        self.authorizer = authorizer
+        self.metadata = metadata
+    }
+
+    package var image: MetadataImage { self.metadata.current.image }
+
+    /// The leader of the metadata quorum; `none` during an election.
+    package var controller: NodeID { self.metadata.current.controller }
+}
+
+/// A valid request in progress.
+package final class Call: Sendable {
+    package let exchange: any APIExchange
+    package let caller: Caller
+    /// Sends Kafka requests as the caller. Its client is lent until the handler returns.
+    package let admin: Admin
+    package let node: APINode
+    private let arguments: Arguments
+    private let progress = Mutex(Progress.waiting)
+
+    /// The size from which a streamed response is worth a write.
+    package static let pieceSize = 64 * 1024
+
+    private enum Progress {
+        case waiting, streaming, complete
+    }
+
+    init(_ exchange: any APIExchange, caller: Caller, admin: Admin, node: APINode, arguments: Arguments) {
+        self.exchange = exchange
+        self.caller = caller
+        self.admin = admin
+        self.node = node
+        self.arguments = arguments
+    }
+
+    package subscript<Value>(parameter: Parameter<Value>) -> Value { self.arguments[parameter] }
+
+    package var baseURL: String { self.exchange.baseURL }
+
+    // MARK: Access
+
+    package var subject: Authorizer.Subject {
+        Authorizer.Subject(principal: self.caller.principal, host: self.caller.address)
+    }
+
+    /// Whether the ACLs allow an operation. A denial is not logged, so use it to filter lists.
+    package func allows(
+        _ operation: AccessOperation, on type: ResourceType, _ name: String = ResourceType.clusterName
+    ) -> Bool {
+        self.node.authorizer?.operations(allowedTo: self.subject, on: type, name, in: self.node.image.accessControl)
+            .allows(operation) ?? true
+    }
+
+    /// - Throws: 403 unless the ACLs allow the operation.
+    package func require(
+        _ operation: AccessOperation, on type: ResourceType, _ name: String = ResourceType.clusterName
+    ) throws(APIError) {
+        guard !self.allows(operation, on: type, name) else { return }
+        let code: ErrorCode =
+            switch type {
+            case .topic: .topicAuthorizationFailed
+            case .group: .groupAuthorizationFailed
+            case .transactionalID: .transactionalIDAuthorizationFailed
+            default: .clusterAuthorizationFailed
+            }
+        throw APIError(code, "\(self.caller.principal) needs \(operation) on \(type) '\(name.excerpt)'")
+    }
+
+    /// A topic in this node's metadata.
+    ///
+    /// - Throws: 403 without Describe, whether the topic exists or not; otherwise 404.
+    package func topic(named name: String) throws(APIError) -> TopicImage {
+        try self.require(.describe, on: .topic, name)
+        guard let topic = self.node.image.topic(named: name) else {
+            throw APIError(.unknownTopicOrPartition, "topic '\(name.excerpt)' does not exist")
+        }
+        return topic
+    }
+
+    // MARK: The response
+
+    /// Whether the status was sent.
+    package var hasBegun: Bool { self.progress.withLock { $0 != .waiting } }
+
+    package func send<Value>(_ value: Value, as reply: Reply<Value>, headers: [(String, String)] = []) async throws {
+        let type = reply.type.isEmpty ? [] : [("Content-Type", reply.type)]
+        self.progress.withLock { $0 = .complete }
+        self.exchange.respond(status: reply.status, headers: type + headers, body: reply.encode(value))
+    }
+
+    /// Begins a streamed response. It ends when the handler returns, and is aborted if the handler throws.
+    package func begin<Value>(_ reply: Reply<Value>, headers: [(String, String)] = []) async throws {
+        self.progress.withLock { $0 = .streaming }
+        self.exchange.begin(status: reply.status, headers: [("Content-Type", reply.type)] + headers)
+    }
+
+    /// Returns when there is room for more. Throws if the client has left.
+    package func write(_ bytes: [UInt8]) async throws(APIError) { try await self.exchange.writePiece(bytes) }
+
+    /// Ends the response after the handler.
+    func finish(_ error: APIError?) {
+        switch self.progress.withLock({ $0 }) {
+        case .waiting: self.exchange.respond(error ?? APIError(status: 500, "the handler sent no response"))
+        case .streaming: if error == nil { self.exchange.end() } else { self.exchange.abort() }
+        case .complete: break
+        }
+    }
+
+    // MARK: Streamed bodies
+
+    package func values<Value>(_ body: StreamedBody<Value>) -> StreamedValues<Value> {
+        StreamedValues(exchange: self.exchange, input: body.input)
+    }
+}
+
+/// The concatenated objects of a body. An invalid one fails alone, unless its end cannot be found.
+package struct StreamedValues<Value: Sendable>: Sendable {
+    fileprivate let exchange: any APIExchange
+    fileprivate let input: Input<Value>
+    private var splitter = JSONSplitter()
+    private var isOver = false
+
+    fileprivate init(exchange: any APIExchange, input: Input<Value>) {
+        self.exchange = exchange
+        self.input = input
+    }
+
+    /// Waits for the next value; nil at the end of the body.
+    ///
+    /// - Throws: if the client has left or a value exceeds the server's limit.
+    package mutating func next() async throws(APIError) -> Result<Value, APIError>? {
+        while !self.isOver {
+            if let result = self.nextReceived() { return result }
+            guard let piece = try await self.exchange.readPiece() else {
+                self.isOver = true
+                return self.splitter.pendingCount > 0 ? .failure(.invalid("the body ends inside an object")) : nil
+            }
+            self.splitter.append(piece)
+        }
+        return nil
+    }
+
+    /// The next value if it has arrived.
+    package mutating func nextReceived() -> Result<Value, APIError>? {
+        guard !self.isOver else { return nil }
+        let before = self.splitter.pendingCount
+        defer { self.exchange.release(before - self.splitter.pendingCount) }
+        do {
+            guard let bytes = try self.splitter.next() else { return nil }
+            return Result { [input] () throws(APIError) in try input.value(of: bytes) }
+        } catch {
+            self.isOver = true
+            return .failure(error)
+        }
+    }
+}
+
+extension APIExchange {
+    func respond(_ error: APIError, headers: [(String, String)] = []) {
+        self.respond(
+            status: error.status, headers: [("Content-Type", RouteDeclaration.jsonType)] + headers, body: error.body)
+    }
+}

@@ -1,0 +1,160 @@
+import ApusCore
+package import KafkaClient
+package import Serving
+
+/// Finds the route of a request, checks its input, and runs its handler.
+///
+/// Of several paths that match, the one that has a literal segment first wins. Literals are compared before decoding,
+/// so `%2D` names a topic "-" where `-` means all topics. Paths under `/v3` are also served under `/kafka/v3`.
+package struct Router: Sendable {
+    private let node: APINode
+    /// Sorted so that the first match is the best.
+    private let resources: [Resource]
+
+    static let clusterParameter = "cluster_id"
+
+    /// The routes of one path.
+    private struct Resource: Sendable {
+        /// Nil for a parameter.
+        var segments: [String?]
+        var routes: [Route]
+    }
+
+    /// Adds the route of the description.
+    package init(node: APINode, routes: [Route]) {
+        self.node = node
+        self.resources = Dictionary(grouping: routes + [OpenAPIDescription.route(describing: routes)]) { route in
+            route.path.split(separator: "/").map { $0.hasPrefix("{") ? nil : String($0) }
+        }
+        .map { Resource(segments: $0.key, routes: $0.value) }
+        .sorted { $0.segments.lexicographicallyPrecedes($1.segments) { $0 != nil && $1 == nil } }
+    }
+
+    /// Answers a request, also if it is invalid. Cancel the task when the client leaves.
+    ///
+    /// - Parameter admin: acts as the caller.
+    package func serve(_ exchange: any APIExchange, as caller: Caller, admin: Admin) async {
+        var segments = exchange.path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+            .dropFirst().map { String(decoding: $0, as: UTF8.self) }
+        if segments.last == "" { segments.removeLast() }
+        if segments.starts(with: ["kafka", "v3"]) { segments.removeFirst() }
+        let resource = self.resources.first { resource in
+            resource.segments.count == segments.count
+                && zip(resource.segments, segments).allSatisfy { $0 == nil ? !$1.isEmpty : $0 == $1 }
+        }
+        guard let resource else {
+            return exchange.respond(.notFound("there is no such path; /apus/v1/openapi.json lists the paths"))
+        }
+        let method = exchange.method == "HEAD" ? "GET" : exchange.method
+        guard let route = resource.routes.first(where: { $0.method.rawValue == method }) else {
+            let allowed = resource.routes.map(\.method.rawValue).joined(separator: ", ")
+            return exchange.respond(APIError(status: 405, "this path takes \(allowed)"), headers: [("Allow", allowed)])
+        }
+        let call: Call
+        do {
+            var arguments = try self.arguments(of: route, segments: segments, query: exchange.query)
+            try await Self.readBody(of: exchange, route.declaration, into: &arguments)
+            call = Call(exchange, caller: caller, admin: admin, node: self.node, arguments: arguments)
+        } catch {
+            return exchange.respond(error)
+        }
+        do {
+            try await route.handler.run(call)
+            call.finish(nil)
+        } catch {
+            var error = APIError(error)
+            error.field = error.field ?? error.kafkaError.flatMap { route.declaration.blamed[$0] }
+            call.finish(error)
+        }
+    }
+
+    private func arguments(of route: Route, segments: [String], query: String) throws(APIError) -> Arguments {
+        let parameters = route.declaration.parameters
+        var texts = Array(repeating: [String](), count: parameters.count)
+        func add(_ encoded: some Collection<UInt8>, to index: Int) throws(APIError) {
+            let parameter = parameters[index]
+            guard let text = String(percentEncoded: encoded, isQuery: !parameter.isInPath) else {
+                throw .invalid("must be percent-encoded UTF-8", field: parameter.property.name)
+            }
+            if parameter.isInPath, parameter.property.name == Self.clusterParameter, text != self.node.clusterID {
+                throw .notFound("this is cluster \(self.node.clusterID)", field: Self.clusterParameter)
+            }
+            texts[index].append(text)
+        }
+        for (pattern, segment) in zip(route.path.split(separator: "/"), segments) where pattern.hasPrefix("{") {
+            let name = pattern.dropFirst().dropLast()
+            guard let index = parameters.firstIndex(where: { $0.isInPath && $0.property.name == name }) else {
+                continue
+            }
+            try add(segment.utf8, to: index)
+        }
+        for pair in query.utf8.split(separator: UInt8(ascii: "&")) {
+            let key = pair.prefix { $0 != UInt8(ascii: "=") }
+            let name = String(percentEncoded: key, isQuery: true) ?? ""
+            if let index = parameters.firstIndex(where: { !$0.isInPath && $0.property.name == name }) {
+                try add(pair.dropFirst(key.count + 1), to: index)
+            } else if segments.first != "v3" {
+                // Clients of REST v3 may send parameters of Confluent's products.
+                let names = parameters.filter { !$0.isInPath }.map(\.property.name)
+                throw APIError.unknown(name, "parameter", among: names).inside(name.excerpt)
+            }
+        }
+        var arguments = Arguments(count: route.declaration.members.slotCount)
+        for (parameter, texts) in zip(parameters, texts) {
+            do { try parameter.parse(texts, &arguments) } catch { throw error.inside(parameter.property.name) }
+        }
+        return arguments
+    }
+
+    private static func readBody(
+        of exchange: any APIExchange, _ declaration: RouteDeclaration, into arguments: inout Arguments
+    ) async throws(APIError) {
+        let readWhole = declaration.body?.read
+        guard readWhole != nil || !declaration.members.isEmpty else { return }
+        let bytes = try await exchange.readBody()
+        var reader = JSONReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
+        do {
+            if let readWhole {
+                try readWhole(&reader, &arguments)
+            } else {
+                try declaration.members.read(&reader, into: &arguments)
+            }
+            try reader.finish()
+        } catch {
+            throw error.field == nil ? error.inside("body") : error
+        }
+    }
+}
+
+extension String {
+    /// Nil unless the text is valid UTF-8 that is safe to compare. A plus in a query is a space.
+    fileprivate init?(percentEncoded encoded: some Collection<UInt8>, isQuery: Bool) {
+        var (bytes, rest) = ([UInt8](), encoded[...])
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "%") {
+                guard let high = rest.popFirst()?.hexadecimalValue, let low = rest.popFirst()?.hexadecimalValue else {
+                    return nil
+                }
+                bytes.append(high << 4 | low)
+            } else {
+                bytes.append(isQuery && byte == UInt8(ascii: "+") ? 0x20 : byte)
+            }
+        }
+        guard let text = String(validating: bytes, as: UTF8.self), !text.hasTooManyMarks else { return nil }
+        self = text
+    }
+
+    /// The text as one segment of a path, or as a value in a query.
+    package var percentEncoded: String {
+        func isPlain(_ byte: UInt8) -> Bool {
+            (byte | 0x20) &- 0x61 < 26 || byte &- 0x2D < 2 || byte &- 0x30 < 10 || byte == UInt8(ascii: "_")
+        }
+        // Clients remove segments of dots, and a dash stands for all.
+        let isSpecial = self == "-" || self == "." || self == ".."
+        guard isSpecial || !self.utf8.allSatisfy(isPlain) else { return self }
+        return self.utf8.map {
+            isPlain($0) && !isSpecial
+                ? String(Unicode.Scalar($0)) : ($0 < 16 ? "%0" : "%") + String($0, radix: 16, uppercase: true)
+        }.joined()
+    }
+}
