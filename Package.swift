@@ -108,6 +108,7 @@ let targets: [Target] =
             target("TimeZones"),
             target("Configuration", ["ApusCore", "JavaPatterns", "TimeZones"]),
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
+            target("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])
     + room(
         "Storage",
@@ -145,6 +146,7 @@ let targets: [Target] =
                     "ClusterMetadata",
                 ]),
             target("Transactions", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
+            target("Tiering", ["ApusCore"]),
         ])
     + room(
         "Node",

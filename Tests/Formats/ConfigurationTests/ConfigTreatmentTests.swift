@@ -40,7 +40,7 @@ struct ConfigTreatmentTests {
     @Test("Unsupported settings that operators rely on prevent the start; all are reported at once")
     func refused() throws {
         let lines = """
-            remote.log.storage.system.enable=true
+            transaction.two.phase.commit.enable=true
             security.providers=a
             queued.max.request.bytes=500000000
             create.topic.policy.class.name=com.example.Policy
@@ -54,8 +54,8 @@ struct ConfigTreatmentTests {
                 "f:18: num.partitions=0: expected a 32-bit integer of at least 1",
                 "f:17: cordoned.log.dirs=/elsewhere: all directories must be in log.dirs; * means all of them",
                 "f:16: create.topic.policy.class.name=com.example.Policy: Java classes are not supported",
-                "f:13: remote.log.storage.system.enable=true: tiered storage is not supported",
                 "f:14: security.providers=a: Java classes are not supported",
+                "f:13: transaction.two.phase.commit.enable=true: two-phase commit is not supported",
             ])
         #expect(throws: ConfigurationError(.unsupported, "")) {
             try BrokerConfigurationTests.load(BrokerConfigurationTests.combined + "\nsecurity.providers=a")

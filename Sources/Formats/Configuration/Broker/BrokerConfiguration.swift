@@ -62,6 +62,12 @@ package struct BrokerConfiguration: Hashable, Sendable {
         self.transactionTopic = .transactions(settings)
         self.httpListener = try check.httpListener()
         self.cloud = try CloudConfiguration(settings, layers: layers)
+        if roles.contains(.broker), TieringConfiguration.lacksStore(layers) {
+            throw ConfigurationError(
+                .missingKey,
+                "remote.log.storage.system.enable=true needs apus.cloud.store: a shared directory or s3://bucket/prefix"
+            )
+        }
         try check.quorum(self.quorum, nodeID: self.nodeID, roles: roles)
         try check.relations()
         try check.unsupported()

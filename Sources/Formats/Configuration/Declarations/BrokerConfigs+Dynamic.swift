@@ -14,6 +14,9 @@ extension BrokerConfigs {
             "apus.balancer.pending.brokers", .list, "", valid: .brokerIDs, .low, update: .clusterWide,
             "Brokers that joined or left since the cluster was last evened out. The balancer sets and clears it."),
         ConfigKey(
+            "apus.cloud.identity", .string, nil, .low, update: .clusterWide,
+            "The id of the cluster's object store. The brokers set it, and refuse a store that does not have it."),
+        ConfigKey(
             "apus.account.*.allow.addresses", .list, "", valid: .list(), .medium, update: .clusterWide,
             "The networks from which a user and its sub-accounts may connect; * is the name of the user."),
         ConfigKey(

@@ -3,7 +3,10 @@ extension BrokerConfigs {
     static let tieredStorage: [ConfigKey] = [
         ConfigKey(
             "remote.log.storage.system.enable", .boolean, "false", .medium,
-            "Enable tiered storage."),
+            "Enable tiered storage. If it is not set, apus.cloud.store enables it."),
+        ConfigKey(
+            "apus.log.storage", .string, "local", valid: .oneOf(["local", "cloud"]), .medium, update: .clusterWide,
+            "The apus.storage of new topics that do not set it."),
         ConfigKey(
             "remote.log.storage.manager.class.name", .string, nil, valid: .nonEmptyString, .medium,
             "The class that stores segments remotely."),

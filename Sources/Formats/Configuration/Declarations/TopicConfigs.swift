@@ -7,6 +7,10 @@ enum TopicConfigs {
             "apus.leader.zones", .list, "", valid: .list(), .medium,
             "The preferred zones (broker.rack) of leaders, best first; empty for no preference."),
         ConfigKey(
+            "apus.storage", .string, "local", valid: .oneOf(["local", "cloud"]), .medium,
+            "Where records are when they are acknowledged: local (on the replicas) or cloud (in the object store). "
+                + "Fixed when the topic is created."),
+        ConfigKey(
             "cleanup.policy", .list, "delete", valid: .list(allowed: ["compact", "delete"]), .medium,
             "The cleanup policy of old segments: delete, compact, both or none."),
         ConfigKey(

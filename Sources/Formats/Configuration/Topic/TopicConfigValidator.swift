@@ -6,7 +6,14 @@ package enum TopicConfigValidator {
     /// Returns an error message if `overrides`, all resulting configs of the topic, are invalid, otherwise nil.
     ///
     /// A nil value is a null in the request.
-    package static func refusal(of overrides: [String: String?]) -> String? {
+    ///
+    /// - Parameters:
+    ///   - previous: the configs of the topic before the change.
+    ///   - layers: the configs of the controller.
+    package static func refusal(
+        of overrides: [String: String?], previous: [String: String] = [:],
+        layers: ConfigLayers = ConfigLayers(properties: Properties())
+    ) -> String? {
         let names = overrides.keys.sorted()
         let nulls = names.filter { overrides[$0] == .some(nil) }
         if !nulls.isEmpty { return "Null value not supported for topic configs: \(nulls.joined(separator: ","))" }
@@ -23,6 +30,8 @@ package enum TopicConfigValidator {
             }
         }
         return self.conflict(values)
+            ?? TopicStorageCheck(overrides: overrides.compactMapValues(\.self), previous: previous, layers: layers)
+            .refusal
     }
 
     private static func conflict(_ values: [String: ConfigValue]) -> String? {
@@ -30,10 +39,6 @@ package enum TopicConfigValidator {
         let most = self.integer("max.compaction.lag.ms", values)
         if least > most {
             return "conflict topic config setting min.compaction.lag.ms (\(least)) > max.compaction.lag.ms (\(most))"
-        }
-        if values["remote.storage.enable"] == .boolean(true) {
-            return "Tiered Storage functionality is disabled in the broker. "
-                + "Topic cannot be configured with remote log storage."
         }
         return nil
     }

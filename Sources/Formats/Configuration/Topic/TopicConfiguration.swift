@@ -16,6 +16,9 @@ package struct TopicConfiguration: Hashable, Sendable {
     package var followerThrottledReplicas: [String]
     package var indexIntervalBytes: Int
     package var leaderThrottledReplicas: [String]
+    /// Both may be `totalRetention`.
+    package var localRetentionBytes: Int64
+    package var localRetentionMs: Int64
     package var maxCompactionLagMs: Int64
     /// The maximum size of a batch in bytes, including its header.
     package var maxMessageBytes: Int
@@ -26,13 +29,19 @@ package struct TopicConfiguration: Hashable, Sendable {
     package var minCompactionLagMs: Int64
     package var minInsyncReplicas: Int
     package var preallocate: Bool
+    package var remoteLogCopyDisable: Bool
+    package var remoteLogDeleteOnDisable: Bool
     package var retentionBytes: Int64
     package var retentionMs: Int64
     package var segmentBytes: Int
     package var segmentIndexBytes: Int
     package var segmentJitterMs: Int64
     package var segmentMs: Int64
+    package var storage: TopicStorage
     package var uncleanLeaderElectionEnable: Bool
+
+    /// The local retention that stands for the retention of the whole log.
+    package static let totalRetention: Int64 = -2
 
     /// Kafka's defaults.
     package init() {
@@ -65,6 +74,8 @@ package struct TopicConfiguration: Hashable, Sendable {
         self.followerThrottledReplicas = settings.list("follower.replication.throttled.replicas")
         self.indexIntervalBytes = settings.int("index.interval.bytes")
         self.leaderThrottledReplicas = settings.list("leader.replication.throttled.replicas")
+        self.localRetentionBytes = settings.integer("local.retention.bytes")
+        self.localRetentionMs = settings.integer("local.retention.ms")
         self.maxCompactionLagMs = settings.integer("max.compaction.lag.ms")
         self.maxMessageBytes = settings.int("max.message.bytes")
         self.messageTimestampAfterMaxMs = settings.integer("message.timestamp.after.max.ms")
@@ -75,6 +86,8 @@ package struct TopicConfiguration: Hashable, Sendable {
         self.minCompactionLagMs = settings.integer("min.compaction.lag.ms")
         self.minInsyncReplicas = settings.int("min.insync.replicas")
         self.preallocate = settings.boolean("preallocate")
+        self.remoteLogCopyDisable = settings.boolean("remote.log.copy.disable")
+        self.remoteLogDeleteOnDisable = settings.boolean("remote.log.delete.on.disable")
         self.retentionBytes = settings.integer("retention.bytes")
         self.retentionMs = settings.integer("retention.ms")
         self.segmentBytes =
@@ -82,6 +95,8 @@ package struct TopicConfiguration: Hashable, Sendable {
         self.segmentIndexBytes = settings.int("segment.index.bytes")
         self.segmentJitterMs = settings.integer("segment.jitter.ms")
         self.segmentMs = settings.integer("segment.ms")
+        self.storage = TopicStorage(
+            name: settings.string("apus.storage"), isRemote: settings.boolean("remote.storage.enable"))
         self.uncleanLeaderElectionEnable = settings.boolean("unclean.leader.election.enable")
     }
 }

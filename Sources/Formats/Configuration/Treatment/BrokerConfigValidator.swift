@@ -11,7 +11,7 @@ package enum BrokerConfigValidator {
 
     /// Configs that apply to the whole cluster and cannot be set for one broker.
     private static let clusterOnly = Set(
-        ["apus.zones.drained", "apus.brokers.decommissioned", "apus.balancer.pending.brokers"]
+        ["apus.zones.drained", "apus.brokers.decommissioned", "apus.balancer.pending.brokers", "apus.cloud.identity"]
             + BalancerConfiguration.names + ThroughputConfiguration.names)
 
     /// Returns an error message if `values` cannot be set, otherwise nil.

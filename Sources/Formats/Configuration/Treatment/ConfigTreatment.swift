@@ -63,7 +63,6 @@ package enum ConfigTreatment: Hashable, Sendable {
     }
 
     private static let refused: [String: String] = [
-        "remote.log.storage.system.enable": "tiered storage is not supported",
         "transaction.two.phase.commit.enable": "two-phase commit is not supported",
         "security.providers": "Java classes are not supported",
     ]
@@ -73,6 +72,7 @@ package enum ConfigTreatment: Hashable, Sendable {
     private static let loading = "coordinators read their logs in parts of 1 MiB"
     private static let tokenTimeout = "a request for a token times out after 10 seconds"
     private static let tickets = "the Kerberos library renews tickets after half of their lifetime"
+    private static let remoteThreads = "no thread waits for the store"
     private static let purgatory = "completed requests are removed at once"
 
     private static let meaningless: [String: String] = [
@@ -117,16 +117,24 @@ package enum ConfigTreatment: Hashable, Sendable {
         ("group.share.", "share groups are not supported"),
         ("share.coordinator.", "share groups are not supported"),
         ("group.streams.", "streams groups are not supported"),
-        ("remote.", "tiered storage is not supported"),
+        ("remote.log.index.", "apus.cloud.cache.bytes limits the memory for indexes"),
+        ("remote.log.manager.copier.", Self.remoteThreads),
+        ("remote.log.manager.copy.quota.", "uploads are paced evenly"),
+        ("remote.log.manager.expiration.", Self.remoteThreads),
+        ("remote.log.manager.fetch.quota.", "reads from the store are paced evenly"),
+        ("remote.log.manager.follower.", Self.remoteThreads),
+        ("remote.log.manager.task.retry.", "failed requests to the store are repeated after growing pauses"),
+        ("remote.log.manager.thread.", Self.remoteThreads),
+        ("remote.log.metadata.", "the metadata of remote segments is in the store"),
+        ("remote.log.reader.", Self.remoteThreads),
+        ("remote.log.storage.manager.", "apus.cloud.store names the store, which needs no plugin"),
         ("sasl.kerberos.ticket.renew.", Self.tickets),
         ("sasl.login.connect.", Self.tokenTimeout),
         ("sasl.login.read.", Self.tokenTimeout),
         ("sasl.login.refresh.", "a token is replaced after 80 % of its lifetime"),
         ("sasl.login.retry.", "a failed request for a token is repeated at most once per second"),
         ("sasl.oauthbearer.assertion.", "nodes request tokens with a client secret, not with an assertion"),
-        ("log.local.retention.", "tiered storage is not supported"),
-        ("local.retention.", "tiered storage is not supported"),
-        ("follower.fetch.last.tiered.", "tiered storage is not supported"),
+        ("follower.fetch.last.tiered.", "a new follower always starts after the last tiered offset"),
         ("kafka.metrics.", "metrics are served over HTTP; see apus.http.listener"),
     ]
 }

@@ -26,13 +26,19 @@ package struct ConfigurationTableRules: ConfigurationRules {
     ) -> ControllerError? {
         switch resource.kind {
         case .topic:
-            return TopicConfigValidator.refusal(of: configuration.mapValues { Optional($0) })
-                .map { ControllerError(.invalidConfig, $0) }
+            if InternalTopic.isInternal(resource.name), TopicStorage(overrides: configuration) != .local {
+                return ControllerError(.invalidConfig, "Internal topics cannot be tiered or cloud topics.")
+            }
+            return TopicConfigValidator.refusal(
+                of: configuration.mapValues { Optional($0) }, previous: previous, layers: self.layers
+            )
+            .map { ControllerError(.invalidConfig, $0) }
         case .broker:
             // A stored value that is outside of newer limits must not prevent other changes.
             let changed = configuration.filter { previous[$0.key] != $0.value }
             let refusal =
                 BrokerConfigValidator.refusal(of: configuration, perBroker: !resource.name.isEmpty)
+                ?? TieringConfiguration.refusal(ofClusterConfigs: configuration, previous: previous)
                 ?? AddressRules.refusal(of: configuration)
                 ?? GroupConfigValidator.refusal(ofBrokerConfigs: changed, layers: self.layers)
             // Kafka's error codes differ between topics and brokers.

@@ -1,0 +1,109 @@
+package import ApusCore
+
+/// The name of an object of a partition: the leader epoch of its writer, and a number that the writer counts up.
+///
+/// An epoch has one writer, so a key never gets other bytes.
+package struct ObjectID: Hashable, Comparable, Sendable, CustomStringConvertible {
+    package var epoch: LeaderEpoch
+    package var number: Int64
+
+    package init(epoch: LeaderEpoch, number: Int64) {
+        self.epoch = epoch
+        self.number = number
+    }
+
+    package static func < (lhs: Self, rhs: Self) -> Bool { (lhs.epoch, lhs.number) < (rhs.epoch, rhs.number) }
+
+    package var description: String {
+        "\(ObjectKeys.digits(Int64(self.epoch.rawValue), width: 10))-\(ObjectKeys.digits(self.number))"
+    }
+}
+
+/// What a key stands for.
+package enum ObjectKey: Hashable, Sendable {
+    case identity(KafkaUUID)
+    case notice(Offset)
+    case partition(TopicIDPartition, ObjectKeys.Kind, ObjectID)
+    case stream(KafkaUUID, number: Int64)
+}
+
+/// The keys in an object store. Numbers have a fixed width, so that keys ascend with them. Prefixes end with a slash.
+package enum ObjectKeys {
+    /// The kinds of objects of a partition, with the names of their folders.
+    package enum Kind: String, Hashable, Sendable {
+        case segment = "segments"
+        case manifest = "manifests"
+        case page = "pages"
+    }
+
+    package static let identities = "identity/"
+    package static let notices = "notices/"
+    package static let topics = "topics/"
+    package static let streams = "streams/"
+
+    package static func identity(_ id: KafkaUUID) -> String { "\(Self.identities)\(id)" }
+
+    package static func notice(_ offset: Offset) -> String { Self.notices + Self.digits(offset.rawValue) }
+
+    package static func topic(_ id: TopicID) -> String { "\(Self.topics)\(id)/" }
+
+    package static func partition(_ id: TopicIDPartition) -> String {
+        "\(Self.topic(id.topicID))\(Self.digits(Int64(id.partition.rawValue), width: 10))/"
+    }
+
+    package static func folder(_ kind: Kind, of id: TopicIDPartition) -> String {
+        "\(Self.partition(id))\(kind.rawValue)/"
+    }
+
+    package static func key(_ kind: Kind, _ object: ObjectID, of id: TopicIDPartition) -> String {
+        Self.folder(kind, of: id) + object.description
+    }
+
+    package static func stream(_ id: KafkaUUID) -> String { "\(Self.streams)\(id)/" }
+
+    package static func stream(_ id: KafkaUUID, number: Int64) -> String { Self.stream(id) + Self.digits(number) }
+
+    /// Nil for a key that Apus does not write. Such objects are never deleted.
+    package static func parse(_ key: String) -> ObjectKey? {
+        let parts = key.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        switch (parts[0] + "/", parts.count) {
+        case (Self.identities, 2):
+            return KafkaUUID(parts[1]).map { .identity($0) }
+        case (Self.notices, 2):
+            return Self.number(parts[1]).map { .notice(Offset($0)) }
+        case (Self.streams, 3):
+            guard let id = KafkaUUID(parts[1]), let number = Self.number(parts[2]) else { return nil }
+            return .stream(id, number: number)
+        case (Self.topics, 5):
+            let name = parts[4].split(separator: "-", omittingEmptySubsequences: false).map(String.init)
+            guard let topic = KafkaUUID(parts[1]), let index = Self.shortNumber(parts[2]),
+                let kind = Kind(rawValue: parts[3]), name.count == 2, let epoch = Self.shortNumber(name[0]),
+                let number = Self.number(name[1])
+            else { return nil }
+            return .partition(
+                TopicIDPartition(topicID: TopicID(topic), partition: PartitionIndex(index)), kind,
+                ObjectID(epoch: LeaderEpoch(epoch), number: number))
+        default:
+            return nil
+        }
+    }
+
+    /// The topic whose prefix is `folder`.
+    package static func topicID(ofFolder folder: String) -> TopicID? {
+        guard folder.hasPrefix(Self.topics), folder.hasSuffix("/") else { return nil }
+        return KafkaUUID(String(folder.dropFirst(Self.topics.count).dropLast())).map { TopicID($0) }
+    }
+
+    static func digits(_ number: Int64, width: Int = 20) -> String {
+        let digits = String(number)
+        return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
+    }
+
+    private static func number(_ text: String, width: Int = 20) -> Int64? {
+        text.utf8.count == width && text.utf8.allSatisfy { (48...57).contains($0) } ? Int64(text) : nil
+    }
+
+    private static func shortNumber(_ text: String) -> Int32? {
+        Self.number(text, width: 10).flatMap { Int32(exactly: $0) }
+    }
+}
