@@ -1,0 +1,76 @@
+package import ApusCore
+
+/// A running total of one broker process in one hour. A later entry with the same hour and key replaces it.
+package struct LedgerEntry: Equatable, Sendable {
+    /// The start of the hour in UTC.
+    package var hour: Timestamp
+    package var key: String
+    package var content: Content
+
+    package enum Content: Equatable, Sendable {
+        case usage(user: String?, topic: String?, Usage)
+        case coverage(Coverage)
+    }
+
+    /// How much of an hour a process has counted, and its clients' traffic in each minute.
+    package struct Coverage: Equatable, Sendable {
+        /// Whether the process has counted until the end of the hour, or until it shut down.
+        package var isComplete = false
+        /// From the start of the hour; at most 60.
+        package var minutes: [Minute] = []
+    }
+
+    /// Bytes in one minute. A reservation of zero means that there was none.
+    package struct Minute: Equatable, Sendable {
+        package var bytesIn: Int64 = 0
+        package var bytesOut: Int64 = 0
+        package var reservedIn: Int64 = 0
+        package var reservedOut: Int64 = 0
+    }
+
+    package static let hourLength: Int64 = 3_600_000
+    private static let version: Int64 = 0
+
+    init(hour: Timestamp, key: String, _ content: Content) { (self.hour, self.key, self.content) = (hour, key, content) }
+
+    /// `{"version": 0, "user": …, "topic": …, "usage": [in, out, across zones, byte-hours]}` or
+    /// `{"version": 0, "complete": …, "minutes": [[in, out, reserved in, reserved out], …]}`
+    package var value: JSONValue {
+        func numbers(_ values: Int64...) -> JSONValue { .array(values.map { .integer($0) }) }
+        switch self.content {
+        case .usage(let user, let topic, let usage):
+            return .object([
+                "version": .integer(Self.version), "user": user.map { .string($0) } ?? .null,
+                "topic": topic.map { .string($0) } ?? .null,
+                "usage": numbers(usage.bytesIn, usage.bytesOut, usage.bytesAcrossZones, usage.storedByteHours),
+            ])
+        case .coverage(let coverage):
+            let minutes = coverage.minutes.map { numbers($0.bytesIn, $0.bytesOut, $0.reservedIn, $0.reservedOut) }
+            return .object([
+                "version": .integer(Self.version), "complete": .boolean(coverage.isComplete), "minutes": .array(minutes),
+            ])
+        }
+    }
+
+    /// Nil if the value is damaged or has a later version.
+    package init?(hour: Timestamp, key: String, value: JSONValue) {
+        func numbers(_ value: JSONValue?) -> [Int64]? {
+            guard case .array(let values)? = value else { return nil }
+            let numbers = values.prefix(4).compactMap(\.integer).filter { $0 >= 0 }
+            return numbers.count == 4 ? numbers : nil
+        }
+        guard value["version"]?.integer == Self.version else { return nil }
+        if let amounts = numbers(value["usage"]) {
+            let usage = Usage(
+                bytesIn: amounts[0], bytesOut: amounts[1], bytesAcrossZones: amounts[2], storedByteHours: amounts[3])
+            self.init(hour: hour, key: key, .usage(user: value["user"]?.string, topic: value["topic"]?.string, usage))
+            return
+        }
+        guard case .array(let listed)? = value["minutes"], listed.count <= 60 else { return nil }
+        let minutes = listed.compactMap(numbers).map {
+            Minute(bytesIn: $0[0], bytesOut: $0[1], reservedIn: $0[2], reservedOut: $0[3])
+        }
+        guard minutes.count == listed.count else { return nil }
+        self.init(hour: hour, key: key, .coverage(Coverage(isComplete: value["complete"] == .boolean(true), minutes: minutes)))
+    }
+}

@@ -1,0 +1,101 @@
+import ApusCore
+import KafkaPrimitives
+import Testing
+import Throughput
+
+struct LeaseTests {
+    /// Three brokers in virtual time, with clients that send 200 kB as often as they may, up to their offered rate.
+    struct Brokers {
+        static let ceiling: Int64 = 60_000_000
+        static let ids: [NodeID] = [0, 1, 2]
+        var holders = ids.map(LeaseHolder.init)
+        var buckets = ids.map { _ in LeaseBucket() }
+        var division: LeaseDivision? = LeaseDivision()
+        var nextSend = ids.map { _ in Instant(nanoseconds: 0) }
+        var millisecond: Int64 = 0
+        var longestWait = Interval.zero
+
+        /// The share of the ceiling that each broker has served, in percent.
+        mutating func run(seconds: Int64, offered: [Double]) -> [Int] {
+            var served: [Int64] = [0, 0, 0]
+            for _ in 0..<seconds * 1000 {
+                self.millisecond += 1
+                let now = Instant(nanoseconds: self.millisecond * 1_000_000)
+                for index in 0..<3 {
+                    if self.millisecond % 1000 == 1 + index * 300 { self.renew(index, now) }
+                    guard offered[index] > 0, self.nextSend[index] <= now else { continue }
+                    let bytes = 200_000
+                    let wait = self.buckets[index].charge(bytes, now: now)
+                    let pace = Interval(nanoseconds: Int64(Double(bytes) / (offered[index] * Double(Self.ceiling)) * 1e9))
+                    (self.nextSend[index], self.longestWait) = (now + max(wait, pace), max(self.longestWait, wait))
+                    served[index] += Int64(bytes)
+                }
+            }
+            return served.map { Int($0 * 100 / (Self.ceiling * seconds)) }
+        }
+
+        private mutating func renew(_ index: Int, _ now: Instant) {
+            let used = ByDirection(produce: self.buckets[index].takeUse(now: now), fetch: .init())
+            let renewal = self.holders[index].renew(
+                ceilings: ByDirection(produce: Self.ceiling, fetch: nil), used: used, brokers: Self.ids, now: now)
+            if let renewal, let answer = self.division?.grant(renewal.request, among: Self.ids, now: now) {
+                self.holders[index].granted(answer, now: now)
+            }
+            self.buckets[index].follow(self.holders[index].leases(at: now).produce, now: now)
+        }
+    }
+
+    @Test("clients get the ceiling wherever their load falls, within four seconds after it moves")
+    func movingLoad() {
+        var brokers = Brokers()
+        for offered in [[3, 0, 0], [0, 0, 3], [3, 3, 3], [0, 3, 0], [0.1, 3, 0]] as [[Double]] {
+            _ = brokers.run(seconds: 4, offered: offered)
+            let served = brokers.run(seconds: 10, offered: offered)
+            #expect((94...101).contains(served.reduce(0, +)), "\(offered): \(served)")
+        }
+        #expect(brokers.longestWait < .seconds(1))
+    }
+
+    @Test("load below the ceiling is not throttled")
+    func lightLoad() {
+        var brokers = Brokers()
+        _ = brokers.run(seconds: 4, offered: [0.6, 0.1, 0])
+        brokers.longestWait = .zero
+        _ = brokers.run(seconds: 10, offered: [0.6, 0.1, 0])
+        #expect(brokers.longestWait == .zero)
+    }
+
+    @Test("without answers, a broker keeps its lease and has at least an equal share")
+    func missingDivision() {
+        var brokers = Brokers()
+        _ = brokers.run(seconds: 4, offered: [3, 0, 0])
+        brokers.division = nil
+        _ = brokers.run(seconds: 7, offered: [3, 3, 0])
+        #expect(brokers.run(seconds: 10, offered: [3, 3, 0]) == [96, 33, 0])
+    }
+
+    @Test(
+        "small demands are met, large ones are equal, and the rest is spread",
+        arguments: [
+            ([1], [1000]), ([1, 0], [975, 25]), ([1, 1, 0.2, 0], [394, 394, 200, 13]), ([0.3, 0.1], [600, 400]),
+        ] as [([Double], [Double])])
+    func shares(demands: [Double], thousandths: [Double]) {
+        #expect(LeaseDivision.shares(for: demands).map { ($0 * 1000).rounded() } == thousandths)
+    }
+
+    @Test("a large debt under a small lease is paid at the rate that the broker will get, and no wait is endless")
+    func debt() {
+        var bucket = LeaseBucket()
+        let now = Instant(nanoseconds: 1)
+        bucket.follow(Lease(rate: 1000, assuredRate: 20_000), now: now)
+        let waits = [1000, 500, 40_500, 1 << 40].map { bucket.charge($0, now: now).milliseconds }
+        #expect(waits == [0, 500, 3000, 10_000])
+    }
+
+    @Test("a message survives its encoding, and every beginning of it is refused")
+    func message() throws {
+        let message = LeaseMessage(broker: 7, ByDirection(produce: .init(share: 0.25, rate: 5), fetch: .init(share: 1, rate: 0)))
+        #expect(try LeaseMessage(message.bytes) == message)
+        #expect((0..<message.bytes.count).allSatisfy { (try? LeaseMessage(message.bytes[0..<$0])) == nil })
+    }
+}
