@@ -147,6 +147,8 @@ let targets: [Target] =
                 ]),
             target("Transactions", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
             target("Tiering", ["ApusCore"]),
+            target("Metering", ["ApusCore"]),
+            target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
         ])
     + room(
         "Node",
@@ -208,7 +210,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
-                    "RequestChannels", "Serving",
+                    "RequestChannels", "Serving", "Metering", "Throughput",
                 ]),
             target(
                 "Balancer",
@@ -375,6 +377,8 @@ let targets: [Target] =
                     "ClusterMetadata",
                 ]),
             tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine"]),
+            tests("Metering", ["ApusCore"]),
+            tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
         ])
     + room(
         "Node",

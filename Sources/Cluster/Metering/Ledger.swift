@@ -66,7 +66,8 @@ package struct Ledger: Sendable {
         var hour = self.hours.last?.start == start ? self.hours.removeLast() : Hour(start: start)
         let minute = Int(from % LedgerEntry.hourLength / 60_000)
         while hour.coverage.minutes.count <= minute { hour.coverage.minutes.append(LedgerEntry.Minute()) }
-        var traffic = Usage(bytesIn: hour.coverage.minutes[minute].bytesIn, bytesOut: hour.coverage.minutes[minute].bytesOut)
+        var traffic = Usage(
+            bytesIn: hour.coverage.minutes[minute].bytesIn, bytesOut: hour.coverage.minutes[minute].bytesOut)
         for counts in reading.counts {
             for (key, entry) in counts.entries.sorted(by: { Self.precedes($0.key, $1.key) }) {
                 hour.changed.insert(hour.counts.add(entry.usage, to: key, topic: entry.topic))
@@ -78,12 +79,16 @@ package struct Ledger: Sendable {
             reservedOut: (reading.reserved.fetch ?? 0) * 60)
         // A longer gap is a clock that was set, or a process that stood still.
         let share = Double(min(to - from, 120_000)) / Double(LedgerEntry.hourLength)
-        for log in reading.stored { hour.stored[log.topicID, default: (log.topic, 0)].byteHours += Double(log.bytes) * share }
+        for log in reading.stored {
+            hour.stored[log.topicID, default: (log.topic, 0)].byteHours += Double(log.bytes) * share
+        }
         hour.coverage.isComplete = isLast || to - start.rawValue >= LedgerEntry.hourLength
         if isLast || from / Self.storedInterval != to / Self.storedInterval { hour.settleStored() }
         self.hours = self.hours.suffix(Self.hourCountMax - 1) + [hour]
         // The next hour is marked as begun at once, so that a crash in its first minute shows.
-        if hour.coverage.isComplete, !isLast { self.hours.append(Hour(start: Timestamp(to - to % LedgerEntry.hourLength))) }
+        if hour.coverage.isComplete, !isLast {
+            self.hours.append(Hour(start: Timestamp(to - to % LedgerEntry.hourLength)))
+        }
     }
 
     /// The entries to write, in this order; nil while a write is in progress. `writeEnded` must follow.

@@ -31,7 +31,9 @@ package struct LedgerEntry: Equatable, Sendable {
     package static let hourLength: Int64 = 3_600_000
     private static let version: Int64 = 0
 
-    init(hour: Timestamp, key: String, _ content: Content) { (self.hour, self.key, self.content) = (hour, key, content) }
+    init(hour: Timestamp, key: String, _ content: Content) {
+        (self.hour, self.key, self.content) = (hour, key, content)
+    }
 
     /// `{"version": 0, "user": …, "topic": …, "usage": [in, out, across zones, byte-hours]}` or
     /// `{"version": 0, "complete": …, "minutes": [[in, out, reserved in, reserved out], …]}`
@@ -47,7 +49,8 @@ package struct LedgerEntry: Equatable, Sendable {
         case .coverage(let coverage):
             let minutes = coverage.minutes.map { numbers($0.bytesIn, $0.bytesOut, $0.reservedIn, $0.reservedOut) }
             return .object([
-                "version": .integer(Self.version), "complete": .boolean(coverage.isComplete), "minutes": .array(minutes),
+                "version": .integer(Self.version), "complete": .boolean(coverage.isComplete),
+                "minutes": .array(minutes),
             ])
         }
     }
@@ -71,6 +74,8 @@ package struct LedgerEntry: Equatable, Sendable {
             Minute(bytesIn: $0[0], bytesOut: $0[1], reservedIn: $0[2], reservedOut: $0[3])
         }
         guard minutes.count == listed.count else { return nil }
-        self.init(hour: hour, key: key, .coverage(Coverage(isComplete: value["complete"] == .boolean(true), minutes: minutes)))
+        self.init(
+            hour: hour, key: key, .coverage(Coverage(isComplete: value["complete"] == .boolean(true), minutes: minutes))
+        )
     }
 }

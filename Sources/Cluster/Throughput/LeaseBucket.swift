@@ -7,7 +7,9 @@ package struct Lease: Equatable, Sendable {
     /// What the broker gets at least with its next lease, if it throttles now.
     package let assuredRate: Double
 
-    package init(rate: Double, assuredRate: Double) { (self.rate, self.assuredRate) = (max(rate, 1), max(assuredRate, rate, 1)) }
+    package init(rate: Double, assuredRate: Double) {
+        (self.rate, self.assuredRate) = (max(rate, 1), max(assuredRate, rate, 1))
+    }
 }
 
 /// Enforces a lease with a token bucket that holds one second of it.
@@ -26,7 +28,9 @@ package struct LeaseBucket: Sendable {
         package var bytes: Int64
         package var wasThrottled: Bool
 
-        package init(bytes: Int64 = 0, wasThrottled: Bool = false) { (self.bytes, self.wasThrottled) = (bytes, wasThrottled) }
+        package init(bytes: Int64 = 0, wasThrottled: Bool = false) {
+            (self.bytes, self.wasThrottled) = (bytes, wasThrottled)
+        }
     }
 
     /// Clients give up on a request after 30 seconds. Their next request finds the rest of the debt.

@@ -26,7 +26,9 @@ package struct LeaseMessage: Equatable, Sendable {
 
     private static let parts = 1_000_000.0
 
-    package init(broker: NodeID, _ figures: ByDirection<LeaseFigures>) { (self.broker, self.figures) = (broker, figures) }
+    package init(broker: NodeID, _ figures: ByDirection<LeaseFigures>) {
+        (self.broker, self.figures) = (broker, figures)
+    }
 
     /// Values out of range are clamped.
     package init(_ bytes: ByteSlice) throws(DecodeError) {

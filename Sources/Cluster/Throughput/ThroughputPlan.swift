@@ -27,7 +27,9 @@ package struct ThroughputPlan: Sendable {
     }
 
     /// The schedules whose time zone is unknown.
-    package var ignoredSchedules: [ThroughputSchedule] { self.configuration.schedules.filter { self.zones[$0.zone] == nil } }
+    package var ignoredSchedules: [ThroughputSchedule] {
+        self.configuration.schedules.filter { self.zones[$0.zone] == nil }
+    }
 
     /// Of the schedules that overlap, the highest applies.
     package func limits(at time: Timestamp) -> ByDirection<Limit> {
@@ -42,7 +44,8 @@ package struct ThroughputPlan: Sendable {
                 if rate > limit.reserved ?? 0 { (limit.reserved, limit.schedule) = (rate, schedule.name) }
             }
             // A schedule only raises. It gives no ceiling to a direction that has none at other times.
-            let ofEdition = rates.reserved == nil ? nil : self.configuration.edition?.ceiling(reserved: limit.reserved ?? 0)
+            let ofEdition =
+                rates.reserved == nil ? nil : self.configuration.edition?.ceiling(reserved: limit.reserved ?? 0)
             limit.ceiling = (rates.ceiling ?? ofEdition).map { max($0, limit.reserved ?? 0) }
             return limit
         }
@@ -60,7 +63,9 @@ package struct ThroughputPlan: Sendable {
             case .daily: Array(candidates.prefix(4))
             case .weekly(let weekdays): candidates.filter { weekdays.contains($0.weekday) }
             }
-        let start = dates.lazy.map { zone.instant(of: $0, second: schedule.startMinute * 60) }.first { $0 + length > now }
+        let start = dates.lazy.map { zone.instant(of: $0, second: schedule.startMinute * 60) }.first {
+            $0 + length > now
+        }
         return start.map { Timestamp($0 * 1000)..<Timestamp(($0 + length) * 1000) }
     }
 }

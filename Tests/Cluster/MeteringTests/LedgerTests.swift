@@ -31,16 +31,21 @@ struct LedgerTests {
 
     static func minute(_ number: Int64) -> Timestamp { Timestamp(number * 60_000) }
 
-    static func reading(_ bytes: Int64, user: String = "a", topics: Range<Int> = 0..<1, reserved: Int64? = nil) -> Ledger.Reading {
+    static func reading(_ bytes: Int64, user: String = "a", topics: Range<Int> = 0..<1, reserved: Int64? = nil)
+        -> Ledger.Reading
+    {
         var (reading, counts) = (Ledger.Reading(), UsageCounts())
         for number in topics {
-            counts.add(Usage(bytesIn: bytes), to: UsageKey(user: user, topicID: Self.topic(number)), topic: "t\(number)")
+            counts.add(
+                Usage(bytesIn: bytes), to: UsageKey(user: user, topicID: Self.topic(number)), topic: "t\(number)")
         }
         (reading.counts, reading.reserved.produce) = ([counts], reserved)
         return reading
     }
 
-    @Test("under failed and partial writes, clocks that jump and crashes, totals never exceed the truth", arguments: 1...50)
+    @Test(
+        "under failed and partial writes, clocks that jump and crashes, totals never exceed the truth",
+        arguments: 1...50)
     func faults(seed: UInt64) {
         var (random, history, time) = (SeededRandom(seed: seed), History(), Int64(50))
         var ledger = Ledger(broker: 1, process: 0, start: Self.minute(time))
@@ -63,7 +68,9 @@ struct LedgerTests {
         ledger.writeEnded(isCommitted: false)
         ledger.add(Ledger.Reading(), at: Self.minute(time), isLast: true)
         history.write(&ledger)
-        #expect(crashes || (history.sheet().total.bytesIn == truth && history.sheet().clusterHours.allSatisfy(\.isComplete)))
+        #expect(
+            crashes || (history.sheet().total.bytesIn == truth && history.sheet().clusterHours.allSatisfy(\.isComplete))
+        )
     }
 
     @Test("elastic bytes are those of the cluster above each minute's reservation, and a crash marks its hour")
@@ -72,7 +79,9 @@ struct LedgerTests {
         var ledgers = [1, 2].map { Ledger(broker: $0, process: 9, start: Self.minute(58)) }
         for (minute, bytes, reserved) in [(59, 400, 10), (60, 100, 10), (61, 500, nil)] as [(Int64, Int64, Int64?)] {
             for index in ledgers.indices {
-                ledgers[index].add(Self.reading(bytes, reserved: reserved), at: Self.minute(minute), isLast: minute == 61 && index == 0)
+                ledgers[index].add(
+                    Self.reading(bytes, reserved: reserved), at: Self.minute(minute), isLast: minute == 61 && index == 0
+                )
                 history.write(&ledgers[index])
             }
         }
@@ -97,7 +106,10 @@ struct LedgerTests {
             ledger.writeEnded(isCommitted: true)
         }
         #expect(entryCount == 6)
-        #expect(history.sheet([.account]).rows == [.init(.init(start: nil, account: "(cluster)", topic: nil), Usage(storedByteHours: 6_000_000))])
+        #expect(
+            history.sheet([.account]).rows == [
+                .init(.init(start: nil, account: "(cluster)", topic: nil), Usage(storedByteHours: 6_000_000))
+            ])
     }
 
     @Test("topics beyond the limit, and those that the reader may not describe, count together")
@@ -112,7 +124,8 @@ struct LedgerTests {
 
     @Test("names stay text in CSV")
     func csv() {
-        let row = UsageSheet.Row(.init(start: 0, account: "User:=1+1,\"%;\n\u{202E}ü", topic: "007"), Usage(bytesIn: 9_007_199_254_740_993))
+        let row = UsageSheet.Row(
+            .init(start: 0, account: "User:=1+1,\"%;\n\u{202E}ü", topic: "007"), Usage(bytesIn: 9_007_199_254_740_993))
         let lines = UsageSheet.csv(of: [row]) { "\($0)" }.split(separator: "\r\n")
         #expect(lines.dropFirst() == ["0,User:=1+1%2C%22%25%3B%0A%E2%80%AEü,topic:007,9007199254740993,0,0,0"])
     }

@@ -26,7 +26,8 @@ struct LeaseTests {
                     guard offered[index] > 0, self.nextSend[index] <= now else { continue }
                     let bytes = 200_000
                     let wait = self.buckets[index].charge(bytes, now: now)
-                    let pace = Interval(nanoseconds: Int64(Double(bytes) / (offered[index] * Double(Self.ceiling)) * 1e9))
+                    let pace = Interval(
+                        nanoseconds: Int64(Double(bytes) / (offered[index] * Double(Self.ceiling)) * 1e9))
                     (self.nextSend[index], self.longestWait) = (now + max(wait, pace), max(self.longestWait, wait))
                     served[index] += Int64(bytes)
                 }
@@ -94,7 +95,8 @@ struct LeaseTests {
 
     @Test("a message survives its encoding, and every beginning of it is refused")
     func message() throws {
-        let message = LeaseMessage(broker: 7, ByDirection(produce: .init(share: 0.25, rate: 5), fetch: .init(share: 1, rate: 0)))
+        let message = LeaseMessage(
+            broker: 7, ByDirection(produce: .init(share: 0.25, rate: 5), fetch: .init(share: 1, rate: 0)))
         #expect(try LeaseMessage(message.bytes) == message)
         #expect((0..<message.bytes.count).allSatisfy { (try? LeaseMessage(message.bytes[0..<$0])) == nil })
     }

@@ -7,8 +7,11 @@ import TimeZones
 
 struct ThroughputPlanTests {
     static func plan(_ configs: [String: String]) throws -> ThroughputPlan {
-        let berlin = try TimeZoneRules(file: Array(Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/Europe/Berlin"))))
-        let named = configs.map { ($0.key.contains(".") ? "apus.throughput.\($0.key).bytes.per.second" : $0.key, $0.value) }
+        let berlin = try TimeZoneRules(
+            file: Array(Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/Europe/Berlin"))))
+        let named = configs.map {
+            ($0.key.contains(".") ? "apus.throughput.\($0.key).bytes.per.second" : $0.key, $0.value)
+        }
         var values = Dictionary(uniqueKeysWithValues: named)
         (values["apus.edition"], values["apus.throughput.schedules"]) = (configs["edition"], configs["schedules"])
         return ThroughputPlan(ThroughputConfiguration { values[$0] }, zones: ["Europe/Berlin": berlin])
@@ -22,7 +25,8 @@ struct ThroughputPlanTests {
         "an edition gives a reserved rate its ceiling, and nothing else limits",
         arguments: [
             ([:], nil), (["edition": "basic"], nil), (["produce.reserved": "60"], nil),
-            (["edition": "basic", "produce.reserved": "60"], 60), (["edition": "standard", "produce.reserved": "60"], 120),
+            (["edition": "basic", "produce.reserved": "60"], 60),
+            (["edition": "standard", "produce.reserved": "60"], 120),
             (["edition": "professional", "produce.reserved": "60"], 1_024_000_000),
             (["edition": "basic", "produce.reserved": "60", "produce.ceiling": "90"], 90),
             (["produce.reserved": "60", "produce.ceiling": "50"], 60), (["produce.ceiling": "-1"], nil),
@@ -69,7 +73,9 @@ struct ThroughputPlanTests {
         let valid = "name=a on=mon+fri at=02:30 minutes=45 zone=UTC produce=9"
         #expect(try ThroughputSchedule(valid).description == valid)
         let words = valid.split(separator: " ").filter { !$0.hasPrefix(field) } + [word[...]]
-        let refusal = #expect(throws: ThroughputSchedule.Refusal.self) { try ThroughputSchedule(words.joined(separator: " ")) }
+        let refusal = #expect(throws: ThroughputSchedule.Refusal.self) {
+            try ThroughputSchedule(words.joined(separator: " "))
+        }
         #expect(refusal?.field == field)
     }
 }

@@ -34,6 +34,9 @@ struct FetchHandler: Sendable {
         var reader = FetchReader(
             message: message, version: request.apiVersion, replicaID: access.deniesAll ? -1 : replicaID)
         if request.throttle != nil { reader.limit(byQuotasOf: request) }
+        if !reader.isFollower, let limit = self.services.throughput.whereNeeded?.fetchBytesMax {
+            reader.limit(to: limit)
+        }
         if reader.isFollower, request.largeRequestLoop == nil { request.connection.closeFirstOnExit() }
         var loop = self.services.loops.servingLoop(of: request.loop)
         let requested = FetchPartitions(message, version: request.apiVersion)
@@ -127,7 +130,10 @@ struct FetchReader {
             request.connection.served?.isServingFollower = true
             return
         }
-        guard let limit = request.fetchBytesMax else { return }
+        if let limit = request.fetchBytesMax { self.limit(to: limit) }
+    }
+
+    mutating func limit(to limit: Int) {
         self.maxBytes = min(self.maxBytes, limit)
         self.minBytes = min(self.minBytes, self.maxBytes)
     }

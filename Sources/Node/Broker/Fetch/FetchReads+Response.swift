@@ -36,8 +36,11 @@ extension FetchReads {
             response.sessionId = turn.sessionID
             if response.errorCode == .noError { self.awaitChanges(of: answers, turn) }
         }
-        if response.errorCode == .noError { self.fill(&response, answers, for: request) }
-        self.count(response)
+        if response.errorCode == .noError {
+            self.fill(&response, answers, for: request)
+            response.throttleTimeMs = Int32(clamping: self.charge(request).milliseconds)
+        }
+        self.count(response, for: request)
         request.respond(response)
     }
 
@@ -58,7 +61,7 @@ extension FetchReads {
     }
 
     /// Counts the records of the response in the broker's traffic.
-    private func count(_ response: FetchResponse) {
+    private func count(_ response: FetchResponse, for request: Request) {
         let size = response.responses.reduce(0) { size, topic in
             topic.partitions.reduce(size) { $0 + $1.records.count }
         }
@@ -69,10 +72,12 @@ extension FetchReads {
                 guard case .here(let replica) = self.replicas[index] else { continue }
                 replica.traffic.consumed(bytes: self.replies[index].byteCount)
             }
+            self.meter(request, zone: self.reader.rack)
             return self.services.traffic.consumed.add(size, zone: self.reader.rack, ownZone: ownZone)
         }
         // A follower's request does not contain its rack, but its registration does.
         let zone = ownZone == nil ? nil : self.services.metadata.current.image.brokers[self.reader.replicaID]?.rack
+        self.meter(request, zone: zone)
         self.services.traffic.replicated.add(size, zone: zone, ownZone: ownZone)
     }
 

@@ -357,6 +357,7 @@ struct ProduceCall {
             traffic.producedRecords.increment(by: Int(batch.header.recordCount))
             traffic.producedBytes.increment(by: batch.header.sizeInBytes)
             partition.traffic.produced(bytes: batch.header.sizeInBytes, records: Int(batch.header.recordCount))
+            produce.account(batch.header, reply, to: partition, at: place)
         }
         self.services.storageWork.follow(reply, of: partition)
         produce.pace(reply, to: partition)

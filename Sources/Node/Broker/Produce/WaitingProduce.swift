@@ -1,12 +1,15 @@
 import ApusCore
+import Authorization
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
+import KafkaRecords
 import Networking
 import Replicas
 import Replication
 import Serving
 import StateMachine
+import Throughput
 
 /// A produce request that is being processed. It collects the results of its partitions, some of which may wait for
 /// their replicas.
@@ -25,6 +28,8 @@ final class WaitingProduce: DelayedProduce {
     private var timer: TimerID?
     /// The waiting partitions, which must be notified when the request times out.
     private var waiting: [Partition] = []
+    /// The batches to meter when their result is known.
+    private var metered: [(place: Place, batch: UsageMeter.AppendedBatch)] = []
     /// The producer of the first transactional batch.
     var producer: TransactionalProducer?
     /// The number of records for which a reason of their rejection was made.
@@ -82,6 +87,20 @@ final class WaitingProduce: DelayedProduce {
         partition.afterWriteOut { connection.releaseFromDisk() }
     }
 
+    /// Charges an appended batch to the throughput of the cluster, and keeps it for the ledger.
+    func account(_ header: RecordBatchHeader, _ reply: AppendReply, to partition: Partition, at place: Place) {
+        if let gate = self.services.throughput.whereNeeded {
+            let wait = gate.charge(header.sizeInBytes, .produce, now: self.loop.loop.now)
+            self.response.throttleTimeMs = max(self.response.throttleTimeMs, Int32(clamping: wait.milliseconds))
+            self.request.leaveUnread(for: wait)
+        }
+        guard self.services.usage.whereNeeded != nil, !reply.isDuplicate else { return }
+        let batch = UsageMeter.AppendedBatch(
+            partition: partition, byteCount: header.sizeInBytes, baseOffset: reply.baseOffset, epoch: reply.leaderEpoch,
+            isIdempotent: header.producerID >= 0)
+        self.metered.append((place, batch))
+    }
+
     /// Sets the result of a partition without an append.
     func refused(_ place: Place, _ outcome: ProduceResponse.PartitionProduceResponse) {
         self.response.responses[place.topic].partitionResponses[place.partition] = outcome
@@ -136,6 +155,11 @@ final class WaitingProduce: DelayedProduce {
     private func answer() {
         if let timer = self.timer { self.loop.loop.cancel(timer) }
         self.timer = nil
+        for (place, batch) in self.metered {
+            let error = self.response.responses[place.topic].partitionResponses[place.partition].errorCode
+            self.services.usage.answered(
+                batch, isAcknowledged: error == .noError, user: self.request.caller.principal.name, on: self.loop)
+        }
         guard self.acks != 0 else {
             self.answerNothing()
             return

@@ -19,6 +19,8 @@ package final class BrokerServices: Sendable {
     package let clock: NodeClock
     /// Traffic counters for the metrics.
     package let traffic = BrokerTraffic()
+    package let throughput = ThroughputGate()
+    package let usage: UsageMeter
     let threads: RequestThreads
     let topicCreation: AutoTopicCreation
     /// By the index of the serving loop.
@@ -37,6 +39,7 @@ package final class BrokerServices: Sendable {
         self.replicas = replication.replicas
         self.storageWork = replication.storageWork
         self.clock = replication.clock
+        self.usage = UsageMeter(loopCount: loops.all.count)
         self.threads = threads
         self.topicCreation = topicCreation
         self.admissions = loops.all.map { ProduceAdmissions(loop: $0.loop) }

@@ -15,6 +15,8 @@ package struct AppendReply: Sendable {
     /// The leader known to this replica, which helps clients that sent the request to the wrong broker (KIP-951).
     package var leader: NodeID = .none
     package var leaderEpoch: LeaderEpoch = .unknown
+    /// The log already had the batch, from an earlier attempt of its producer.
+    package var isDuplicate = false
     /// A segment was rolled and must be flushed soon.
     package var mustFlush = false
     /// `flush.messages` requires a flush, and none is in progress. The caller must start it with `performDueFlush`.
@@ -98,7 +100,7 @@ extension Partition {
                     if batch.header.timestampType == .logAppendTime { reply.logAppendTime = batch.header.maxTimestamp }
                     requiredOffset = lastOffset + 1
                 case .duplicate(let baseOffset, let lastOffset, let timestamp):
-                    reply.baseOffset = baseOffset
+                    (reply.baseOffset, reply.isDuplicate) = (baseOffset, true)
                     // With create times, the two differ only if the topic had log append times at the first attempt.
                     if batch.header.timestampType == .logAppendTime || timestamp != batch.header.maxTimestamp {
                         reply.logAppendTime = timestamp

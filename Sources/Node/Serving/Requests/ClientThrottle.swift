@@ -122,7 +122,7 @@ extension Request {
 
     /// Stops reading from the connection for `wait`. Requests that were already received are still answered.
     /// Thread-safe.
-    func leaveUnread(for wait: Interval) {
+    package func leaveUnread(for wait: Interval) {
         if wait > .zero { self.connection.mute(for: wait) }
     }
 }
