@@ -95,6 +95,8 @@ let targets: [Target] =
             target("RegularExpressions", ["CRegularExpression"]),
             target("JavaPatterns", ["CPCRE2"]),
             target("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem"]),
+            target(
+                "S3Store", ["ApusCore", "ByteSlices", "CCurl", "COpenSSL", "EventLoop", "ObjectStore", "Telemetry"]),
         ])
     + room(
         "Formats",
@@ -224,7 +226,7 @@ let targets: [Target] =
                     "Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller",
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
-                    "Serving", "Telemetry", "ObjectStore",
+                    "Serving", "Telemetry", "ObjectStore", "S3Store",
                 ]),
             target("Monitoring", ["ApusCore", "CHTTP", "Configuration", "EventLoop", "Telemetry"]),
         ])

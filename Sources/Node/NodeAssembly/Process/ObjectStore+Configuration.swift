@@ -1,6 +1,8 @@
 package import Configuration
 import EventLoop
+import Glibc
 package import ObjectStore
+import S3Store
 package import Serving
 
 extension ObjectStore {
@@ -13,8 +15,31 @@ extension ObjectStore {
             } catch {
                 throw StartError(.system, "cannot create the threads for apus.cloud.store: \(error)")
             }
-        case .s3:
-            throw StartError(.storage, "apus.cloud.store: S3 is not supported")
+        case .s3(let bucket):
+            var settings = S3Settings(bucket: bucket.name, prefix: bucket.prefix)
+            settings.endpoint = bucket.endpoint
+            settings.region = bucket.region
+            settings.isInHostName = bucket.isInHostName
+            settings.authoritiesPath = bucket.authoritiesPath
+            if let keyID = bucket.accessKeyID, let secret = bucket.secretAccessKey {
+                settings.credentials = Credentials(keyID: keyID, secret: secret)
+            }
+            do throws(S3SettingsError) {
+                return try .s3(settings, environment: Self.environment)
+            } catch {
+                throw StartError(.storage, "cannot use apus.cloud.store: \(error)")
+            }
         }
+    }
+
+    private static var environment: [String: String] {
+        var variables: [String: String] = [:]
+        var next = environ
+        while let entry = next.pointee {
+            let parts = String(cString: entry).split(separator: "=", maxSplits: 1)
+            if parts.count == 2 { variables[String(parts[0])] = String(parts[1]) }
+            next += 1
+        }
+        return variables
     }
 }

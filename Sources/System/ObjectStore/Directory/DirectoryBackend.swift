@@ -37,9 +37,15 @@ private final class DirectoryBackend: ObjectStoreBackend {
 
     func stop() {
         self.isStopped.store(true, ordering: .relaxed)
+        for pool in self.pools { pool.stopWithoutWaiting() }
+    }
+}
+
+extension BlockingPool {
+    /// Stops a pool whose threads may hang with a store.
+    package func stopWithoutWaiting() {
         do {
-            // Stopping a pool waits for its threads, which may hang with the share.
-            _ = try WorkerThread(name: "store-stop") { for pool in self.pools { pool.stop() } }
+            _ = try WorkerThread(name: "store-stop") { self.stop() }
         } catch {
             // The idle threads end with the process.
             return

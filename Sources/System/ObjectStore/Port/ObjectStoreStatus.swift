@@ -6,7 +6,7 @@ package struct ObjectStoreStatus: Sendable {
     package struct Totals: Equatable, Sendable {
         /// Requests as a cloud bills them, with pages and repetitions.
         package var requests = 0
-        /// Requests that failed in the end. A missing object is no failure.
+        /// Requests that failed in the end. A missing object is not a failure.
         package var failures = 0
         /// The bytes of objects that were stored or read.
         package var bytes = 0

@@ -1,0 +1,168 @@
+import ApusCore
+import ByteSlices
+import EventLoop
+
+/// Why there are no credentials. It never contains a secret.
+package struct CredentialError: Error, Equatable, Sendable {
+    package var reason: String
+
+    package init(_ reason: String) { self.reason = reason }
+}
+
+/// Finds credentials where AWS's libraries do: config, environment, web identity, profile, container, instance.
+///
+/// The first source that is set up decides. If it fails, later ones are not asked, because they are another identity.
+package struct CredentialChain: Sendable {
+    /// Sends a request and waits for its outcome.
+    package typealias Fetch = @Sendable (WebRequest) -> Result<WebResponse, TransferError>
+
+    private static let tokenBytesMax = 64 << 10
+    /// The agents of ECS and EKS, which may be asked without TLS.
+    private static let containerHosts = ["169.254.170.2", "169.254.170.23", "[fd00:ec2::23]"]
+
+    private let configured: Credentials?
+    private let environment: [String: String]
+    /// The default URL of STS.
+    private let tokenService: String
+    private let fetch: Fetch
+
+    /// - Parameter environment: without empty values.
+    package init(configured: Credentials?, environment: [String: String], tokenService: String, fetch: @escaping Fetch)
+    {
+        self.configured = configured
+        self.environment = environment
+        self.tokenService = tokenService
+        self.fetch = fetch
+    }
+
+    /// Blocks on files and on the network.
+    package func resolve() throws(CredentialError) -> Credentials {
+        var found = self.configured ?? self.ofEnvironment()
+        if found == nil { found = try self.ofWebIdentity() }
+        if found == nil { found = try self.ofProfile() }
+        if found == nil { found = try self.ofContainer() }
+        if found == nil { found = try self.ofInstance() }
+        guard let found else { throw CredentialError("no credentials are configured") }
+        guard found.keyID.isVisibleASCII, found.token?.isVisibleASCII ?? true else {
+            throw CredentialError("the access key or its token contains spaces or control characters")
+        }
+        return found
+    }
+
+    private func ofEnvironment() -> Credentials? {
+        guard let keyID = self.environment["AWS_ACCESS_KEY_ID"], let secret = self.environment["AWS_SECRET_ACCESS_KEY"]
+        else { return nil }
+        return Credentials(keyID: keyID, secret: secret, token: self.environment["AWS_SESSION_TOKEN"])
+    }
+
+    private func ofWebIdentity() throws(CredentialError) -> Credentials? {
+        guard let path = self.environment["AWS_WEB_IDENTITY_TOKEN_FILE"], let role = self.environment["AWS_ROLE_ARN"]
+        else { return nil }
+        let url = self.environment["AWS_ENDPOINT_URL_STS"] ?? self.environment["AWS_ENDPOINT_URL"] ?? self.tokenService
+        guard let address = WebAddress(url) else { throw CredentialError("the endpoint of STS is not a valid URL") }
+        let form = RequestSigner.query([
+            "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": role,
+            "RoleSessionName": self.environment["AWS_ROLE_SESSION_NAME"] ?? "apus",
+            "WebIdentityToken": try Self.token(in: path),
+        ])
+        var request = WebRequest("POST", url: url)
+        request.headers = ["content-type": "application/x-www-form-urlencoded"]
+        request.body = [ByteSlice(Array(form.utf8))]
+        request.proxy = address.proxy(in: self.environment)
+        let document = XMLText(try self.response(to: request, from: "STS", timeout: .seconds(10)))
+        return try Self.temporary(from: "STS", token: "SessionToken") { document[$0] }
+    }
+
+    private func ofProfile() throws(CredentialError) -> Credentials? {
+        let profile = try Profile(environment: self.environment)
+        if let key = ["role_arn", "credential_process", "sso_session", "sso_start_url"].first(where: {
+            profile[$0] != nil
+        }) {
+            throw CredentialError("the profile \(profile.name) uses \(key), which is not supported")
+        }
+        guard let keyID = profile["aws_access_key_id"], let secret = profile["aws_secret_access_key"] else {
+            guard self.environment["AWS_PROFILE"] != nil else { return nil }
+            throw CredentialError("the profile \(profile.name) has no access key")
+        }
+        return Credentials(keyID: keyID, secret: secret, token: profile["aws_session_token"])
+    }
+
+    private func ofContainer() throws(CredentialError) -> Credentials? {
+        let relative = self.environment["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"]
+        guard
+            let url = relative.map({ "http://\(Self.containerHosts[0])\($0)" })
+                ?? self.environment["AWS_CONTAINER_CREDENTIALS_FULL_URI"]
+        else { return nil }
+        guard let address = WebAddress(url),
+            address.isSecure || address.isLoopback || Self.containerHosts.contains(address.host)
+        else {
+            throw CredentialError(
+                "the URL of the container's credentials must use HTTPS, or name this machine or its agent")
+        }
+        var token = self.environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
+        if let path = self.environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] { token = try Self.token(in: path) }
+        guard token?.filter({ $0 != " " }).isVisibleASCII ?? true else {
+            throw CredentialError("the container's authorization token contains control characters")
+        }
+        var request = WebRequest(url: url)
+        request.headers["authorization"] = token
+        return try self.temporary(request, from: "the container's agent")
+    }
+
+    /// Version 2 of the instance metadata service, which needs a session.
+    private func ofInstance() throws(CredentialError) -> Credentials? {
+        guard self.environment["AWS_EC2_METADATA_DISABLED"]?.lowercased() != "true" else { return nil }
+        let source = "the instance metadata service"
+        guard
+            let address = WebAddress(self.environment["AWS_EC2_METADATA_SERVICE_ENDPOINT"] ?? "http://169.254.169.254")
+        else { throw CredentialError("AWS_EC2_METADATA_SERVICE_ENDPOINT is not a valid URL") }
+        var session = WebRequest("PUT", url: "\(address.origin)/latest/api/token")
+        session.headers = ["x-aws-ec2-metadata-token-ttl-seconds": "60"]
+        session.body = []
+        let token = try self.response(to: session, from: source).text.trimmed
+        guard token.isVisibleASCII else { throw CredentialError("\(source) has sent an invalid token") }
+        var request = WebRequest(url: "\(address.origin)/latest/meta-data/iam/security-credentials/")
+        request.headers = ["x-aws-ec2-metadata-token": token]
+        request.url += try self.response(to: request, from: source).text.trimmed.percentEncoded
+        return try self.temporary(request, from: source)
+    }
+
+    private func temporary(_ request: WebRequest, from source: String) throws(CredentialError) -> Credentials {
+        let document = JSONValue(try self.response(to: request, from: source).body.array)
+        return try Self.temporary(from: source, token: "Token") { document?[$0]?.string }
+    }
+
+    private static func temporary(
+        from source: String, token: String, field: (String) -> String?
+    ) throws(CredentialError) -> Credentials {
+        guard let keyID = field("AccessKeyId"), let secret = field("SecretAccessKey") else {
+            throw CredentialError("the response of \(source) has no credentials")
+        }
+        let expiry = field("Expiration").flatMap { Timestamp(isoDate: $0) }
+        return Credentials(keyID: keyID, secret: secret, token: field(token), expiry: expiry)
+    }
+
+    private func response(
+        to request: WebRequest, from source: String, timeout: Interval = .seconds(2)
+    ) throws(CredentialError) -> WebResponse {
+        var request = request
+        request.timeout = timeout
+        switch self.fetch(request) {
+        case .success(let response) where response.status == 200: return response
+        case .success(let response):
+            let code = XMLText(response).errorCode.map { " \($0)" } ?? ""
+            throw CredentialError("\(source) has responded with \(response.status)\(code)")
+        case .failure(let error): throw CredentialError("\(source) cannot be reached: \(error.reason)")
+        }
+    }
+
+    /// It is read every time, because the platform replaces it.
+    private static func token(in path: String) throws(CredentialError) -> String {
+        do throws(SystemError) {
+            return String(decoding: try InputFile.contents(of: path, bytesMax: Self.tokenBytesMax), as: UTF8.self)
+                .trimmed
+        } catch {
+            throw CredentialError("\(error)")
+        }
+    }
+}

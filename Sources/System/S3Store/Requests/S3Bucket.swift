@@ -1,0 +1,118 @@
+package import ApusCore
+package import ByteSlices
+
+/// What an operator has configured. What is nil comes from the environment, as in AWS's libraries.
+package struct S3Settings: Sendable {
+    package var bucket: String
+    /// Empty, or valid as the beginning of a key and with a slash at its end.
+    package var prefix: String
+    package var endpoint: String?
+    package var region: String?
+    /// Whether the bucket is in the host name and not in the path.
+    package var isInHostName: Bool?
+    package var credentials: Credentials?
+    package var authoritiesPath: String?
+
+    package init(bucket: String, prefix: String) {
+        self.bucket = bucket
+        self.prefix = prefix
+    }
+}
+
+/// Why a store cannot be opened.
+package struct S3SettingsError: Error, Equatable, Sendable, CustomStringConvertible {
+    package let description: String
+}
+
+/// A request to a bucket before it is signed.
+package struct S3Request: Sendable {
+    package var method: String
+    /// A valid key with the prefix of the store; empty for the bucket itself.
+    package var key: String
+    package var query: [String: String] = [:]
+    package var headers: [String: String] = [:]
+    package var body: [ByteSlice]?
+    /// Enough for a page of 1,000 long keys, and for any error.
+    package var responseBytesMax = 8 << 20
+
+    package init(_ method: String, key: String = "") {
+        self.method = method
+        self.key = key
+    }
+}
+
+/// Where a bucket is, and how its requests are addressed.
+package struct S3Bucket: Sendable {
+    let prefix: String
+    let region: String
+    /// The URL of the region's STS.
+    let tokenService: String
+    let address: WebAddress
+    /// The path of the bucket: empty or `/bucket`.
+    private let path: String
+    private let proxy: (url: String, exempt: String)
+    private let authoritiesPath: String?
+
+    /// - Parameter environment: without empty values.
+    package init(_ settings: S3Settings, environment: [String: String]) throws(S3SettingsError) {
+        self.prefix = settings.prefix
+        self.region = try Self.region(settings, environment: environment)
+        let domain = self.region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
+        self.tokenService = "https://sts.\(self.region).\(domain)/"
+        let endpoint = settings.endpoint ?? environment["AWS_ENDPOINT_URL_S3"] ?? environment["AWS_ENDPOINT_URL"]
+        guard var address = WebAddress(endpoint ?? "https://s3.\(self.region).\(domain)"), address.path.count <= 1
+        else {
+            throw S3SettingsError(description: "the endpoint must be http://host:port or https://host:port")
+        }
+        // A certificate for `*.s3.amazonaws.com` does not cover a name with dots.
+        let isHostName = !settings.bucket.contains { $0 == "." || $0 == "_" || $0.isUppercase }
+        let prefersHost = [".\(domain)", ".aliyuncs.com"].contains(where: address.host.hasSuffix)
+        let isInHostName = settings.isInHostName ?? (prefersHost && isHostName)
+        if isInHostName { address.host = "\(settings.bucket).\(address.host)" }
+        self.address = address
+        self.path = isInHostName ? "" : "/\(settings.bucket)"
+        self.proxy = address.proxy(in: environment)
+        self.authoritiesPath = settings.authoritiesPath ?? environment["AWS_CA_BUNDLE"]
+    }
+
+    private static func region(_ settings: S3Settings, environment: [String: String]) throws(S3SettingsError) -> String
+    {
+        var region = settings.region ?? environment["AWS_REGION"] ?? environment["AWS_DEFAULT_REGION"]
+        do throws(CredentialError) {
+            if region == nil { region = try Profile(environment: environment)["region"] }
+        } catch {
+            throw S3SettingsError(description: error.reason)
+        }
+        guard let region else { return "us-east-1" }
+        guard Self.isRegion(region) else { throw S3SettingsError(description: "the region is not a valid name") }
+        return region
+    }
+
+    static func isRegion(_ text: String) -> Bool {
+        text.utf8.count <= 64
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") }
+    }
+
+    /// The request with a checksum of its body and a signature.
+    package func signed(_ request: S3Request, with credentials: Credentials, at time: Timestamp) -> WebRequest {
+        var headers = request.headers
+        headers["host"] = self.address.authority
+        // One pass over a body is enough: with TLS the MD5 protects it, and without TLS the signature must.
+        if let body = request.body, self.address.isSecure || request.method == "POST" {
+            headers["content-md5"] = Digest.md5(body)?.base64
+        }
+        let isProtected = self.address.isSecure && headers["content-md5"] != nil
+        headers["x-amz-content-sha256"] =
+            isProtected ? "UNSIGNED-PAYLOAD" : Digest.sha256(request.body ?? [])?.hexadecimal
+        let path = request.key.isEmpty && !self.path.isEmpty ? self.path : "\(self.path)/\(request.key)"
+        let query = RequestSigner.query(request.query)
+        var result = WebRequest(request.method, url: self.address.origin + path + (query.isEmpty ? "" : "?\(query)"))
+        result.headers = RequestSigner(credentials: credentials, region: self.region)
+            .sign(method: request.method, path: path, query: query, headers: headers, at: time)
+        result.body = request.body
+        result.responseBytesMax = request.responseBytesMax
+        result.proxy = self.proxy
+        result.authoritiesPath = self.authoritiesPath
+        return result
+    }
+}

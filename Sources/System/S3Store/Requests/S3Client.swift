@@ -1,0 +1,117 @@
+import ApusCore
+import EventLoop
+import ObjectStore
+import Synchronization
+
+/// Sends requests to a bucket: signs them, repeats them a few times, renews credentials and follows the server's clock.
+final class S3Client: Sendable {
+    /// What one operation of the store has sent so far.
+    final class Call: Sendable {
+        let lane: ObjectLane
+        let requestCount = Atomic(0)
+
+        init(lane: ObjectLane) { self.lane = lane }
+    }
+
+    /// Callers repeat an operation themselves, so these attempts only hide the failures that are normal in a cloud.
+    private static let attemptCountMax = 4
+
+    let bucket: S3Bucket
+    /// By lane.
+    private let loops: [TransferLoop]
+    /// Reads files and waits for the services that hand out credentials.
+    private let renewals: BlockingPool
+    private let credentials: CredentialCache
+    /// What the server's clock is ahead, in milliseconds.
+    private let skew = Atomic<Int64>(0)
+
+    init(bucket: S3Bucket, configured: Credentials?, environment: [String: String]) throws(SystemError) {
+        let loops = try ObjectLane.allCases.map { lane throws(SystemError) in
+            try TransferLoop(name: "store-\(lane.rawValue)", connectionsMax: lane == .bulk ? 16 : 32)
+        }
+        let renewals = try BlockingPool(threadCount: 1, name: "credentials")
+        let chain = CredentialChain(
+            configured: configured, environment: environment, tokenService: bucket.tokenService,
+            fetch: loops[ObjectLane.writeAhead.rawValue].wait)
+        self.bucket = bucket
+        self.loops = loops
+        self.renewals = renewals
+        self.credentials = CredentialCache { completion in
+            renewals.submit { completion(Result { () throws(CredentialError) in try chain.resolve() }) }
+        }
+    }
+
+    func stop() {
+        for loop in self.loops { loop.stop() }
+        self.renewals.stopWithoutWaiting()
+    }
+
+    /// - Parameter read: makes the result of a response. It returns nil for one that reports an error.
+    func send<Value: Sendable>(
+        _ request: S3Request, for call: Call, attempt: Int = 0,
+        read: @escaping @Sendable (WebResponse) throws(S3Failure) -> Value?,
+        completion: @escaping @Sendable (Result<Value, S3Failure>) -> Void
+    ) {
+        self.credentials.current(at: self.now) { outcome in
+            let credentials: Credentials
+            do throws(CredentialError) {
+                credentials = try outcome.get()
+            } catch {
+                let remedy = "set apus.cloud.s3.access.key.id and its secret, or give the node a role"
+                return completion(.failure(S3Failure(.refused, "\(error.reason); \(remedy)")))
+            }
+            let pause = attempt == 0 ? 0 : ObjectStore.retryDelay(attempt: attempt).milliseconds
+            call.requestCount.add(1, ordering: .relaxed)
+            self.loops[call.lane.rawValue].send(after: .milliseconds(.random(in: pause / 4...pause))) {
+                self.bucket.signed(request, with: credentials, at: self.now)
+            } completion: { outcome in
+                let result = Result { () throws(S3Failure) in try self.value(of: outcome, read: read) }
+                guard case .failure(let failure) = result, self.prepareRetry(after: failure, with: credentials),
+                    attempt + 1 < Self.attemptCountMax
+                else { return completion(result) }
+                self.send(request, for: call, attempt: attempt + 1, read: read, completion: completion)
+            }
+        }
+    }
+
+    private var now: Timestamp { Timestamp(WallClock.now().rawValue + self.skew.load(ordering: .relaxed)) }
+
+    private func value<Value>(
+        of outcome: TransferLoop.Outcome, read: (WebResponse) throws(S3Failure) -> Value?
+    ) throws(S3Failure) -> Value {
+        switch outcome {
+        case .success(let response):
+            guard let value = try read(response) else { throw S3Failure(response, region: self.bucket.region) }
+            return value
+        case .failure(let error):
+            throw S3Failure(error.isLasting ? .refused : .temporary, "\(self.bucket.address.origin): \(error.reason)")
+        }
+    }
+
+    /// - Returns: whether another attempt may succeed.
+    private func prepareRetry(after failure: S3Failure, with credentials: Credentials) -> Bool {
+        switch failure.kind {
+        case .temporary: break
+        case .credentials: self.credentials.reject(credentials)
+        case .clock(let date): self.skew.store(date.rawValue - WallClock.now().rawValue, ordering: .relaxed)
+        case .missing, .unsupported, .refused: return false
+        }
+        return true
+    }
+}
+
+extension TransferLoop {
+    /// Sends a request and blocks until it has ended.
+    @Sendable fileprivate func wait(for request: WebRequest) -> Outcome {
+        let done = ThreadSignal()
+        let result = Mutex(Outcome.failure(TransferError("the store was closed")))
+        self.send {
+            request
+        } completion: { outcome in
+            result.withLock { $0 = outcome }
+            done.signal()
+        }
+        done.wait()
+        return result.withLock { $0 }
+    }
+}

@@ -1,0 +1,74 @@
+import ApusCore
+import ObjectStore
+
+/// Why one attempt of a request has failed, and what may help.
+struct S3Failure: Error {
+    enum Kind: Equatable {
+        case missing
+        /// A pause may help.
+        case temporary
+        /// Other credentials may help.
+        case credentials
+        /// The clocks differ; the server has this time.
+        case clock(Timestamp)
+        /// The server lacks the operation.
+        case unsupported
+        case refused
+    }
+
+    private static let temporaryCodes: Set = [
+        "SlowDown", "InternalError", "RequestTimeout", "BadDigest", "IncompleteBody", "XAmzContentSHA256Mismatch",
+        "OperationAborted", "ConditionalRequestConflict", "ServiceUnavailable",
+    ]
+    private static let credentialCodes: Set = [
+        "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "InvalidAccessKeyId", "InvalidClientTokenId",
+        "SignatureDoesNotMatch", "SecurityTokenExpired",
+    ]
+
+    let kind: Kind
+    let reason: String
+
+    init(_ kind: Kind, _ reason: String) {
+        self.kind = kind
+        self.reason = reason
+    }
+
+    /// Classifies a response that is not a success.
+    init(_ response: WebResponse, region: String) {
+        let (status, code) = (response.status, XMLText(response).errorCode ?? "")
+        let text = "the server has responded with \(status) \(code)".trimmed
+        if status == 404, code == "NoSuchKey" {
+            self.init(.missing, text)
+        } else if code == "RequestTimeTooSkewed", let date = response.headers["date"].flatMap(Timestamp.init(httpDate:))
+        {
+            self.init(.clock(date), "\(text); set the clock of this machine")
+        } else if Self.credentialCodes.contains(code) {
+            self.init(.credentials, "\(text); check the credentials")
+        } else if status == 501 || status == 405 || code == "NotImplemented" {
+            self.init(.unsupported, text)
+        } else if status >= 500 || status < 300 || [307, 408, 429].contains(status)
+            || Self.temporaryCodes.contains(code)
+        {
+            self.init(.temporary, text)
+        } else if let other = response.headers["x-amz-bucket-region"], other != region, S3Bucket.isRegion(other) {
+            self.init(.refused, "\(text); the bucket is in the region \(other), so set apus.cloud.s3.region to it")
+        } else if code == "NoSuchBucket" {
+            self.init(.refused, "\(text); create the bucket or correct apus.cloud.store")
+        } else if status == 403 {
+            self.init(.refused, "\(text); allow s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket")
+        } else {
+            self.init(.refused, "\(text); check apus.cloud.s3.endpoint and apus.cloud.s3.region")
+        }
+    }
+
+    /// A response that claims success, but is cut off or makes no sense.
+    static func damaged(_ what: String) -> S3Failure { S3Failure(.temporary, "the server has sent \(what)") }
+
+    var code: ObjectStoreError.Code {
+        switch self.kind {
+        case .missing: .missing
+        case .temporary: .retriable
+        case .credentials, .clock, .unsupported, .refused: .refused
+        }
+    }
+}

@@ -1,0 +1,106 @@
+import ApusCore
+import CCurl
+import EventLoop
+import Glibc
+import Synchronization
+
+/// A thread that runs HTTP transfers on libcurl's multi interface, with connections of its own.
+final class TransferLoop: Sendable {
+    typealias Outcome = Result<WebResponse, TransferError>
+
+    private struct Job {
+        let start: Instant
+        let request: @Sendable () -> WebRequest
+        let completion: @Sendable (Outcome) -> Void
+    }
+
+    private struct Inbox {
+        /// In the order of `start`.
+        var jobs: [Job] = []
+        /// The address of the multi handle; nil after `stop`. Other threads use it only to wake the loop.
+        var multi: UInt?
+
+        func wake() { curl_multi_wakeup(self.multi.flatMap(UnsafeMutableRawPointer.init(bitPattern:))) }
+    }
+
+    /// Far more than callers have in flight.
+    private static let waitingCountMax = 65_536
+    private static let beginning = apus_http_begin()
+
+    private let connectionsMax: Int
+    private let inbox = Mutex(Inbox())
+
+    init(name: String, connectionsMax: Int) throws(SystemError) {
+        self.connectionsMax = connectionsMax
+        guard Self.beginning == 0, let multi = curl_multi_init() else {
+            throw SystemError(number: ENOMEM, operation: "cannot initialize libcurl")
+        }
+        apus_curl_keep_connections(multi, connectionsMax)
+        let address = UInt(bitPattern: multi)
+        self.inbox.withLock { $0.multi = address }
+        _ = try WorkerThread(name: name) { self.run(UnsafeMutableRawPointer(bitPattern: address)) }
+    }
+
+    /// Sends a request when a connection is free. Both closures run on the loop's thread, unless too many requests wait.
+    ///
+    /// - Parameter request: called just before sending, so that a signature is fresh and hashing delays no caller.
+    func send(
+        after delay: Interval = .zero, _ request: @escaping @Sendable () -> WebRequest,
+        completion: @escaping @Sendable (Outcome) -> Void
+    ) {
+        let job = Job(start: MonotonicClock.now() + delay, request: request, completion: completion)
+        let refusal = self.inbox.withLock { inbox -> String? in
+            guard inbox.multi != nil else { return "the store was closed" }
+            guard inbox.jobs.count < Self.waitingCountMax else { return "too many requests are waiting" }
+            inbox.jobs.insert(job, at: inbox.jobs.lastIndex { $0.start <= job.start }.map { $0 + 1 } ?? 0)
+            inbox.wake()
+            return nil
+        }
+        if let refusal { completion(.failure(TransferError(refusal, isLasting: true))) }
+    }
+
+    /// Ends all transfers without their completions, and the thread. It does not wait for that.
+    func stop() {
+        self.inbox.withLock { inbox in
+            inbox.wake()
+            inbox = Inbox()
+        }
+    }
+
+    private func run(_ multi: UnsafeMutableRawPointer?) {
+        var active: [UnsafeMutableRawPointer: (transfer: Transfer, job: Job)] = [:]
+        while let (due, pause) = self.takeJobs(countMax: self.connectionsMax - active.count) {
+            for job in due {
+                guard let transfer = Transfer(job.request()), curl_multi_add_handle(multi, transfer.handle) == CURLM_OK
+                else {
+                    job.completion(.failure(TransferError("out of memory")))
+                    continue
+                }
+                active[transfer.handle] = (transfer, job)
+            }
+            curl_multi_poll(multi, nil, 0, Int32(clamping: pause.milliseconds + 1), nil)
+            var count: Int32 = 0
+            curl_multi_perform(multi, &count)
+            while let message = curl_multi_info_read(multi, &count)?.pointee {
+                guard let (transfer, job) = active.removeValue(forKey: message.easy_handle) else { continue }
+                curl_multi_remove_handle(multi, transfer.handle)
+                job.completion(transfer.outcome(message.data.result))
+            }
+        }
+        for handle in active.keys { curl_multi_remove_handle(multi, handle) }
+        active = [:]
+        curl_multi_cleanup(multi)
+    }
+
+    /// The jobs that may start now, and the time until the next one may; nil after `stop`.
+    private func takeJobs(countMax: Int) -> (due: [Job], pause: Interval)? {
+        let now = MonotonicClock.now()
+        return self.inbox.withLock { inbox in
+            guard inbox.multi != nil else { return nil }
+            let due = Array(inbox.jobs.prefix(countMax).prefix { $0.start <= now })
+            inbox.jobs.removeFirst(due.count)
+            let next = due.count < countMax ? inbox.jobs.first?.start : nil
+            return (due, next.map { $0 - now } ?? .seconds(3600))
+        }
+    }
+}
