@@ -2,7 +2,7 @@ import ApusCore
 import ClusterMetadata
 
 /// What a topic needs of the brokers that get its replicas.
-enum TopicStorage {
+enum TopicKind {
     case local
     /// Each replica needs an object store.
     case tiered
@@ -62,7 +62,7 @@ extension Controller {
     static func checkStorage(
         of topic: TopicImage, changingFrom old: [String: String], to new: [String: String], in image: MetadataImage
     ) throws(ControllerError) {
-        let (before, after) = (TopicStorage(old), TopicStorage(new))
+        let (before, after) = (TopicKind(old), TopicKind(new))
         guard (before == .cloud) == (after == .cloud) else {
             throw ControllerError(
                 .invalidConfig,

@@ -60,7 +60,7 @@ extension Controller {
         }
         if let target = request.replicas {
             try Self.checkAssignment(target, replicationFactor: nil, in: draft.image)
-            let storage = TopicStorage(draft.image.configuration(of: .topic(name)))
+            let storage = TopicKind(draft.image.configuration(of: .topic(name)))
             try storage.check(target, in: draft.image)
             if storage == .cloud { return try Self.reassignCloudPartition(partition, to: target, in: &draft) }
             let before = change.before.replicas.count - change.before.addingReplicas.count

@@ -9,7 +9,7 @@ extension Controller {
     ///   - cloudID: the id of the topic if it is a cloud topic, which accepts any replication factor and has one replica.
     ///   - preference: the leader preference of the new topic.
     mutating func newPartitions(
-        of topic: CreateTopicsRequest.CreatableTopic, storage: TopicStorage, cloudID: TopicID?,
+        of topic: CreateTopicsRequest.CreatableTopic, storage: TopicKind, cloudID: TopicID?,
         preference: LeaderPreference, in draft: inout RecordDraft
     ) throws(ControllerError) -> [PartitionState] {
         guard topic.assignments.isEmpty else {
@@ -44,7 +44,7 @@ extension Controller {
     ///
     /// - Parameter present: the existing partitions of the topic.
     mutating func placedPartitions(
-        count: Int, replicationFactor: Int, storage: TopicStorage, preference: LeaderPreference,
+        count: Int, replicationFactor: Int, storage: TopicKind, preference: LeaderPreference,
         present: [PartitionState] = [], in image: MetadataImage
     ) throws(ControllerError) -> [PartitionState] {
         let decommissioned = image.brokers(in: .decommissioned)
@@ -70,7 +70,7 @@ extension Controller {
     }
 
     private func assignedPartitions(
-        of topic: CreateTopicsRequest.CreatableTopic, storage: TopicStorage, preference: LeaderPreference,
+        of topic: CreateTopicsRequest.CreatableTopic, storage: TopicKind, preference: LeaderPreference,
         in image: MetadataImage
     ) throws(ControllerError) -> [PartitionState] {
         guard topic.replicationFactor == -1 else {

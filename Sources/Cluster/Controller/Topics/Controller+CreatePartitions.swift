@@ -77,7 +77,7 @@ extension Controller {
         }
         let factor = topic.partitions.first?.replicas.count ?? 0
         let preference = draft.image.leaderPreference(ofTopic: topic.name)
-        let storage = TopicStorage(draft.image.configuration(of: .topic(topic.name)))
+        let storage = TopicKind(draft.image.configuration(of: .topic(topic.name)))
         let states: [PartitionState]
         if let assignments = request.assignments {
             var assigned: [PartitionState] = []

@@ -79,7 +79,7 @@ extension Controller {
         let zones = overrides.first { $0.key == ZoneConfigKey.leaders }?.value
         let preference = LeaderPreference(
             zones: MetadataImage.zoneList(zones), drainedZones: draft.image.drainedZones)
-        let storage = TopicStorage(Dictionary(uniqueKeysWithValues: overrides))
+        let storage = TopicKind(Dictionary(uniqueKeysWithValues: overrides))
         // The owners of cloud partitions are counted by topic id.
         let cloudID = storage == .cloud ? self.newTopicID(in: draft.image) : nil
         let states = try self.newPartitions(

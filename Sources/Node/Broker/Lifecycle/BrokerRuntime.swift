@@ -281,7 +281,9 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             answer.securityProtocol = listener.securityProtocol.rawValue
             return answer
         }
-        request.features = SupportedFeatures.ranges.sorted { $0.key < $1.key }.map { name, range in
+        var features = SupportedFeatures.ranges
+        if self.configuration.cloud != nil { features[CloudFeature.name] = CloudFeature.range }
+        request.features = features.sorted { $0.key < $1.key }.map { name, range in
             var feature = BrokerRegistrationRequest.Feature()
             feature.name = name
             feature.minSupportedVersion = range.min

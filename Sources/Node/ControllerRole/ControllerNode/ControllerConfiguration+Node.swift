@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import Configuration
 import Controller
 import Quotas
@@ -10,6 +11,7 @@ extension ControllerConfiguration {
         self.init(nodeID: configuration.nodeID, clusterID: clusterID)
         self.defaultPartitionCount = topics.partitionCount
         self.defaultReplicationFactor = topics.replicationFactor
+        self.defaultStorage = configuration.layers.text(CloudConfigKey.defaultStorage)
         self.isTopicDeletionEnabled = topics.deleteEnable
         self.minInsyncReplicas = configuration.topicDefaults.minInsyncReplicas
         self.isUncleanLeaderElectionEnabled = configuration.topicDefaults.uncleanLeaderElectionEnable
