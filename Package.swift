@@ -151,6 +151,7 @@ let targets: [Target] =
             target("Tiering", ["ApusCore"]),
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
+            target("Streaming", ["ApusCore"]),
         ])
     + room(
         "Node",

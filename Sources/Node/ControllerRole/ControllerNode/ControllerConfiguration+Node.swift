@@ -11,7 +11,7 @@ extension ControllerConfiguration {
         self.init(nodeID: configuration.nodeID, clusterID: clusterID)
         self.defaultPartitionCount = topics.partitionCount
         self.defaultReplicationFactor = topics.replicationFactor
-        self.defaultStorage = configuration.layers.text(CloudConfigKey.defaultStorage)
+        self.defaultStorage = configuration.settings.string(CloudConfigKey.defaultStorage)
         self.isTopicDeletionEnabled = topics.deleteEnable
         self.minInsyncReplicas = configuration.topicDefaults.minInsyncReplicas
         self.isUncleanLeaderElectionEnabled = configuration.topicDefaults.uncleanLeaderElectionEnable
