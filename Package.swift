@@ -255,6 +255,13 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaClient", "KafkaPrimitives", "Networking",
                     "Serving", "Telemetry", "TimeZones",
                 ]),
+            target(
+                "ServiceContext",
+                [
+                    "ApusCore", "Configuration", "EventLoop", "KafkaClient", "Networking", "RequestChannels",
+                    "Serving",
+                ]),
+            target("ServiceAssembly", ["Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving"]),
         ])
     + room(
         "Proof",
@@ -272,7 +279,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration",
                     "EventLoop", "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft",
                     "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient",
-                    "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving",
+                    "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -302,11 +309,11 @@ let targets: [Target] =
             target(
                 "Commands",
                 [
-                    "Balancing", "Scaling",
-                    "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration", "EventLoop", "FileSystem",
-                    "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization", "ClusterMetadata",
-                    "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat", "KafkaClient", "Monitoring",
-                    "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly", "Logins",
+                    "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration",
+                    "EventLoop", "FileSystem", "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization",
+                    "ClusterMetadata", "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat",
+                    "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
+                    "Logins", "ServiceAssembly",
                 ]),
             program("apus", ["Commands"]),
         ])

@@ -39,6 +39,7 @@ package struct ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .disconnected(let reason): self.init(.disconnected, "the connection to \(broker) was lost: \(reason)")
         case .unsupported(let key): self.init(.unsupported, "\(broker) does not support \(key)")
         case .unwritableRequest(let error): self.init(.malformed, "the request cannot be encoded: \(error)")
+        case .refused(let code): self = .refused(code, nil, "\(broker) does not accept requests on behalf of the user")
         case .malformedAnswer(let error):
             self.init(.malformed, "a response of \(broker) cannot be decoded: \(error)")
         }

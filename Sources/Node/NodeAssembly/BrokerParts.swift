@@ -23,6 +23,7 @@ package struct BrokerParts: Sendable {
     let listeners: NodeListeners
     let throttle: ClientThrottle
     let calls: NodeCalls
+    let peers: PeerAccess
 
     init(
         _ node: SharedParts, store: LogStore, channel: ControllerChannel, seed: UInt64,
@@ -54,6 +55,7 @@ package struct BrokerParts: Sendable {
             network: platform.dataNetwork, listener: interBroker, tls: try node.security.client(interBroker),
             login: try node.security.login(to: interBroker, clock: platform.clock))
         self.store = store
+        self.peers = access
         self.calls = NodeCalls(localID: configuration.nodeID, metadata: metadata, access: access)
         self.services = BrokerServices(
             replication: replication, clusterID: node.clusterID, metadata: metadata, loops: loops, threads: threads,

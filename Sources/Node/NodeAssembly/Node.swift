@@ -39,13 +39,15 @@ package final class Node: @unchecked Sendable {
     /// - Throws: `StartError` with a one-line description of the problem.
     package init(
         configuration: BrokerConfiguration, logs: LogSink, metrics: MetricRegistry = MetricRegistry(),
-        platform: NodePlatform, ended: @escaping @Sendable (_ clean: Bool) -> Void
+        platform: NodePlatform, services: @escaping ServiceHost.Assembly = { _ in [] },
+        ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) throws(StartError) {
         self.configuration = configuration
         self.metrics = metrics
         self.platform = platform
         self.ended = ended
-        let builder = NodeBuilder(configuration: configuration, logs: logs, metrics: metrics, platform: platform)
+        let builder = NodeBuilder(
+            configuration: configuration, logs: logs, metrics: metrics, platform: platform, services: services)
         let directories = try builder.openDirectories()
         self.clusterID = directories.clusterID
         self.parts = try builder.build(directories, ended: ended)

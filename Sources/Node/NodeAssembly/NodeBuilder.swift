@@ -16,6 +16,7 @@ package struct NodeBuilder {
     let logs: LogSink
     let metrics: MetricRegistry
     let platform: NodePlatform
+    let services: ServiceHost.Assembly
 
     /// The components, and those of them that `Node` calls itself.
     package struct Parts {
@@ -93,6 +94,7 @@ package struct NodeBuilder {
             broker = try BrokerParts(node, store: store, channel: channel, seed: brokerSeed, ended: ended)
         }
         for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
+        if let broker { for service in try self.services(ServiceHost(node, broker)) { components.add(service) } }
 
         if let broker { try broker.listeners.bind(throttle: broker.throttle) }
         if let controller { try controllerListeners.bind(controller, quorum: quorum) }

@@ -38,9 +38,12 @@ final class NodeListeners: NodeComponent {
         let node = self.node
         try self.bind(credentials: ScramCredentials(metadata: node.metadata, tokens: node.tokens)) { name in
             let isForNodes = name == node.configuration.listeners.interBrokerName
-            let table = Self.table(node.components.apis(at: .broker).filter { isForNodes || $0.key != .nodeCall })
+            let apis = node.components.apis(at: .broker).filter { isForNodes || $0.key != .nodeCall }
+            // The dispatcher opens envelopes.
+            let table = Self.table(apis + (isForNodes ? [ServedAPI(.envelope, 0...0) { _ in }] : []))
             return RequestDispatcher(
                 table: table, gate: .ofBrokers, access: node.access, apiVersions: self.apiVersions,
+                envelopes: EnvelopeOpener(apis: apis, access: node.access, addresses: node.security.addresses),
                 throttle: throttle, largeRequests: node.platform.largeRequests,
                 metrics: RequestMetrics(registry: node.metrics, listener: name, keys: table.apis.map(\.key)),
                 log: node.logs.logger("network"))

@@ -14,6 +14,8 @@ package enum ChannelError: Error, Equatable, Sendable, CustomStringConvertible {
     case unwritableRequest(EncodeError)
     /// The response cannot be decoded.
     case malformedAnswer(DecodeError)
+    /// The peer refused the envelope with the request.
+    case refused(ErrorCode)
 
     package var description: String {
         switch self {
@@ -21,6 +23,7 @@ package enum ChannelError: Error, Equatable, Sendable, CustomStringConvertible {
         case .unsupported(let key): "the peer does not support \(key)"
         case .unwritableRequest(let error): "cannot encode the request: \(error)"
         case .malformedAnswer(let error): "cannot decode the response: \(error)"
+        case .refused(let code): "the peer refused the envelope: \(code)"
         }
     }
 }
@@ -57,6 +60,8 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
     package let configuration: OutgoingConfiguration
     let network: Network
     private let clientID: String
+    /// The client on whose behalf requests are sent in envelopes; nil if they are this process's own.
+    private let sender: EnvelopeSender?
     private weak var observer: (any RequestChannelObserver)?
     private(set) var connection: OutgoingConnection?
     private var versions: [APIKey: ClosedRange<Int16>] = [:]
@@ -76,13 +81,14 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
 
     package init(
         to peer: NodeID, _ configuration: OutgoingConfiguration, network: Network, loop: EventLoop, clientID: String,
-        backoff: ReconnectBackoff, seed: UInt64, observer: any RequestChannelObserver
+        sender: EnvelopeSender? = nil, backoff: ReconnectBackoff, seed: UInt64, observer: any RequestChannelObserver
     ) {
         self.peer = peer
         self.configuration = configuration
         self.network = network
         self.loop = loop
         self.clientID = clientID
+        self.sender = sender
         self.backoff = backoff
         self.random = SeededRandom(seed: seed)
         self.observer = observer
@@ -119,7 +125,7 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
 
     /// The latest common version of an API; nil if there is none or if the channel is not open.
     package func version(of key: APIKey, newest: Int16) -> Int16? {
-        guard let range = self.versions[key] else { return nil }
+        guard let range = self.versions[key], !self.wraps(key) || self.versions[.envelope] != nil else { return nil }
         let version = min(newest, range.upperBound)
         return version >= range.lowerBound ? version : nil
     }
@@ -193,13 +199,23 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
     /// Encodes a request. The correlation id of its response is `nextCorrelationID`.
     private func frame(_ request: UntypedRequest, version: Int16) -> ByteWriter {
         self.nextCorrelationID = self.nextCorrelationID &+ 1
-        var writer = ByteWriter(capacity: request.bytesExpected)
-        writer.writeInt16(request.key.rawValue)
+        var writer = self.header(request.key, version: version, capacity: request.bytesExpected)
+        request.encode(&writer, version)
+        guard let sender = self.sender, self.wraps(request.key), writer.failure == nil else { return writer }
+        var envelope = self.header(.envelope, version: 0, capacity: writer.count + 256)
+        sender.seal(writer.finish(), into: &envelope)
+        return envelope
+    }
+
+    private func wraps(_ key: APIKey) -> Bool { self.sender != nil && EnvelopeSender.mayContain(key) }
+
+    private func header(_ key: APIKey, version: Int16, capacity: Int) -> ByteWriter {
+        var writer = ByteWriter(capacity: capacity)
+        writer.writeInt16(key.rawValue)
         writer.writeInt16(version)
         writer.writeInt32(self.nextCorrelationID)
         writer.writeString(self.clientID, compact: false)
-        if APITable.requestHeaderVersion(for: request.key, version: version) >= 2 { writer.writeUnsignedVarint(0) }
-        request.encode(&writer, version)
+        if APITable.requestHeaderVersion(for: key, version: version) >= 2 { writer.writeUnsignedVarint(0) }
         return writer
     }
 
@@ -307,6 +323,15 @@ extension RequestChannel {
         let pending = self.pending.removeFirst()
         var reader = ByteReader(frame)
         do throws(DecodeError) {
+            if self.wraps(pending.key) {
+                _ = try reader.readInt32()
+                try reader.skipTaggedFields()
+                let envelope = try EnvelopeResponse(from: &reader, version: 0)
+                guard envelope.errorCode == .noError else {
+                    return self.complete(pending, with: .failure(.refused(envelope.errorCode)))
+                }
+                reader = ByteReader(envelope.responseData ?? .empty)
+            }
             let correlationID = try reader.readInt32()
             guard correlationID == pending.correlationID else { throw reader.failure(.invalidLength) }
             if APITable.responseHeaderVersion(for: pending.key, version: pending.version) >= 1 {

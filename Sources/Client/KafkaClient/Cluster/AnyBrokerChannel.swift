@@ -76,6 +76,9 @@ final class AnyBrokerChannel: RequestChannelObserver {
         self.begin(Job(deadline: deadline, attempt: attempt) { completion(.failure($0)) })
     }
 
+    /// Whether no request waits for a connection or a response.
+    var isAtRest: Bool { self.waiting.isEmpty && self.channel?.pendingCount ?? 0 == 0 }
+
     func close() {
         self.isClosed = true
         self.cluster.notices.resolved(self.servers)
@@ -148,14 +151,15 @@ final class AnyBrokerChannel: RequestChannelObserver {
         }
     }
 
-    /// The known brokers in random order, then the bootstrap servers.
+    /// The known brokers in random order, and the bootstrap servers.
     private func currentCandidates() -> [BrokerEndpoint] {
         var random = SeededRandom(seed: self.cluster.nextSeed())
         let brokers = self.cluster.metadata.brokers.values.sorted { $0.node < $1.node }.shuffled(using: &random)
         let bootstrap = self.cluster.configuration.bootstrapServers.enumerated().map { index, server in
             BrokerEndpoint(node: NodeID(Int32(-2 - index)), host: server.host, port: Int32(server.port))
         }
-        return self.order.sorted(brokers) + bootstrap
+        let known = self.order.sorted(brokers)
+        return self.cluster.configuration.prefersBootstrapServers ? bootstrap + known : known + bootstrap
     }
 
     /// Called when requests to these brokers are late. Switches to another broker if the current one is among them.

@@ -1,11 +1,16 @@
 package import ApusCore
 package import Networking
+package import RequestChannels
 package import SASL
 
 /// The connection settings of a client.
 package struct ClientConfiguration: Sendable {
     /// `bootstrap.servers`.
     package var bootstrapServers: [BootstrapServer]
+    /// Whether requests for any broker go to a bootstrap server also when other brokers are known.
+    package var prefersBootstrapServers = false
+    /// The user on whose behalf a broker sends the requests, each in an envelope; nil if they are the client's own.
+    package var sender: EnvelopeSender?
     /// `client.id`.
     package var clientID = "apus-client"
     /// Nil for connections without TLS.

@@ -40,6 +40,16 @@ package final class ClientRuntime: Sendable {
         self.seed = { host.nextSeed() }
     }
 
+    /// Runs clients on a network with one loop, real or virtual. Its owner stops it, so do not call `stop`.
+    package init(sharing network: Network) {
+        self.network = network
+        self.loops = network.loops
+        self.blocking = network.blocking
+        self.loop = network.loops.next()
+        let host = self.loop.clock.host
+        self.seed = { host?.nextSeed() ?? UInt64.random(in: .min ... .max) }
+    }
+
     /// A seed for a client's random numbers.
     func nextSeed() -> UInt64 { self.seed() }
 

@@ -100,6 +100,12 @@ package final class ClusterClient: @unchecked Sendable {
     /// The number of request bytes that were not written to the sockets of brokers yet.
     var unsentBytes: Int { self.channels.values.reduce(0) { $0 + $1.channel.unsentBytes } }
 
+    /// Whether the client is open, no request waits for its response, and it does not try to reach a broker.
+    package var isAtRest: Bool {
+        !self.isClosed && self.anyBrokerChannel?.isAtRest != false
+            && self.channels.values.allSatisfy { $0.channel.isOpen && $0.channel.pendingCount == 0 }
+    }
+
     /// A seed that is unique in this client.
     func nextSeed() -> UInt64 {
         self.seed &+= 1
@@ -118,7 +124,7 @@ package final class ClusterClient: @unchecked Sendable {
         outgoing.connectMax = max(outgoing.connectMax, patience)
         return RequestChannel(
             to: node, outgoing, network: self.network, loop: self.loop, clientID: self.configuration.clientID,
-            backoff: backoff, seed: self.nextSeed(), observer: observer)
+            sender: self.configuration.sender, backoff: backoff, seed: self.nextSeed(), observer: observer)
     }
 
     private func dropMovedBrokers() {

@@ -206,6 +206,7 @@ extension Producer {
                 case .disconnected, .malformedAnswer: .lost
                 case .unsupported: .answered(.unsupportedVersion)
                 case .unwritableRequest: .answered(.messageTooLarge)
+                case .refused(let code): .answered(code)
                 }
             for partition in sent { self.conclude(partition, attempt, nil) }
         case .success(let response):

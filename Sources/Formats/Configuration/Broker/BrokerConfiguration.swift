@@ -26,6 +26,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
     package let httpListener: HTTPListenerAddress?
     /// Nil without `apus.cloud.store`.
     package let cloud: CloudConfiguration?
+    package let management: ManagementConfiguration
     /// The values of all declared configs.
     package let settings: ConfigSettings
     /// The sources of the values.
@@ -61,6 +62,8 @@ package struct BrokerConfiguration: Hashable, Sendable {
         self.offsetsTopic = .offsets(settings)
         self.transactionTopic = .transactions(settings)
         self.httpListener = try check.httpListener()
+        self.management = try ManagementConfiguration(
+            ListenerSource(layers: layers, settings: settings), plan: self.listeners)
         self.cloud = try CloudConfiguration(settings, layers: layers)
         if roles.contains(.broker), TieringConfiguration.lacksStore(layers) {
             throw ConfigurationError(

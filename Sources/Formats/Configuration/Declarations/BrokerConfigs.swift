@@ -13,7 +13,8 @@ enum BrokerConfigs {
             ("Quotas", Self.quotas), ("Consumer groups", Self.groups), ("Share groups", Self.shareGroups),
             ("Transactions", Self.transactions), ("Tiered storage", Self.tieredStorage), ("Security", Self.security),
             ("SASL", Self.sasl), ("Metrics", Self.metrics), ("Apus", Self.apus),
-            ("Balancer", Self.balancer), ("Throughput", Self.throughput), ("Object store", Self.cloud),
+            ("Balancer", Self.balancer), ("Management API and console", Self.management),
+            ("Throughput", Self.throughput), ("Object store", Self.cloud),
             ("Inspection and alerts", Self.inspection),
         ]
     }

@@ -23,6 +23,7 @@ struct FetchHandler: Sendable {
     func handle(_ request: Request) throws {
         let message = try request.decode(FetchRequest.self)
         let replicaID = request.apiVersion >= 15 ? message.replicaState.replicaId : message.replicaId
+        if replicaID >= 0, let envelope = request.envelope { return envelope.refuse(.invalidRequest) }
         // With an authorizer, followers need CLUSTER_ACTION. Without one, they must use the inter-broker listener.
         if replicaID >= 0, !request.caller.identity.access.isEnabled,
             request.connection.listenerName != self.interBrokerListener

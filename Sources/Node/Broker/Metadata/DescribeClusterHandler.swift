@@ -36,7 +36,7 @@ struct DescribeClusterHandler: Sendable {
         if message.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = request.authorizedClusterOperations()
         }
-        let view = ListenerView(image: snapshot.image, listener: request.connection.listenerName)
+        let view = ListenerView(image: snapshot.image, listener: request.caller.listener)
         var random = SeededRandom(seed: self.broker.replication.seeds.next())
         response.controllerId = view.brokerForController(random: &random)
         for id in snapshot.image.brokerIDs {

@@ -128,7 +128,8 @@ final class QuorumPeers: RequestChannelObserver {
             case .success(let response): completion(.success(wrap(response)))
             case .failure(.disconnected(let reason)): completion(.failure(.failed(Self.failure(reason))))
             case .failure(.unsupported): completion(.failure(.unsupported))
-            case .failure(.malformedAnswer), .failure(.unwritableRequest): completion(.failure(.failed(.noAnswer)))
+            case .failure(.malformedAnswer), .failure(.unwritableRequest), .failure(.refused):
+                completion(.failure(.failed(.noAnswer)))
             }
         }
     }

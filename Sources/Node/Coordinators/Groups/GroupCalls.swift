@@ -82,7 +82,7 @@ struct GroupCalls: Sendable {
     private static func caller(of request: Request) -> GroupCaller {
         GroupCaller(
             apiVersion: request.apiVersion, clientID: request.caller.clientID ?? "",
-            clientHost: "/\(request.connection.peer.host)")
+            clientHost: "/" + (request.envelope == nil ? request.connection.peer.host : "\(request.caller.address)"))
     }
 
     private static func clientReply(_ reply: CoordinatorReply<GroupAnswer>) -> CoordinatorReply<GroupAnswer> {

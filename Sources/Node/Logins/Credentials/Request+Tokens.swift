@@ -12,7 +12,7 @@ extension Request {
     /// For a forwarded request, the broker has checked the connection.
     package var mayUseTokenAPIs: Bool {
         guard !self.caller.isTokenAuthenticated else { return false }
-        guard self.envelope == nil else { return true }
+        if let envelope = self.envelope { return !envelope.isForBroker || self.caller.principal != .anonymous }
         return switch self.connection.security {
         case .plaintext: false
         case .ssl: self.caller.principal != .anonymous

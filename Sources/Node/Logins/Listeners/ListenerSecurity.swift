@@ -17,7 +17,7 @@ package final class ListenerSecurity: Sendable {
     let configuration: BrokerConfiguration
     let log: Logger
     let connections: ConnectionLimits
-    let addresses: AddressGuard
+    package let addresses: AddressGuard
     private let state: Mutex<State>
 
     private struct State {

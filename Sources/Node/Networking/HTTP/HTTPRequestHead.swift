@@ -96,7 +96,7 @@ extension HTTPRequestHead {
         self.headers.add(field.name, field.value)
     }
 
-    /// Parses `Name: value`. A folded line begins with a space, so its name is no token.
+    /// Parses `Name: value`. A folded line begins with a space, so its name is not a token.
     static func field(_ line: [UInt8]) throws(HTTPSyntaxError) -> HTTPHeaders.Field {
         guard let colon = line.firstIndex(of: UInt8(ascii: ":")), Self.isToken(line[..<colon]) else {
             throw HTTPSyntaxError("A header must begin with a name and a colon.")

@@ -30,7 +30,9 @@ package final class NodeServer: Sendable {
     /// Opens everything that the node needs. It serves no requests and opens no connections before `start`.
     ///
     /// - Throws: `StartError` with a one-line description of the problem.
-    package init(configuration: BrokerConfiguration, logs: LogSink) throws(StartError) {
+    package init(configuration: BrokerConfiguration, logs: LogSink, services: @escaping ServiceHost.Assembly)
+        throws(StartError)
+    {
         self.configuration = configuration
         self.log = logs.logger("node")
         FreedMemory.returnToSystem()
@@ -69,7 +71,7 @@ package final class NodeServer: Sendable {
         self.objectStore = platform.objectStore
         let ending = NodeEnding()
         self.ending = ending
-        self.node = try Node(configuration: configuration, logs: logs, platform: platform) {
+        self.node = try Node(configuration: configuration, logs: logs, platform: platform, services: services) {
             ending.reached(clean: $0)
         }
         // Simulated nodes have neither threads nor an operator.

@@ -11,8 +11,8 @@ package import Telemetry
 package final class AddressGuard: Sendable {
     private let configuration: BrokerConfiguration
     private let log: Logger
-    private let rules: Mutex<AddressRules>
-    private let listeners = Mutex<[Place]>([])
+    private let rules: CurrentRules
+    private let checks = Mutex<[AddressCheck]>([])
 
     /// A listener with the network of its connections.
     package struct Place: Sendable {
@@ -34,15 +34,21 @@ package final class AddressGuard: Sendable {
     package init(_ configuration: BrokerConfiguration, log: Logger) throws(StartError) {
         self.configuration = configuration
         self.log = log
-        self.rules = Mutex(try AddressRules(configuration))
+        self.rules = CurrentRules(try AddressRules(configuration))
     }
-
-    var current: AddressRules { self.rules.withLock { $0 } }
 
     /// Creates the check for new connections of a listener.
     package func check(at place: Place) -> AddressCheck {
-        self.listeners.withLock { $0.append(place) }
-        return AddressCheck(self, place, log: self.log)
+        let check = AddressCheck(self.rules, place, log: self.log)
+        self.checks.withLock { $0.append(check) }
+        return check
+    }
+
+    /// Whether a user of another broker's listener is accepted here. A denial is logged.
+    func admits(_ address: HostAddress, user: String, on listener: String) -> Bool {
+        // This broker has no rules for a listener that it lacks.
+        let check = self.checks.withLock { $0.first { $0.place.listener == listener } }
+        return [nil, user].allSatisfy { check?.noteRefusal(of: address, user: $0) == nil }
     }
 
     /// Applies the dynamic configuration in `image`.
@@ -52,13 +58,13 @@ package final class AddressGuard: Sendable {
         layers.dynamicBroker = image.configuration(of: .broker(self.configuration.nodeID)).filter(Self.isList)
         do {
             let new = try AddressRules(try BrokerConfiguration(layers))
-            let isNew = self.rules.withLock { rules in
+            let isNew = self.rules.value.withLock { rules in
                 defer { rules = new }
                 return rules != new
             }
             guard isNew else { return }
             self.log.info("allowed and denied addresses changed", [:])
-            for place in self.listeners.withLock({ $0 }) { AddressCheck(self, place, log: self.log).closeDenied() }
+            for check in self.checks.withLock({ $0 }) { check.closeDenied() }
         } catch {
             self.log.error(
                 "cannot apply the allowed and denied addresses, the old ones remain in effect",
@@ -71,15 +77,24 @@ package final class AddressGuard: Sendable {
     }
 }
 
+/// The rules that a guard shares with its checks.
+private final class CurrentRules: Sendable {
+    let value: Mutex<AddressRules>
+
+    init(_ rules: AddressRules) { self.value = Mutex(rules) }
+
+    var current: AddressRules { self.value.withLock { $0 } }
+}
+
 /// Rejects the connections of a listener by the address of the client, and logs and counts them.
 package final class AddressCheck: Sendable {
-    private let rules: AddressGuard
-    private let place: AddressGuard.Place
+    private let rules: CurrentRules
+    fileprivate let place: AddressGuard.Place
     private let log: Logger
     private let denials: Counter
     private let lines = LineLimit()
 
-    fileprivate init(_ rules: AddressGuard, _ place: AddressGuard.Place, log: Logger) {
+    fileprivate init(_ rules: CurrentRules, _ place: AddressGuard.Place, log: Logger) {
         self.rules = rules
         self.place = place
         self.log = log
@@ -93,7 +108,10 @@ package final class AddressCheck: Sendable {
     /// - Parameter user: the name of the authenticated principal; nil before authentication.
     package func refusal(of peer: SocketAddress, user: String?) -> CloseReason? {
         if user != nil, self.rules.current.accounts.isEmpty { return nil }
-        guard let address = HostAddress(bytes: peer.addressBytes) else { return nil }
+        return HostAddress(bytes: peer.addressBytes).flatMap { self.noteRefusal(of: $0, user: user) }
+    }
+
+    fileprivate func noteRefusal(of address: HostAddress, user: String?) -> CloseReason? {
         guard let refusal = self.refusal(of: address, user: user) else { return nil }
         self.denials.increment()
         self.note(refusal, address, user: user)

@@ -16,7 +16,8 @@ package struct Caller: Sendable {
 
     package var principal: Principal { self.identity.subject.principal }
     package var address: HostAddress { self.identity.subject.host }
-    /// The listener that received the request. For a forwarded request, this is the controller's listener.
+    /// The listener that received the request. For a request that was forwarded to a controller, this is the controller's
+    /// listener.
     package var listener: String { self.identity.listener }
     /// Whether the principal authenticated with a delegation token.
     package var isTokenAuthenticated: Bool { self.identity.isTokenAuthenticated }

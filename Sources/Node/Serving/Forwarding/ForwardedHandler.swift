@@ -3,9 +3,9 @@ import Authorization
 import Configuration
 import KafkaPrimitives
 package import KafkaProtocol
-import KafkaStoredMessages
 import Networking
 import Replicas
+import RequestChannels
 
 /// Forwards requests that only the controller can process. The broker wraps them into an Envelope (key 58) with the
 /// client's principal and address, and returns the controller's response unchanged (KIP-590).
@@ -136,16 +136,10 @@ extension Request {
 extension EnvelopeRequest {
     /// Creates an envelope for a request with its header, on behalf of `caller`.
     init(_ frame: ByteSlice, from caller: Caller) {
-        var principal = DefaultPrincipalData()
-        principal.type = caller.principal.type
-        principal.name = caller.principal.name
-        principal.tokenAuthenticated = caller.isTokenAuthenticated
-        var writer = ByteWriter(capacity: 32)
-        writer.writeInt16(0)
-        principal.encode(into: &writer, version: 0)
+        let sender = EnvelopeSender(caller)
         self.init()
         self.requestData = frame
-        self.requestPrincipal = writer.finish()
-        self.clientHostAddress = ByteSlice(caller.address.bytes)
+        self.requestPrincipal = sender.principal
+        self.clientHostAddress = sender.address
     }
 }

@@ -5,18 +5,36 @@ import KafkaProtocol
 /// The Envelope request that contains a forwarded request (KIP-590). The response is sent within its response.
 package final class Envelope: Sendable {
     private let outer: Request
-    private let metadata: PublishedMetadata
+    /// The metadata of the controller; nil on a broker.
+    private let metadata: PublishedMetadata?
 
-    package init(_ outer: Request, metadata: PublishedMetadata) {
+    init(_ outer: Request, metadata: PublishedMetadata?) {
         self.outer = outer
         self.metadata = metadata
     }
 
-    func answer(_ innerFrame: ByteSlice) {
-        var response = ForwardedResponse()
-        response.envelope.responseData = innerFrame
-        response.metadataEndOffset = self.metadata.replayedEndOffset
-        self.outer.respond(response)
+    /// Whether a broker has received it. The request then comes from a user of the management API, and has passed no
+    /// handler yet.
+    package var isForBroker: Bool { self.metadata == nil }
+
+    /// - Parameter splices: the parts of files within `innerFrame`, which are sent from their files.
+    func answer(_ innerFrame: ByteSlice, splices: [ByteWriter.Splice] = []) {
+        if let metadata = self.metadata {
+            var response = ForwardedResponse()
+            response.envelope.responseData = innerFrame
+            response.metadataEndOffset = metadata.replayedEndOffset
+            return self.outer.respond(response)
+        }
+        self.outer.respond(encodedBy: { writer in
+            writer.writeCount(splices.reduce(innerFrame.count) { $0 + $1.region.count }, compact: true)
+            for var splice in splices {
+                splice.position += writer.count
+                writer.splices.append(splice)
+            }
+            writer.writeRaw(innerFrame)
+            writer.writeInt16(ErrorCode.noError.rawValue)
+            writer.writeUnsignedVarint(0)
+        })
     }
 
     package func refuse(_ error: ErrorCode) {

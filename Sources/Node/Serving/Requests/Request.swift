@@ -140,7 +140,8 @@ package struct Request: Sendable {
         }
         self.metrics.answered(self, size: writer.totalCount)
         if let envelope = self.envelope {
-            envelope.answer(writer.finish())
+            let splices = writer.splices
+            envelope.answer(writer.finish(), splices: splices)
         } else {
             self.connection.respond(self.slot, writer)
         }
@@ -149,7 +150,7 @@ package struct Request: Sendable {
     /// Sends a response that is already encoded, including the header.
     func respond(frame: ByteSlice) {
         self.metrics.answered(self, size: frame.count)
-        self.connection.respond(self.slot, frame)
+        if let envelope = self.envelope { envelope.answer(frame) } else { self.connection.respond(self.slot, frame) }
     }
 
     /// Closes the client's connection without a response and logs `reason`. Thread-safe.

@@ -17,6 +17,7 @@ package final class RequestDispatcher: FrameHandler {
     private let gate: RequestGate
     private let access: AccessControl
     private let apiVersions: ApiVersionsHandler
+    private let envelopes: EnvelopeOpener?
     private let throttle: ClientThrottle?
     private let largeRequests: EventLoop?
     private let metrics: RequestMetrics
@@ -26,19 +27,22 @@ package final class RequestDispatcher: FrameHandler {
     /// - Parameters:
     ///   - gate: checks every request before its handler is called.
     ///   - access: authorizes operations.
+    ///   - envelopes: opens envelopes, whose requests then take the way of direct ones; nil if the table handles them.
     ///   - throttle: enforces client quotas; nil if there are none on this listener.
     ///   - largeRequests: handles requests with so many elements that they would delay other clients. Without it, all
     ///     are handled on the loop of their connection.
     ///   - closed: called for every closed connection, on its loop.
     package init(
         table: ServedAPITable, gate: RequestGate, access: AccessControl, apiVersions: ApiVersionsHandler,
-        throttle: ClientThrottle? = nil, largeRequests: EventLoop? = nil, metrics: RequestMetrics, log: Logger,
+        envelopes: EnvelopeOpener? = nil, throttle: ClientThrottle? = nil, largeRequests: EventLoop? = nil,
+        metrics: RequestMetrics, log: Logger,
         closed: @escaping @Sendable (Connection) -> Void = { _ in }
     ) {
         self.table = table
         self.gate = gate
         self.access = access
         self.apiVersions = apiVersions
+        self.envelopes = envelopes
         self.throttle = throttle
         self.largeRequests = largeRequests
         self.metrics = metrics
@@ -82,7 +86,7 @@ package final class RequestDispatcher: FrameHandler {
         let key = try reader.readInt16()
         let version = try reader.readInt16()
         let isVersionQuery = key == APIKey.apiVersions.rawValue
-        guard let api = self.table[key], api.versions.contains(version) || isVersionQuery else {
+        guard var api = self.table[key], api.versions.contains(version) || isVersionQuery else {
             throw RequestError(
                 .unsupportedAPI,
                 "API \(APIKey(rawValue: key)) version \(version) is unsupported on listener \(connection.listenerName)")
@@ -106,19 +110,23 @@ package final class RequestDispatcher: FrameHandler {
         let clock = connection.loop.clock
         let started = clock.monotonic
         times?.begin(slot, api.key, received: request.receivedAt, started: started)
-        // A peer that has not authenticated itself must not use up the quota of others.
-        if served != nil { request.throttle = self.throttle?.whereNeeded }
         defer {
             let ended = clock.monotonic
             times?.handled(slot, at: ended)
             if request.throttle != nil { served?.worked(for: ended - started, until: ended, on: request) }
         }
+        if api.key == .envelope, let envelopes = self.envelopes {
+            guard try self.gate.admit(request), let contained = try envelopes.open(request) else { return }
+            (request, api) = contained
+        }
+        // A peer that has not authenticated itself must not use up the quota of others.
+        if served != nil { request.throttle = self.throttle?.whereNeeded }
         if isVersionQuery {
             try self.apiVersions.handle(request, table: self.table)
         } else if try self.gate.admit(request) {
             if let large = api.largeRequests, frame.count > large.loopBytesMax {
                 request = request.allowedToWait
-                large.threads.perform { [request] in Self.handle(request, by: api, on: large) }
+                large.threads.perform { [request, api] in Self.handle(request, by: api, on: large) }
             } else {
                 request.elementsMax = self.largeRequests == nil ? Self.controllerElementsMax : Self.loopElementsMax
                 try self.handle(request, by: api)

@@ -7,6 +7,7 @@ extension AccessTable {
     /// them.
     static let ofBrokers = WholeRequestNeeds([
         .init(WriteTxnMarkersRequest.self, .alter, or: .clusterAction),
+        .init(EnvelopeRequest.self, .clusterAction),
         .init(AlterReplicaLogDirsRequest.self, .alter),
         .init(DescribeLogDirsRequest.self, .describe),
         .init(DescribeAclsRequest.self, .describe),

@@ -3,6 +3,7 @@ import CommandLineArguments
 import Configuration
 import Monitoring
 import NodeAssembly
+import ServiceAssembly
 import Telemetry
 
 /// `apus server`
@@ -69,7 +70,7 @@ enum ServerCommand {
         }
         try image?.format(configuration)
         let logs = LogSink(levels: levels, format: format)
-        let node = try NodeServer(configuration: configuration, logs: logs)
+        let node = try NodeServer(configuration: configuration, logs: logs, services: ServiceAssembly.components(for:))
         ProcessMetrics.register(in: node.metrics)
         let monitoring = try configuration.httpListener.map { address in
             try MonitoringServer(

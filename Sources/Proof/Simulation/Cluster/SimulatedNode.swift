@@ -7,6 +7,7 @@ import KafkaPrimitives
 import Networking
 package import NodeAssembly
 import Replicas
+import ServiceAssembly
 package import Serving
 package import SimulatedStorage
 import StorageFormat
@@ -133,7 +134,10 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         self.world.note(.fault, host: host.number, "\(self.machine.name) starts")
         do {
             let node = try Node(
-                configuration: try self.configuration(), logs: self.logs(host), platform: self.platform(host)
+                configuration: try self.configuration(), logs: self.logs(host), platform: self.platform(host),
+                services: { node throws(StartError) in
+                    try ServiceAssembly.components(for: node, makeLoop: host.makeLoop)
+                }
             ) { [weak self, weak host] _ in
                 guard let self, let host else { return }
                 self.nodeEnded(host)

@@ -1,0 +1,20 @@
+extension BrokerConfigs {
+    /// The management API and the console.
+    static let management: [ConfigKey] = [
+        ConfigKey(
+            "apus.management.listeners", .list, "", .medium,
+            "The addresses that serve the management API and the console over HTTP, as NAME://host:port. Each has the "
+                + "TLS and the logins of the broker's listener NAME."),
+        ConfigKey(
+            "apus.management.allow.insecure", .boolean, "false", .medium,
+            "Whether a management listener without both TLS and authentication may have an address other than loopback."
+        ),
+        ConfigKey(
+            "apus.management.hosts", .list, "", .low,
+            "Host names under which clients reach a management listener, besides IP addresses, localhost and the hosts "
+                + "of this broker's listeners."),
+        ConfigKey(
+            "apus.management.connections.max", .int, "1024", valid: .atLeast(1), .low,
+            "The maximum number of connections of each management listener; further clients wait."),
+    ]
+}

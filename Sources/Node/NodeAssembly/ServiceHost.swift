@@ -1,0 +1,47 @@
+package import Broker
+package import Configuration
+package import Coordinators
+package import Logins
+package import Replicas
+package import Serving
+package import Telemetry
+
+/// What a broker offers to the components of `Service`, which this target cannot import. Only their list sees it whole: a
+/// component gets the parts that it uses.
+package struct ServiceHost: Sendable {
+    /// Creates the service components. They start after all others and stop before them, and their APIs are served.
+    package typealias Assembly = (ServiceHost) throws(StartError) -> [any NodeComponent]
+
+    package let configuration: BrokerConfiguration
+    package let clusterID: String
+    package let platform: NodePlatform
+    package let metadata: PublishedMetadata
+    package let logs: LogSink
+    package let metrics: MetricRegistry
+    package let access: AccessControl
+    package let security: ListenerSecurity
+    /// Nil if delegation tokens are disabled.
+    package let tokens: DelegationTokens?
+    package let peers: PeerAccess
+    package let calls: NodeCalls
+    package let broker: BrokerServices
+    package let coordinators: BrokerCoordinators
+    package let store: LogStore
+
+    init(_ node: SharedParts, _ broker: BrokerParts) {
+        self.configuration = node.configuration
+        self.clusterID = node.clusterID
+        self.platform = node.platform
+        self.metadata = node.metadata
+        self.logs = node.logs
+        self.metrics = node.metrics
+        self.access = node.access
+        self.security = node.security
+        self.tokens = node.tokens
+        self.peers = broker.peers
+        self.calls = broker.calls
+        self.broker = broker.services
+        self.coordinators = broker.coordinators
+        self.store = broker.store
+    }
+}

@@ -1,0 +1,61 @@
+import Configuration
+package import EventLoop
+package import NodeAssembly
+import ServiceContext
+package import Serving
+
+/// Creates the service components of a broker from its configuration.
+package struct ServiceAssembly {
+    private let host: ServiceHost
+    private let makeLoop: (_ name: String) throws(SystemError) -> EventLoop
+    /// In the order of their start. They stop in the reverse order.
+    private var components: [any NodeComponent] = []
+    private var sharedClients: ServiceClients?
+
+    /// The components for a process, whose loops have threads.
+    package static func components(for host: ServiceHost) throws(StartError) -> [any NodeComponent] {
+        try self.components(for: host, makeLoop: EventLoop.init(name:))
+    }
+
+    /// The components on the loops that `makeLoop` creates.
+    package static func components(
+        for host: ServiceHost, makeLoop: @escaping (_ name: String) throws(SystemError) -> EventLoop
+    ) throws(StartError) -> [any NodeComponent] {
+        var assembly = ServiceAssembly(host: host, makeLoop: makeLoop)
+        do {
+            try assembly.assemble()
+        } catch {
+            for component in assembly.components.reversed() { component.abandon() }
+            throw error
+        }
+        return assembly.components
+    }
+
+    /// The list of services.
+    private mutating func assemble() throws(StartError) {
+        if self.host.configuration.management.isEnabled { _ = try self.clients() }
+    }
+
+    @discardableResult
+    private mutating func add<Component: NodeComponent>(_ component: Component) -> Component {
+        self.components.append(component)
+        return component
+    }
+
+    private mutating func addLoop(_ name: String) throws(StartError) -> ServiceLoop {
+        do {
+            return self.add(try ServiceLoop(try self.makeLoop(name), beside: self.host.platform.dataNetwork))
+        } catch {
+            throw StartError(.system, "cannot create the node's threads: \(error)")
+        }
+    }
+
+    /// The Kafka clients of all services, with their loop. Created on first use.
+    private mutating func clients() throws(StartError) -> ServiceClients {
+        if let clients = self.sharedClients { return clients }
+        let loop = try self.addLoop("service")
+        let clients = self.add(ServiceClients(on: loop, configuration: self.host.configuration, peers: self.host.peers))
+        self.sharedClients = clients
+        return clients
+    }
+}
