@@ -238,7 +238,7 @@ let targets: [Target] =
                 "KafkaClient",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "Authorization",
-                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels",
+                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels", "ClusterMetadata",
                 ])
         ])
     + room(

@@ -41,6 +41,9 @@ package struct DescribedGroup: Hashable, Sendable {
     package var protocolName: String
     package var coordinator: NodeID
     package var members: [Member]
+    /// Whether the group uses the protocol of KIP-848, and whether some members use the classic one nevertheless.
+    package var isConsumerGroup = false
+    package var isMixed = false
 
     package init(
         id: String, state: String, protocolType: String, protocolName: String, coordinator: NodeID, members: [Member]
@@ -59,20 +62,44 @@ extension Admin {
     /// All groups, sorted by id.
     package func groups() async throws(ClientError) -> [ListedGroup] {
         var found: [ListedGroup] = []
-        for broker in try await self.describeCluster().brokers {
-            let response = try await self.repeatingWhileMoving { () async throws(ClientError) in
-                try await self.cluster.request(ListGroupsRequest(), to: .broker(broker.node), timeout: self.timeout)
-            } code: {
-                $0.errorCode
-            }
-            guard response.errorCode == .noError else {
-                throw .refused(response.errorCode, nil, "listing the groups of broker \(broker.node)")
-            }
-            found += response.groups.map {
-                ListedGroup(id: $0.groupId, type: $0.groupType, state: $0.groupState, protocolType: $0.protocolType)
+        for broker in try await self.describeCluster().brokers { found += try await self.groups(on: broker.node) }
+        return found.sorted { $0.id < $1.id }
+    }
+
+    private func groups(on broker: NodeID) async throws(ClientError) -> [ListedGroup] {
+        let response = try await self.repeatingWhileMoving { () async throws(ClientError) in
+            try await self.cluster.request(ListGroupsRequest(), to: .broker(broker), timeout: self.timeout)
+        } code: {
+            $0.errorCode
+        }
+        guard response.errorCode == .noError else {
+            throw .refused(response.errorCode, nil, "listing the groups of broker \(broker)")
+        }
+        return response.groups.map {
+            ListedGroup(id: $0.groupId, type: $0.groupType, state: $0.groupState, protocolType: $0.protocolType)
+        }
+    }
+
+    /// All classic groups and consumer groups that the user may describe, sorted by id. Needs few requests.
+    package func describeGroups() async throws(ClientError) -> [DescribedGroup] {
+        var found: [DescribedGroup] = []
+        for node in try await self.describeCluster().brokers.map(\.node) {
+            for batch in Self.batches(of: try await self.groups(on: node)) {
+                var (classic, modern) = (DescribeGroupsRequest(), ConsumerGroupDescribeRequest())
+                classic.groups = batch.filter { $0.type.lowercased() != "consumer" }.map(\.id)
+                modern.groupIds = batch.filter { $0.type.lowercased() == "consumer" }.map(\.id)
+                if !classic.groups.isEmpty {
+                    let groups = try await self.cluster.request(classic, to: .broker(node), timeout: self.timeout)
+                        .groups
+                    found += groups.filter { $0.errorCode == .noError }.map { DescribedGroup($0, coordinator: node) }
+                }
+                if !modern.groupIds.isEmpty {
+                    let groups = try await self.cluster.request(modern, to: .broker(node), timeout: self.timeout).groups
+                    found += groups.filter { $0.errorCode == .noError }.map { DescribedGroup($0, coordinator: node) }
+                }
             }
         }
-        return found.sorted { $0.id < $1.id }
+        return found.sorted { ExactText($0.id) < ExactText($1.id) }
     }
 
     /// A classic group or consumer group, or nil if it does not exist.
@@ -97,16 +124,7 @@ extension Admin {
         guard group.errorCode == .noError else {
             throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
         }
-        let members = group.members.map { member in
-            DescribedGroup.Member(
-                id: member.memberId, instanceID: member.instanceId, clientID: member.clientId, host: member.clientHost,
-                partitions: member.assignment.topicPartitions.flatMap { topic in
-                    topic.partitions.map { TopicPartition(topic: topic.topicName, partition: $0) }
-                }.sorted())
-        }
-        return DescribedGroup(
-            id: id, state: group.groupState, protocolType: "consumer", protocolName: group.assignorName,
-            coordinator: node, members: members)
+        return DescribedGroup(group, coordinator: node)
     }
 
     private func describeClassicGroup(_ id: String) async throws(ClientError) -> DescribedGroup? {
@@ -122,16 +140,7 @@ extension Admin {
         guard group.errorCode == .noError else {
             throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
         }
-        let members = group.members.map { member in
-            DescribedGroup.Member(
-                id: member.memberId, instanceID: member.groupInstanceId, clientID: member.clientId,
-                host: member.clientHost,
-                partitions: group.protocolType == "consumer"
-                    ? ConsumerProtocolAssignment.partitions(in: member.memberAssignment) ?? [] : [])
-        }
-        return DescribedGroup(
-            id: id, state: group.groupState, protocolType: group.protocolType, protocolName: group.protocolData,
-            coordinator: node, members: members)
+        return DescribedGroup(group, coordinator: node)
     }
 
     /// The committed offsets of a group.
@@ -242,5 +251,36 @@ extension Admin {
             }
             await self.pause()
         }
+    }
+}
+
+extension DescribedGroup {
+    fileprivate init(_ group: ConsumerGroupDescribeResponse.DescribedGroup, coordinator: NodeID) {
+        let members = group.members.map { member in
+            DescribedGroup.Member(
+                id: member.memberId, instanceID: member.instanceId, clientID: member.clientId, host: member.clientHost,
+                partitions: member.assignment.topicPartitions.flatMap { topic in
+                    topic.partitions.map { TopicPartition(topic: topic.topicName, partition: $0) }
+                }.sorted())
+        }
+        self.init(
+            id: group.groupId, state: group.groupState, protocolType: "consumer", protocolName: group.assignorName,
+            coordinator: coordinator, members: members)
+        self.isConsumerGroup = true
+        self.isMixed = group.members.contains { $0.memberType == 0 }
+    }
+
+    fileprivate init(_ group: DescribeGroupsResponse.DescribedGroup, coordinator: NodeID) {
+        let members = group.members.map { member in
+            DescribedGroup.Member(
+                id: member.memberId, instanceID: member.groupInstanceId, clientID: member.clientId,
+                host: member.clientHost,
+                partitions: group.protocolType == "consumer"
+                    ? ConsumerProtocolAssignment.partitions(in: member.memberAssignment) ?? [] : [])
+        }
+        self.init(
+            id: group.groupId, state: group.groupState, protocolType: group.protocolType,
+            protocolName: group.protocolData,
+            coordinator: coordinator, members: members)
     }
 }

@@ -23,11 +23,12 @@ extension Admin {
 
     /// The configs of each owner by name, including inherited ones, in the order of `owners`.
     ///
+    /// - Parameter isDetailed: also requests synonyms and documentation.
     /// - Throws: the errors of `ClusterClient.request` if no broker responds.
     package func settings(
-        of owners: [SettingOwner]
+        of owners: [SettingOwner], isDetailed: Bool = false
     ) async throws(ClientError) -> [AdminOutcome<SettingOwner, [DescribedSetting]>] {
-        try await self.outcomes(of: owners, names: nil)
+        try await self.outcomes(of: owners, names: nil, isDetailed: isDetailed)
     }
 
     /// The groups that have configs or members, sorted.
@@ -92,10 +93,11 @@ extension Admin {
 
     /// - Parameter names: nil for all configs.
     func outcomes(
-        of owners: [SettingOwner], names: [String]?
+        of owners: [SettingOwner], names: [String]?, isDetailed: Bool = false
     ) async throws(ClientError) -> [AdminOutcome<SettingOwner, [DescribedSetting]>] {
         try await self.inBatches(owners) { (owners, target) async throws(ClientError) in
             var request = DescribeConfigsRequest()
+            (request.includeSynonyms, request.includeDocumentation) = (isDetailed, isDetailed)
             request.resources = owners.map { owner in
                 var resource = DescribeConfigsRequest.DescribeConfigsResource()
                 (resource.resourceType, resource.resourceName) = (owner.resourceType, owner.resourceName)
@@ -110,7 +112,10 @@ extension Admin {
                     DescribedSetting(
                         name: config.name, value: config.value, isOwn: config.configSource == owner.ownSource.rawValue,
                         source: .init(rawValue: config.configSource) ?? .unknown, isSensitive: config.isSensitive,
-                        isReadOnly: config.readOnly)
+                        isReadOnly: config.readOnly,
+                        synonyms: config.synonyms.map {
+                            .init(name: $0.name, value: $0.value, source: .init(rawValue: $0.source) ?? .unknown)
+                        }, documentation: isDetailed ? config.documentation : nil)
                 }
                 return AdminOutcome(
                     owner, result?.errorCode, result?.errorMessage, "describing \(owner)",

@@ -45,28 +45,34 @@ extension Admin {
     package func transactions(
         states: [String] = [], longerThan duration: Interval? = nil
     ) async throws(ClientError) -> [ListedTransaction] {
-        var message = ListTransactionsRequest()
-        message.stateFilters = states
-        message.durationFilter = duration?.milliseconds ?? -1
-        let request = message
         var found: [ListedTransaction] = []
         for broker in try await self.describeCluster().brokers {
-            var response = ListTransactionsResponse()
-            try await self.repeatingWhileLoading("listing the transactions of broker \(broker.node)") {
-                () async throws(ClientError) in
-                response = try await self.cluster.request(request, to: .broker(broker.node), timeout: self.timeout)
-                return response.errorCode
-            }
-            if let unknown = response.unknownStateFilters.first {
-                throw ClientError(.refused(.invalidRequest), "unknown transaction state '\(unknown)'")
-            }
-            found += response.transactionStates.map {
-                ListedTransaction(
-                    transactionalID: $0.transactionalId, producerID: $0.producerId, state: $0.transactionState,
-                    coordinator: broker.node)
-            }
+            found += try await self.transactions(on: broker.node, states: states, longerThan: duration)
         }
         return found.sorted { $0.transactionalID < $1.transactionalID }
+    }
+
+    /// The transactional ids that one broker coordinates.
+    package func transactions(
+        on broker: NodeID, states: [String], longerThan duration: Interval?
+    ) async throws(ClientError) -> [ListedTransaction] {
+        var request = ListTransactionsRequest()
+        request.stateFilters = states
+        request.durationFilter = duration?.milliseconds ?? -1
+        var response = ListTransactionsResponse()
+        try await self.repeatingWhileLoading("listing the transactions of broker \(broker)") {
+            () async throws(ClientError) in
+            response = try await self.cluster.request(request, to: .broker(broker), timeout: self.timeout)
+            return response.errorCode
+        }
+        if let unknown = response.unknownStateFilters.first {
+            throw ClientError(.refused(.invalidRequest), "unknown transaction state '\(unknown)'")
+        }
+        return response.transactionStates.map {
+            ListedTransaction(
+                transactionalID: $0.transactionalId, producerID: $0.producerId, state: $0.transactionState,
+                coordinator: broker)
+        }
     }
 
     /// A transactional id, or nil if its coordinator does not know it.

@@ -22,6 +22,11 @@ package struct Admin: Sendable {
     ///
     /// - Throws: `refused`, for example with `topicAlreadyExists`, or the errors of `ClusterClient.request`.
     package func createTopic(_ draft: TopicDraft, validateOnly: Bool = false) async throws(ClientError) {
+        _ = try await self.create(draft, validateOnly: validateOnly)
+    }
+
+    /// Like `createTopic`, and returns what the controller has chosen.
+    package func create(_ draft: TopicDraft, validateOnly: Bool = false) async throws(ClientError) -> CreatedTopic {
         var topic = CreateTopicsRequest.CreatableTopic()
         topic.name = draft.name
         topic.numPartitions = draft.partitionCount ?? -1
@@ -32,15 +37,24 @@ package struct Admin: Sendable {
             config.value = setting.value
             return config
         }
+        topic.assignments = draft.assignment.sorted { $0.key < $1.key }.map { index, replicas in
+            var assignment = CreateTopicsRequest.CreatableReplicaAssignment()
+            (assignment.partitionIndex, assignment.brokerIds) = (index, replicas)
+            return assignment
+        }
         var request = CreateTopicsRequest()
         request.topics = [topic]
         request.timeoutMs = Int32(clamping: self.timeout.milliseconds)
         request.validateOnly = validateOnly
         let final = request
+        var answer: CreateTopicsResponse.CreatableTopicResult?
         try await self.repeating("creating topic '\(draft.name)'") { () async throws(ClientError) in
-            let answer = try await self.cluster.request(final, timeout: self.timeout).topics.first
+            answer = try await self.cluster.request(final, timeout: self.timeout).topics.first
             return (answer?.errorCode ?? .unknownServerError, answer?.errorMessage)
         }
+        return CreatedTopic(
+            id: answer?.topicId ?? .zero, partitionCount: answer?.numPartitions ?? -1,
+            replicationFactor: answer?.replicationFactor ?? -1)
     }
 
     /// - Throws: `refused`, for example with `unknownTopicOrPartition`, or the errors of `ClusterClient.request`.
@@ -228,6 +242,13 @@ package struct ListedOffset: Hashable, Sendable {
     package var timestamp: Timestamp
 }
 
+/// The result of creating a topic. The counts are -1 if the user may not describe its configs.
+package struct CreatedTopic: Hashable, Sendable {
+    package var id: TopicID
+    package var partitionCount: Int32
+    package var replicationFactor: Int16
+}
+
 /// A topic to create.
 package struct TopicDraft: Hashable, Sendable {
     package struct Setting: Hashable, Sendable {
@@ -246,6 +267,8 @@ package struct TopicDraft: Hashable, Sendable {
     /// Nil uses the cluster's `default.replication.factor`.
     package var replicationFactor: Int16?
     package var settings: [Setting] = []
+    /// The replicas of each partition, instead of the two counts.
+    package var assignment: [PartitionIndex: [NodeID]] = [:]
 
     package init(_ name: String, partitionCount: Int32? = nil, replicationFactor: Int16? = nil) {
         self.name = name

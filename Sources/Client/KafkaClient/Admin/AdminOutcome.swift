@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import KafkaProtocol
 
 /// The result for one of the items of a request, which succeed or fail independently.
@@ -85,7 +85,7 @@ extension Admin {
     }
 
     /// Runs `body` for all brokers at once, so that one that hangs does not delay the others.
-    func onEach<Value: Sendable>(
+    package func onEach<Value: Sendable>(
         of brokers: [NodeID], _ body: @escaping @Sendable (NodeID) async throws(ClientError) -> Value
     ) async -> [AdminOutcome<NodeID, Value>] {
         await withTaskGroup(of: AdminOutcome<NodeID, Value>.self) { group in

@@ -71,9 +71,18 @@ package struct DescribedSetting: Hashable, Sendable {
     package var isSensitive: Bool
     /// Whether only a restart can change the value.
     package var isReadOnly: Bool
+    /// The values that this one hides, after itself. Only in detailed descriptions, like `documentation`.
+    package var synonyms: [Synonym] = []
+    package var documentation: String?
+
+    package struct Synonym: Hashable, Sendable {
+        package var name: String
+        package var value: String?
+        package var source: Source
+    }
 
     /// Where a value is set. The raw value is the same as in DescribeConfigs.
-    package enum Source: Int8, Sendable {
+    package enum Source: Int8, Sendable, CaseIterable {
         case unknown = 0
         case topic = 1
         case broker = 2

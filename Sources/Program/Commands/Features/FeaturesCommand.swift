@@ -98,10 +98,7 @@ enum FeaturesCommand {
                 throw parsed.invalid(option, "a release from 3.3 to \(KafkaRelease.newest.name)")
             }
             levels[self.metadataVersion] = release.level
-            for entry in release.features
-            where option == "--release-version" && ![.kraft, .share, .streams].contains(entry.feature) {
-                defaults[entry.feature.rawValue] = entry.level
-            }
+            if option == "--release-version" { defaults = release.impliedLevels }
         }
         for text in parsed.values("--feature") {
             let sides = text.split(separator: "=", maxSplits: 1).map(\.trimmed)

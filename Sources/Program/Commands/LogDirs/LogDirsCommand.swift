@@ -99,11 +99,8 @@ enum LogDirsCommand {
         let (broker, path) = (try self.broker(parsed), parsed.operands.first ?? "")
         let outcome = try ClientSession.administer(parsed) { admin in
             let found = try await admin.logDirectories(of: broker)
-            let draft = try DirectoryMovePlan(emptying: path, in: found)
-            guard !parsed.has("--dry-run") else { return MoveOutcome(plan: draft, stage: .planned) }
-            try await admin.setCordoned(true, path, in: found)
-            // Replicas may have arrived before the directory was cordoned.
-            let plan = try DirectoryMovePlan(emptying: path, in: try await admin.logDirectories(of: broker))
+            let plan = try await admin.prepareEmptying(path, in: found, isDryRun: parsed.has("--dry-run"))
+            guard !parsed.has("--dry-run") else { return MoveOutcome(plan: plan, stage: .planned) }
             return try await self.carryOut(plan, admin, waits: !parsed.has("--no-wait"), terminal)
         }
         let status = self.report(outcome, parsed, terminal)

@@ -76,72 +76,21 @@ enum QuorumCommand {
             return address
         }
         let quorum = try ClientSession.administer(parsed) { admin in
-            let (quorum, observer) = try await self.observer(id, admin, isRequired: local == nil)
-            var replica = local?.replica ?? observer ?? DescribedQuorum.Replica(id: id, directoryID: .zero)
-            if replica.endpoints.isEmpty { replica.endpoints = observer?.endpoints ?? [] }
-            if let address, let name = quorum.voters.flatMap(\.endpoints).first?.name {
-                replica.endpoints.removeAll { $0.name == name }
-                replica.endpoints.insert(.init(name: name, host: address.host, port: address.port), at: 0)
-            }
-            guard !replica.endpoints.isEmpty else {
-                throw CommandFailure(
-                    "the address of node \(id) is unknown; it must run as a controller, or specify --endpoint")
-            }
-            try await admin.addVoter(replica, clusterID: local?.clusterID)
+            try await admin.addVoter(
+                id, identity: local?.replica, clusterID: local?.clusterID, address: address.map { ($0.host, $0.port) })
             return try await admin.describeQuorum()
         }
         return self.report("Node \(id) is a voter.", quorum, parsed, terminal)
-    }
-
-    /// A controller that has just started needs a moment to fetch and to register its endpoints.
-    private static let appearanceMax = Duration.seconds(3)
-
-    /// The quorum, and the replica of node `id` that is running.
-    private static func observer(
-        _ id: NodeID, _ admin: Admin, isRequired: Bool
-    ) async throws -> (DescribedQuorum, DescribedQuorum.Replica?) {
-        let deadline = ContinuousClock.now + self.appearanceMax
-        while true {
-            let quorum = try await self.dynamicQuorum(admin)
-            let voter = quorum.voters.first { $0.id == id }
-            // An observer with the id of a voter has a new disk, unless the voter has fetched since.
-            let replica = quorum.observer(id).flatMap { observer in
-                voter?.silence.map { $0 < observer.silence ?? .zero } == true ? nil : observer
-            }
-            let found = replica ?? voter
-            if found?.endpoints.isEmpty == false || ContinuousClock.now >= deadline {
-                guard found != nil || !isRequired else {
-                    throw CommandFailure("node \(id) does not fetch from the leader of the quorum; start it first")
-                }
-                return (quorum, found)
-            }
-            try await Task.sleep(for: .milliseconds(100))
-        }
     }
 
     private static func remove(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let id = try self.nodeID(parsed)
         let directory = parsed.value("--directory-id")
         let quorum = try ClientSession.administer(parsed) { admin in
-            let voters = try await self.dynamicQuorum(admin).voters
-            guard let voter = voters.first(where: { $0.id == id }) else {
-                throw CommandFailure("node \(id) is not a voter; the voters are \(self.list(voters))")
-            }
-            if let directory, directory != voter.directoryID.description {
-                throw CommandFailure("voter \(id) has the directory id \(voter.directoryID), not '\(directory)'")
-            }
-            try await admin.removeVoter(voter)
+            try await admin.removeVoter(id, directoryID: directory)
             return try await admin.describeQuorum()
         }
         return self.report("Node \(id) is removed from the voters.", quorum, parsed, terminal)
-    }
-
-    private static func dynamicQuorum(_ admin: Admin) async throws -> DescribedQuorum {
-        let quorum = try await admin.describeQuorum()
-        guard quorum.isDynamic else {
-            throw CommandFailure("the voters are static; upgrade the feature kraft.version to 1 first")
-        }
-        return quorum
     }
 
     private static func report(

@@ -1,5 +1,4 @@
 import ApusCore
-import ClusterMetadata
 import CommandLineArguments
 import KafkaClient
 
@@ -18,24 +17,11 @@ enum ZoneDrain {
         var stuck: [TopicPartition]
     }
 
-    /// The drained zones.
-    static func drainedZones(_ admin: Admin) async throws(ClientError) -> [String] {
-        let settings = try await admin.settingsOfAllBrokers()
-        return MetadataImage.zoneList(settings.first { $0.name == ZoneConfigKey.drained }?.value)
-    }
-
     static func drain(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let zone = self.zone(parsed)
         let waits = !parsed.has("--no-wait")
         let outcome = try ClientSession.administer(parsed) { admin in
-            let before = try await self.survey(admin)
-            guard before.zone(zone)?.brokers.isEmpty == false else { throw self.unknownZone(zone, before) }
-            let others = before.zones.filter { $0.name != zone && !$0.isDrained && $0.brokers.count > $0.fenced.count }
-            guard !others.isEmpty else {
-                throw CommandFailure("all other zones are drained or down")
-            }
-            try await admin.alter(.allBrokers, [SettingChange(.append, ZoneConfigKey.drained, zone)])
-            let leaders = before.zone(zone)?.leaders ?? 0
+            let leaders = try await admin.drainZone(zone)
             guard waits else { return Outcome(before: leaders, left: [], stuck: []) }
             return try await self.wait(admin, zone, leaders, terminal)
         }
@@ -50,7 +36,7 @@ enum ZoneDrain {
         let deadline = ContinuousClock.now + .nanoseconds(admin.timeout.nanoseconds)
         var shown: Int?
         while true {
-            let now = try await self.survey(admin, drained: zone).zone(zone)
+            let now = try await admin.zoneLeaders(drained: zone).zone(zone)
             let (left, stuck) = (now?.remainingLeaders ?? [], now?.stuck ?? [])
             if left.count == stuck.count || ContinuousClock.now >= deadline {
                 if shown != nil { terminal.progress("") }
@@ -88,16 +74,7 @@ enum ZoneDrain {
 
     static func restore(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let zone = self.zone(parsed)
-        let wasDrained = try ClientSession.administer(parsed) { admin in
-            let drained = try await self.drainedZones(admin)
-            guard drained.contains(zone) else {
-                let survey = try await self.survey(admin)
-                guard survey.zone(zone) != nil else { throw self.unknownZone(zone, survey) }
-                return false
-            }
-            try await admin.alter(.allBrokers, [SettingChange(.subtract, ZoneConfigKey.drained, zone)])
-            return true
-        }
+        let wasDrained = try ClientSession.administer(parsed) { try await $0.restoreZone(zone) }
         if parsed.has("--json") {
             terminal.line(
                 JSONValue.object([
@@ -113,22 +90,5 @@ enum ZoneDrain {
     private static func zone(_ parsed: ParsedCommand) -> String {
         guard let zone = parsed.operands.first else { preconditionFailure("the parser asks for the zone") }
         return zone
-    }
-
-    /// The leaders of each zone, without partitions at risk.
-    ///
-    /// - Parameter zone: a zone that was just drained, in case the broker does not know it yet.
-    private static func survey(_ admin: Admin, drained zone: String? = nil) async throws(ClientError) -> ZoneSurvey {
-        let drained = try await self.drainedZones(admin) + (zone.map { [$0] } ?? [])
-        let topics = try await admin.topics()
-        return ZoneSurvey(
-            try await admin.describeCluster(includesFenced: true), topics: topics, drained: drained,
-            cloudTopics: try await ZoneSurvey.cloudTopics(among: topics, admin))
-    }
-
-    private static func unknownZone(_ zone: String, _ survey: ZoneSurvey) -> CommandFailure {
-        let names = survey.zones.filter { !$0.brokers.isEmpty }.compactMap(\.name)
-        let known = names.isEmpty ? "no broker has a broker.rack" : "there are \(names.joined(separator: ", "))"
-        return CommandFailure("no broker is in zone '\(zone)'; \(known)")
     }
 }

@@ -1,7 +1,6 @@
 import ApusCore
-import ClusterMetadata
 import CommandLineArguments
-import KafkaClient
+package import KafkaClient
 
 /// `apus zones`: shows, drains and restores zones.
 enum ZonesCommand {
@@ -65,16 +64,6 @@ enum ZonesCommand {
 }
 
 extension ZoneSurvey {
-    /// Requests all data from the cluster.
-    static func take(_ admin: Admin) async throws(ClientError) -> ZoneSurvey {
-        let topics = try await admin.topics()
-        let minimums = try await admin.setting("min.insync.replicas", of: topics.map(\.name))
-        return ZoneSurvey(
-            try await admin.describeCluster(includesFenced: true), topics: topics,
-            drained: try await ZoneDrain.drainedZones(admin), minInsyncReplicas: minimums.compactMapValues { Int($0) },
-            cloudTopics: try await ZoneSurvey.cloudTopics(among: topics, admin))
-    }
-
     /// The zones as a table.
     package var text: String {
         var table = TextTable([
@@ -93,12 +82,6 @@ extension ZoneSurvey {
 }
 
 extension ZoneSurvey.Zone {
-    /// The state in one word.
-    package var state: String {
-        guard self.isDrained else { return "leads" }
-        return self.leaders == 0 ? "drained" : "draining"
-    }
-
     var json: JSONValue {
         func ids(_ nodes: [NodeID]) -> JSONValue { .array(nodes.map { .integer(Int64($0.rawValue)) }) }
         return .object([

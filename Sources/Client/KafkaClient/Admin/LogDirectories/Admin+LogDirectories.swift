@@ -95,7 +95,19 @@ extension Admin {
         }
     }
 
-    private func describeLogDirectories(of broker: NodeID) async throws(ClientError) -> BrokerDirectories {
+    /// Cordons a log directory and plans the moves that empty it. A dry run does not cordon it.
+    package func prepareEmptying(
+        _ path: String, in found: BrokerDirectories, isDryRun: Bool
+    ) async throws(ClientError) -> DirectoryMovePlan {
+        let draft = try DirectoryMovePlan(emptying: path, in: found)
+        guard !isDryRun else { return draft }
+        try await self.setCordoned(true, path, in: found)
+        // Replicas may have arrived before the directory was cordoned.
+        return try DirectoryMovePlan(emptying: path, in: try await self.logDirectories(of: found.broker))
+    }
+
+    /// Like `logDirectories(of:)`, for a broker that is known to be serving.
+    package func describeLogDirectories(of broker: NodeID) async throws(ClientError) -> BrokerDirectories {
         var request = DescribeLogDirsRequest()
         request.topics = nil
         let response = try await self.cluster.request(request, to: .broker(broker), timeout: self.timeout)

@@ -1,6 +1,5 @@
 package import ApusCore
 import ClusterMetadata
-package import KafkaClient
 
 /// The zones of a cluster, derived from its metadata.
 package struct ZoneSurvey: Equatable, Sendable {
@@ -84,4 +83,12 @@ package struct ZoneSurvey: Equatable, Sendable {
     }
 
     package func zone(_ name: String) -> Zone? { self.zones.first { $0.name == name } }
+}
+
+extension ZoneSurvey.Zone {
+    /// The state in one word.
+    package var state: String {
+        guard self.isDrained else { return "leads" }
+        return self.leaders == 0 ? "drained" : "draining"
+    }
 }
