@@ -152,6 +152,8 @@ let targets: [Target] =
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("Streaming", ["ApusCore"]),
+            target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
+            target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
         ])
     + room(
         "Node",
@@ -174,7 +176,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
-                    "StateMachine", "Replication", "Transactions", "RequestChannels", "ObjectStore",
+                    "StateMachine", "Replication", "Transactions", "RequestChannels", "ObjectStore", "Lag",
                 ]),
             target(
                 "Serving",
@@ -222,12 +224,18 @@ let targets: [Target] =
                     "RequestChannels", "Serving", "Telemetry",
                 ]),
             target(
+                "Reporting",
+                [
+                    "ApusCore", "Authorization", "Broker", "BrokerReports", "ClusterMetadata", "Coordinators",
+                    "EventLoop", "Groups", "KafkaPrimitives", "Lag", "Networking", "Replicas", "Serving",
+                ]),
+            target(
                 "NodeAssembly",
                 [
                     "Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller",
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
-                    "Serving", "Telemetry", "ObjectStore", "S3Store",
+                    "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting",
                 ]),
             target("Monitoring", ["ApusCore", "CHTTP", "Configuration", "EventLoop", "Telemetry"]),
         ])
@@ -313,7 +321,7 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization",
                     "ClusterMetadata", "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat",
                     "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
-                    "Logins", "ServiceAssembly",
+                    "Logins", "ServiceAssembly", "Lag",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -454,7 +462,7 @@ let targets: [Target] =
                 "Commands",
                 [
                     "ApusCore", "Authorization", "CommandLineArguments", "KafkaClient", "KafkaPrimitives",
-                    "KafkaRecords",
+                    "KafkaRecords", "Lag",
                 ],
                 resources: [.copy("DumpLog/Fixtures")])
         ])

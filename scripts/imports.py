@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parent.parent
 TOOLCHAIN = {"Swift", "Synchronization", "Glibc", "Foundation", "FoundationEssentials", "Dispatch", "Testing"}
 PURE = {
     "ApusCore", "Configuration", "StateMachine", "Raft", "Authorization", "ClusterMetadata", "Controller",
-    "Replication", "Groups", "Transactions", "Balancing",
+    "Replication", "Groups", "Transactions", "Balancing", "Lag", "BrokerReports",
     "TimeZones", "Tiering", "Inspection", "Alerts", "Throughput", "Metering",
 }
 WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch"}

@@ -14,6 +14,7 @@ package final class BrokerCoordinators: NodeComponent {
     package let transactions: TransactionService
     /// For the state machine of the inspector.
     package let management: HostedCoordinator
+    package let rebalances = GroupRebalances()
     private let census: GroupCensus
     private let hangingTransactions: HangingTransactions
     private let services: CoordinatorServices
@@ -29,7 +30,8 @@ package final class BrokerCoordinators: NodeComponent {
         seeds: SeedSource, log: Logger, metrics: MetricRegistry
     ) {
         let groupMetrics = GroupMetrics()
-        let groups = CoordinatorShards.groups(services, seeds: seeds, log: log, metrics: groupMetrics)
+        let groups = CoordinatorShards.groups(
+            services, seeds: seeds, log: log, metrics: groupMetrics, rebalances: self.rebalances)
         self.groups = groups
         self.census = GroupCensus(
             shards: groups, ends: PartitionEnds(services: services, replicas: replicas, access: access),

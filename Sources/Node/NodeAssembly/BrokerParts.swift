@@ -9,6 +9,7 @@ import Logins
 import Networking
 import Quotas
 import Replicas
+import Reporting
 import Serving
 import Telemetry
 
@@ -24,6 +25,8 @@ package struct BrokerParts: Sendable {
     let throttle: ClientThrottle
     let calls: NodeCalls
     let peers: PeerAccess
+    let reporter: BrokerReporter
+    let reports: ReportKeeper
 
     init(
         _ node: SharedParts, store: LogStore, channel: ControllerChannel, seed: UInt64,
@@ -73,9 +76,13 @@ package struct BrokerParts: Sendable {
             seed: random.next(), ended: ended)
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
         self.listeners = NodeListeners(.broker, of: node)
+        self.reporter = BrokerReporter(
+            services: self.services, coordinators: self.coordinators, platform: platform, calls: self.calls
+        ) { [listeners] in listeners.requestMetrics }
+        self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
         self.components = [
             ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle, self.coordinators,
-            self.calls,
+            self.calls, self.reporter, self.reports,
             BrokerAPIs.ofBroker(
                 self.services, store, self.coordinators.transactions, producerIDs: producerIDs, forwarded: forwarded,
                 loggers: node.loggers),

@@ -19,6 +19,7 @@ final class NodeListeners: NodeComponent {
     private let node: SharedParts
     private let place: APIPlace
     private let network: Network
+    private let metrics = Mutex<[RequestMetrics]>([])
     private let bound = Mutex<[(name: String, listener: Networking.Listener)]>([])
 
     /// - Parameter place: `.broker` or `.controller`.
@@ -33,6 +34,9 @@ final class NodeListeners: NodeComponent {
         return plan.listeners.filter { plan.isController($0) == (self.place == .controller) }
     }
 
+    /// The request metrics of each listener of the broker role.
+    var requestMetrics: [RequestMetrics] { self.metrics.withLock { $0 } }
+
     /// Binds the listeners of the broker role. They serve the APIs of all components.
     func bind(throttle: ClientThrottle) throws(StartError) {
         let node = self.node
@@ -41,11 +45,13 @@ final class NodeListeners: NodeComponent {
             let apis = node.components.apis(at: .broker).filter { isForNodes || $0.key != .nodeCall }
             // The dispatcher opens envelopes.
             let table = Self.table(apis + (isForNodes ? [ServedAPI(.envelope, 0...0) { _ in }] : []))
+            let metrics = RequestMetrics(registry: node.metrics, listener: name, keys: table.apis.map(\.key))
+            self.metrics.withLock { $0.append(metrics) }
             return RequestDispatcher(
                 table: table, gate: .ofBrokers, access: node.access, apiVersions: self.apiVersions,
                 envelopes: EnvelopeOpener(apis: apis, access: node.access, addresses: node.security.addresses),
                 throttle: throttle, largeRequests: node.platform.largeRequests,
-                metrics: RequestMetrics(registry: node.metrics, listener: name, keys: table.apis.map(\.key)),
+                metrics: metrics,
                 log: node.logs.logger("network"))
         }
     }

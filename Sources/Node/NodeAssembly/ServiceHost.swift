@@ -3,6 +3,7 @@ package import Configuration
 package import Coordinators
 package import Logins
 package import Replicas
+package import Reporting
 package import Serving
 package import Telemetry
 
@@ -24,6 +25,8 @@ package struct ServiceHost: Sendable {
     package let tokens: DelegationTokens?
     package let peers: PeerAccess
     package let calls: NodeCalls
+    package let reporter: BrokerReporter
+    package let reports: ReportKeeper
     package let broker: BrokerServices
     package let coordinators: BrokerCoordinators
     package let store: LogStore
@@ -40,6 +43,8 @@ package struct ServiceHost: Sendable {
         self.tokens = node.tokens
         self.peers = broker.peers
         self.calls = broker.calls
+        self.reporter = broker.reporter
+        self.reports = broker.reports
         self.broker = broker.services
         self.coordinators = broker.coordinators
         self.store = broker.store

@@ -81,7 +81,7 @@ final class GroupHarness {
     var causes: [RebalanceCause] {
         self.events.compactMap { event in
             switch event {
-            case .rebalanceStarted(_, _, let cause, _), .epochBegan(_, _, let cause): cause
+            case .rebalanceStarted(_, _, let cause, _), .epochBegan(_, _, let cause, _): cause
             case .rebalanceCompleted, .memberExpired: nil
             }
         }

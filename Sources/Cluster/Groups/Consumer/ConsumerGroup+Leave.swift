@@ -49,7 +49,8 @@ extension ConsumerGroup {
         for pattern in self.patterns.keys.sorted() where subscriptions.patterns[pattern] == nil {
             turn.records.append(self.patternRecord(pattern, nil))
         }
-        _ = self.beginEpoch(cause, hash: environment.topics.hash(of: self.topics(of: subscriptions)), &turn)
+        _ = self.beginEpoch(
+            cause, by: leaving.first?.id, hash: environment.topics.hash(of: self.topics(of: subscriptions)), &turn)
     }
 
     // MARK: - Time

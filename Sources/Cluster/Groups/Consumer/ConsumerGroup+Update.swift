@@ -49,7 +49,8 @@ extension ConsumerGroup {
         let pattern = self.notePattern(&update, subscriptions, environment.topics, &turn)
         let mustRenew = update.hasNewNames || pattern == .resolved
         let cause = known == nil ? RebalanceCause.memberJoined : .subscriptionChanged
-        let epoch = self.renewEpoch(subscriptions, mustRenew ? cause : nil, &environment.topics, &turn)
+        let epoch = self.renewEpoch(
+            subscriptions, mustRenew ? cause : nil, by: update.after.id, &environment.topics, &turn)
         let (targetEpoch, target) = self.renewTarget(epoch, update, environment.topics, &turn)
         if !update.hasNewSubscription, update.after.isReconciled(to: targetEpoch) { return }
         let goal = Reconciliation(
@@ -77,7 +78,8 @@ extension ConsumerGroup {
     /// - Parameter cause: why the epoch must change; nil if only the topics can be a reason.
     /// - Returns: the current group epoch.
     mutating func renewEpoch(
-        _ subscriptions: SubscriptionCounts, _ cause: RebalanceCause?, _ topics: inout TopicCatalog,
+        _ subscriptions: SubscriptionCounts, _ cause: RebalanceCause?, by member: String? = nil,
+        _ topics: inout TopicCatalog,
         _ turn: inout Turn
     ) -> Int32 {
         guard cause != nil || self.checkedRevision != topics.revision else { return self.epoch }
@@ -86,15 +88,15 @@ extension ConsumerGroup {
             self.checkedRevision = topics.revision
             return self.epoch
         }
-        return self.beginEpoch(cause ?? .topicsChanged, hash: hash, &turn)
+        return self.beginEpoch(cause ?? .topicsChanged, by: cause == nil ? nil : member, hash: hash, &turn)
     }
 
     /// - Returns: the new epoch. It is valid once its record is applied.
-    func beginEpoch(_ cause: RebalanceCause, hash: Int64, _ turn: inout Turn) -> Int32 {
+    func beginEpoch(_ cause: RebalanceCause, by member: String? = nil, hash: Int64, _ turn: inout Turn) -> Int32 {
         let epoch = self.epoch == .max ? .max : self.epoch + 1
         turn.records.append(self.epochRecord(epoch, hash: hash))
         if self.hasTopicsRecord { turn.records.append(self.topicsTombstone) }
-        turn.effects.append(.event(.epochBegan(group: self.id, epoch: epoch, cause: cause)))
+        turn.effects.append(.event(.epochBegan(group: self.id, epoch: epoch, cause: cause, member: member)))
         return epoch
     }
 

@@ -79,8 +79,8 @@ package enum GroupEvent: Equatable, Sendable {
     /// A rebalance of a classic group started. The generation is the one that ends.
     case rebalanceStarted(group: GroupID, generation: Int32, cause: RebalanceCause, reason: String)
     case rebalanceCompleted(group: GroupID, generation: Int32, memberCount: Int)
-    /// A consumer group has a new epoch and computes a new assignment.
-    case epochBegan(group: GroupID, epoch: Int32, cause: RebalanceCause)
+    /// A consumer group has a new epoch and computes a new assignment. `member` is the first one that caused it.
+    case epochBegan(group: GroupID, epoch: Int32, cause: RebalanceCause, member: String?)
     /// The session timeout or the rebalance timeout of a member expired.
     case memberExpired(group: GroupID, member: String)
 }

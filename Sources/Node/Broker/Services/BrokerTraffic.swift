@@ -19,6 +19,11 @@ package final class BrokerTraffic: Sendable {
 
     package init() {}
 
+    /// What clients have produced and consumed since the start.
+    package var totals: (bytesIn: Int, recordsIn: Int, bytesOut: Int) {
+        (Int(self.producedBytes.value), Int(self.producedRecords.value), Int(self.consumed.bytes.value))
+    }
+
     /// Adds the changes in a metadata publication.
     func add(_ changes: LeadershipChanges) {
         self.isrShrinks.increment(by: changes.isrShrinks)

@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import ClusterMetadata
 import Configuration
+import EventLoop
 import Groups
 import KafkaProtocol
 import Networking
@@ -105,7 +106,10 @@ struct GroupCalls: Sendable {
 
 extension CoordinatorShards where Machine == GroupCoordinator {
     /// Creates the coordinators for the partitions of `__consumer_offsets`.
-    static func groups(_ services: CoordinatorServices, seeds: SeedSource, log: Logger, metrics: GroupMetrics)
+    static func groups(
+        _ services: CoordinatorServices, seeds: SeedSource, log: Logger, metrics: GroupMetrics,
+        rebalances: GroupRebalances
+    )
         -> CoordinatorShards
     {
         CoordinatorShards(topic: InternalTopic.offsets, services: services) { _ in
@@ -124,6 +128,7 @@ extension CoordinatorShards where Machine == GroupCoordinator {
             guard case .event(let event) = effect else { return }
             log.note(event)
             metrics.note(event)
+            rebalances.note(event, at: services.clock.wall)
         }
     }
 }
@@ -177,7 +182,7 @@ extension Logger {
             self.info(
                 "group is stable",
                 ["group": LogValue("\(group)"), "generation": LogValue(generation), "members": LogValue(memberCount)])
-        case .epochBegan(let group, let epoch, let cause):
+        case .epochBegan(let group, let epoch, let cause, _):
             self.info(
                 "consumer group rebalances",
                 ["group": LogValue("\(group)"), "epoch": LogValue(epoch), "cause": LogValue(cause.rawValue)])

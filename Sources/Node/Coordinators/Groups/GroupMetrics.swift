@@ -28,7 +28,7 @@ final class GroupMetrics: Sendable {
         switch event {
         case .rebalanceStarted(_, _, let cause, _):
             self.rebalances[Rebalance(type: .classic, cause: cause)]?.increment()
-        case .epochBegan(_, _, let cause):
+        case .epochBegan(_, _, let cause, _):
             self.rebalances[Rebalance(type: .consumer, cause: cause)]?.increment()
         case .rebalanceCompleted: break
         case .memberExpired: self.expiredMembers.increment()

@@ -77,7 +77,7 @@ package final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipOb
     package subscript(partition: PartitionIndex) -> Shard? { self.shards.withLock { $0[partition] } }
 
     /// The partitions that this broker is leader of, in ascending order, for requests that concern all of them.
-    var activePartitions: [PartitionIndex] { self.shards.withLock { $0.keys.sorted() } }
+    package var activePartitions: [PartitionIndex] { self.shards.withLock { $0.keys.sorted() } }
 
     /// Changes volatile state of all state machines. Thread-safe.
     func updateAll(_ change: @escaping @Sendable (inout Machine) -> Void) {
@@ -88,7 +88,7 @@ package final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipOb
 
     /// Calls `body` with the state machine of a partition, on its loop. Without one, because it is loading or on another
     /// broker, `body` gets nil. Thread-safe.
-    func read(_ partition: PartitionIndex, _ body: @escaping @Sendable (Machine?) -> Void) {
+    package func read(_ partition: PartitionIndex, _ body: @escaping @Sendable (Machine?) -> Void) {
         guard let shard = self[partition] else { return body(nil) }
         shard.home.loop.execute { shard.read(body) }
     }

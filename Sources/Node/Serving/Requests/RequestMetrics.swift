@@ -68,6 +68,11 @@ package final class RequestMetrics: Sendable {
         return self.byKey.indices.contains(index) ? self.byKey[index] : nil
     }
 
+    /// The completed requests since the start, and the open connections.
+    package var load: (requests: Int, connections: Int) {
+        (self.byKey.reduce(0) { $0 + Int($1?.requests.value ?? 0) }, Int(self.connections.value))
+    }
+
     // MARK: - Requests
 
     /// A frame of `size` bytes was received.

@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import KafkaClient
+import Lag
 
 extension GroupReport {
     /// The report as a table. Estimated values begin with `~`, unknown values are `-`.
@@ -42,11 +43,11 @@ extension GroupReport {
         if !row.hasLeader { return "no leader" }
         if row.end < 0 { return "partition does not exist" }
         var notes = row.owner == nil ? ["no member"] : []
-        if let time = row.unownedSince.flatMap({ Row.time(since: $0, now: self.now) }) {
+        if let time = row.unownedSince.flatMap({ PartitionLag.age(of: $0, now: self.now) }) {
             notes.append("last commit \(Self.duration(time)) ago")
         }
         if row.lag == 0 {
-            let time = row.idleSince.flatMap { Row.time(since: $0, now: self.now) }
+            let time = row.idleSince.flatMap { PartitionLag.age(of: $0, now: self.now) }
             notes.append(time.map { "idle for \(Self.duration($0))" } ?? "idle")
         }
         return notes.joined(separator: ", ")

@@ -2,6 +2,7 @@ package import ApusCore
 import CommandLineArguments
 import EventLoop
 package import KafkaClient
+package import Lag
 
 /// `apus groups describe`: the partitions of a group with their members and lag, as a table or as JSON.
 package struct GroupReport: Hashable, Sendable {
@@ -22,19 +23,17 @@ package struct GroupReport: Hashable, Sendable {
         var unownedSince: Timestamp?
 
         /// The lag in records; nil if there is no committed offset.
-        var lag: Int64? { self.end >= 0 ? self.committed.map { max(self.end - $0, 0) } : nil }
+        var lag: Int64? { self.measured(now: 0).records }
 
         /// The estimated stored size of the lag.
-        var lagBytes: Int64? { self.lag.flatMap { lag in lag == 0 ? 0 : self.unread?.estimatedBytes(lag: lag) } }
+        var lagBytes: Int64? { self.measured(now: 0).bytes }
 
         /// The age of the first unread record in milliseconds.
-        func lagTime(now: Timestamp) -> Int64? {
-            self.lag.flatMap { lag in lag == 0 ? 0 : self.unread.flatMap { Self.time(since: $0.firstTime, now: now) } }
-        }
+        func lagTime(now: Timestamp) -> Int64? { self.measured(now: now).milliseconds }
 
-        /// Nil if the record has no timestamp.
-        static func time(since then: Timestamp, now: Timestamp) -> Int64? {
-            then >= 0 ? max(now - then, 0) : nil
+        private func measured(now: Timestamp) -> PartitionLag {
+            let log = self.committed.flatMap { self.unread?.log(from: $0, to: self.end) } ?? UnreadLog(end: self.end)
+            return PartitionLag(committed: self.committed, log: log, now: now)
         }
     }
 

@@ -1,27 +1,10 @@
-package import ApusCore
+import ApusCore
 import CommandLineArguments
 import FoundationEssentials
 import KafkaClient
 
 /// `apus groups reset-offsets`: shows the new offsets of a group, and sets them with `--execute`.
-package enum OffsetReset {
-    /// The new position.
-    package enum Target: Hashable, Sendable {
-        case earliest
-        case latest
-        case offset(Offset)
-        /// This many records after the committed offset, or before it if negative.
-        case shift(Int64)
-        /// The first record with this timestamp or a later one, or the end if there is none.
-        case timestamp(Timestamp)
-    }
-
-    struct Row: Hashable, Sendable {
-        var partition: TopicPartition
-        var committed: Offset?
-        var new: Offset
-    }
-
+enum OffsetReset {
     static let declaration = CommandDeclaration(
         "reset-offsets", "Set the offsets of a group without members. Shows the new offsets; --execute sets them.",
         options: [
@@ -57,7 +40,7 @@ package enum OffsetReset {
             guard !partitions.isEmpty else {
                 throw CommandFailure("group '\(group)' has no committed offsets; specify the topics with --topic")
             }
-            let rows = try await self.plan(target, partitions, committed, admin)
+            let rows = try await admin.planReset(of: partitions, to: target, committed: committed)
             guard mustExecute, !rows.isEmpty else { return rows }
             if let members = try await admin.describeGroup(group)?.members, !members.isEmpty {
                 throw CommandFailure("group '\(group)' has \(members.count) members; stop them first")
@@ -70,8 +53,8 @@ package enum OffsetReset {
         return 0
     }
 
-    private static func target(_ parsed: ParsedCommand) throws -> Target {
-        var targets: [Target] = []
+    private static func target(_ parsed: ParsedCommand) throws -> PlannedOffset.Target {
+        var targets: [PlannedOffset.Target] = []
         if parsed.has("--to-earliest") { targets.append(.earliest) }
         if parsed.has("--to-latest") { targets.append(.latest) }
         if let offset = try parsed.integer("--to-offset") { targets.append(.offset(Offset(Int64(offset)))) }
@@ -99,45 +82,7 @@ package enum OffsetReset {
         return Timestamp(Int64((date.timeIntervalSince1970 * 1000).rounded()))
     }
 
-    private static func plan(
-        _ target: Target, _ partitions: [TopicPartition], _ committed: [TopicPartition: Offset], _ admin: Admin
-    ) async throws -> [Row] {
-        func positions(_ position: StartPosition) -> [TopicPartition: StartPosition] {
-            Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })
-        }
-        let begins = try await admin.listOffsets(positions(.earliest))
-        let ends = try await admin.listOffsets(positions(.latest))
-        var times: [TopicPartition: ListedOffset] = [:]
-        if case .timestamp(let time) = target { times = try await admin.listOffsets(positions(.timestamp(time))) }
-        return partitions.compactMap { partition in
-            guard let begin = begins[partition]?.offset, let end = ends[partition]?.offset, begin <= end else {
-                return nil
-            }
-            let current = committed[partition].flatMap { $0 >= 0 ? $0 : nil }
-            let new = self.offset(for: target, current: current, in: begin...end, atTime: times[partition]?.offset)
-            return Row(partition: partition, committed: current, new: new)
-        }
-    }
-
-    /// The new offset of a partition, between its earliest and latest offset. Without a committed offset, shifts start
-    /// from the end.
-    package static func offset(
-        for target: Target, current: Offset?, in bounds: ClosedRange<Offset>, atTime found: Offset?
-    ) -> Offset {
-        let wanted: Offset
-        switch target {
-        case .earliest: wanted = bounds.lowerBound
-        case .latest: wanted = bounds.upperBound
-        case .offset(let offset): wanted = offset
-        case .shift(let count):
-            let (sum, overflow) = (current ?? bounds.upperBound).rawValue.addingReportingOverflow(count)
-            wanted = overflow ? (count < 0 ? bounds.lowerBound : bounds.upperBound) : Offset(sum)
-        case .timestamp: wanted = found.flatMap { $0 >= 0 ? $0 : nil } ?? bounds.upperBound
-        }
-        return min(max(wanted, bounds.lowerBound), bounds.upperBound)
-    }
-
-    private static func show(_ rows: [Row], isExecuted: Bool, _ parsed: ParsedCommand, _ terminal: Terminal) {
+    private static func show(_ rows: [PlannedOffset], isExecuted: Bool, _ parsed: ParsedCommand, _ terminal: Terminal) {
         if parsed.has("--json") {
             let values = rows.map { row in
                 JSONValue.object([

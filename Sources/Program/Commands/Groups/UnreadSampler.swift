@@ -1,30 +1,8 @@
-package import ApusCore
+import ApusCore
 import EventLoop
 import KafkaClient
 import KafkaRecords
-
-/// A sample of the first unread records of a partition.
-package struct UnreadSample: Hashable, Sendable {
-    /// The timestamp of the first unread record.
-    package var firstTime: Timestamp
-    /// The stored size of the sampled batches.
-    package var bytes: Int64
-    /// The number of offsets in the sampled batches.
-    package var offsetCount: Int64
-
-    package init(firstTime: Timestamp, bytes: Int64, offsetCount: Int64) {
-        self.firstTime = firstTime
-        self.bytes = bytes
-        self.offsetCount = offsetCount
-    }
-
-    /// The estimated size of `lag` records, if they are as large as the sampled ones.
-    package func estimatedBytes(lag: Int64) -> Int64 {
-        guard self.offsetCount > 0 else { return 0 }
-        let estimate = Double(lag) / Double(self.offsetCount) * Double(self.bytes)
-        return Int64(min(max(estimate, 0), 1e18))
-    }
-}
+import Lag
 
 /// Fetches a few records at the committed offset of each partition, to get the age of the first unread record and to
 /// estimate the size of the lag. This works with every Kafka broker. Everything happens on the cluster's loop.

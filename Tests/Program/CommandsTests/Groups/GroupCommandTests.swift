@@ -1,5 +1,6 @@
 import ApusCore
 import Commands
+import Lag
 import Testing
 
 @testable import KafkaClient
@@ -59,10 +60,11 @@ struct GroupCommandTests {
     @Test(
         "A reset is limited to the offsets of the partition",
         arguments: [
-            (OffsetReset.Target.earliest, 10), (.latest, 100), (.offset(50), 50), (.offset(5), 10), (.offset(500), 100),
+            (PlannedOffset.Target.earliest, 10), (.latest, 100), (.offset(50), 50), (.offset(5), 10),
+            (.offset(500), 100),
             (.shift(-20), 20), (.shift(-35), 10), (.shift(.min), 10), (.shift(.max), 100), (.timestamp(1), 60),
-        ] as [(OffsetReset.Target, Offset)])
-    func reset(target: OffsetReset.Target, expected: Offset) {
-        #expect(OffsetReset.offset(for: target, current: 40, in: 10...100, atTime: 60) == expected)
+        ] as [(PlannedOffset.Target, Offset)])
+    func reset(target: PlannedOffset.Target, expected: Offset) {
+        #expect(target.offset(current: 40, in: 10...100, atTime: 60) == expected)
     }
 }

@@ -1,0 +1,111 @@
+package import ApusCore
+package import KafkaPrimitives
+
+/// A broker's report on its replicas.
+package struct BrokerReport: Hashable, ReportPart {
+    package var version: String
+    /// By the broker's clock.
+    package var time: Timestamp
+    package var traffic: Traffic
+    package var replicas: Int
+    /// The size of all replicas.
+    package var logBytes: Int64
+    /// The partitions that the broker is leader of.
+    package var partitions: [PartitionReport]
+    package var figures: [Figure]
+
+    package init(
+        version: String, time: Timestamp, traffic: Traffic, replicas: Int, logBytes: Int64,
+        partitions: [PartitionReport], figures: [Figure]
+    ) {
+        self.version = version
+        self.time = time
+        self.traffic = traffic
+        self.replicas = replicas
+        self.logBytes = logBytes
+        self.partitions = partitions
+        self.figures = figures
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.version = try reader.part()
+        self.time = try reader.part()
+        self.traffic = try reader.part()
+        self.replicas = try reader.part()
+        self.logBytes = try reader.part()
+        self.partitions = try reader.part()
+        self.figures = try reader.part()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.version)
+        writer.put(self.time)
+        writer.put(self.traffic)
+        writer.put(self.replicas)
+        writer.put(self.logBytes)
+        writer.put(self.partitions)
+        writer.put(self.figures)
+    }
+}
+
+/// The log of a partition's leader.
+package struct PartitionReport: Hashable, ReportPart {
+    package var id: TopicIDPartition
+    package var start: Offset
+    /// The high watermark.
+    package var end: Offset
+    package var bytes: Int64
+    package var traffic: Traffic
+    /// Since the previous report. The receiver computes them.
+    package var rates: Rates?
+
+    package init(id: TopicIDPartition, start: Offset, end: Offset, bytes: Int64, traffic: Traffic) {
+        self.id = id
+        self.start = start
+        self.end = end
+        self.bytes = bytes
+        self.traffic = traffic
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.id = try reader.part()
+        self.start = try reader.part()
+        self.end = try reader.part()
+        self.bytes = try reader.part()
+        self.traffic = try reader.part()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.id)
+        writer.put(self.start)
+        writer.put(self.end)
+        writer.put(self.bytes)
+        writer.put(self.traffic)
+    }
+}
+
+/// A measured value that another component adds to the reports.
+package struct Figure: Hashable, ReportPart {
+    package var name: String
+    /// What was measured, such as a directory or a listener; empty for the whole broker.
+    package var subject: String
+    package var value: Double
+
+    package init(name: String, subject: String, value: Double) {
+        self.name = name
+        self.subject = subject
+        self.value = value
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.name = try reader.part()
+        self.subject = try reader.part()
+        self.value = try reader.readFloat64()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.name)
+        writer.put(self.subject)
+        writer.writeFloat64(self.value)
+    }
+}

@@ -1,0 +1,132 @@
+package import ApusCore
+package import KafkaPrimitives
+package import Lag
+
+/// A value in the payload of a call between brokers. Fields follow each other without tags.
+package protocol ReportPart: Sendable {
+    init(from reader: inout ByteReader) throws(DecodeError)
+    func encode(into writer: inout ByteWriter)
+}
+
+extension ReportPart {
+    private static var version: Int8 { 0 }
+
+    /// Decodes a payload. Throws `unsupportedVersion` if it is from a release with another layout.
+    package init(payload: ByteSlice) throws(DecodeError) {
+        var reader = ByteReader(payload)
+        guard try reader.readInt8() == Self.version else { throw reader.failure(.unsupportedVersion) }
+        try self.init(from: &reader)
+    }
+
+    package var payload: ByteSlice {
+        var writer = ByteWriter()
+        writer.writeInt8(Self.version)
+        self.encode(into: &writer)
+        return writer.finish()
+    }
+}
+
+extension ByteReader {
+    mutating func part<Part: ReportPart>() throws(DecodeError) -> Part { try Part(from: &self) }
+}
+
+extension ByteWriter {
+    mutating func put(_ part: some ReportPart) { part.encode(into: &self) }
+}
+
+extension Int64: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) { self = try reader.readVarlong() }
+    package func encode(into writer: inout ByteWriter) { writer.writeVarlong(self) }
+}
+
+extension Int32: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) { self = try reader.readVarint() }
+    package func encode(into writer: inout ByteWriter) { writer.writeVarint(self) }
+}
+
+extension Int: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) { self = Int(try reader.readVarlong()) }
+    package func encode(into writer: inout ByteWriter) { writer.writeVarlong(Int64(self)) }
+}
+
+/// Its length is not limited to that of Kafka's strings.
+extension String: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.readBytes(compact: true).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        var text = self
+        writer.writeCount(text.utf8.count, compact: true)
+        text.withUTF8 { writer.writeBytes(UnsafeRawBufferPointer($0)) }
+    }
+}
+
+extension Optional: ReportPart where Wrapped: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self = try reader.readBoolean() ? Wrapped(from: &reader) : nil
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeBoolean(self != nil)
+        self?.encode(into: &writer)
+    }
+}
+
+extension Array: ReportPart where Element: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self = []
+        for _ in 0..<(try reader.readArrayCount(compact: true) ?? 0) { self.append(try Element(from: &reader)) }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeCount(self.count, compact: true)
+        for element in self { element.encode(into: &writer) }
+    }
+}
+
+extension IntegerValue where RawValue: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) { self.init(try RawValue(from: &reader)) }
+    package func encode(into writer: inout ByteWriter) { self.rawValue.encode(into: &writer) }
+}
+
+extension Offset: ReportPart {}
+extension Timestamp: ReportPart {}
+extension PartitionIndex: ReportPart {}
+
+extension TopicIDPartition: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(topicID: TopicID(try reader.readUUID()), partition: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeUUID(self.topicID.uuid)
+        writer.put(self.partition)
+    }
+}
+
+extension UnreadLog: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            start: try reader.part(), end: try reader.part(), stableEnd: try Offset(from: &reader),
+            bytes: try Int64?(from: &reader), logBytes: try reader.part())
+        switch try reader.readInt8() {
+        case 0: self.first = .nothing
+        case 1: self.first = .data(try reader.part())
+        default: self.first = .unknown
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        for offset in [self.start, self.end, self.stableEnd] { writer.put(offset) }
+        writer.put(self.bytes)
+        writer.put(self.logBytes)
+        switch self.first {
+        case .nothing: writer.writeInt8(0)
+        case .data(let time):
+            writer.writeInt8(1)
+            writer.put(time)
+        case .unknown: writer.writeInt8(2)
+        }
+    }
+}

@@ -1,0 +1,53 @@
+package import ApusCore
+
+/// A group with its committed offsets, for the reports of a broker.
+package struct GroupOutline: Equatable, Sendable {
+    package struct Commit: Equatable, Sendable {
+        package var partition: TopicPartition
+        package var offset: Offset
+        package var time: Timestamp
+    }
+
+    package var id: GroupID
+    package var type: GroupType
+    /// As in ListGroups.
+    package var state: String
+    package var protocolType: String
+    package var memberCount: Int
+    /// Nil if the group has too many.
+    package var commits: [Commit]?
+}
+
+extension GroupCoordinator {
+    /// All groups, and the committed offsets of as many groups as fit into `commitCountMax`.
+    package func outlines(commitCountMax: Int) -> [GroupOutline] {
+        var left = commitCountMax
+        return self.groups.positionRange.compactMap { position in
+            guard let entry = self.groups[position: position] else { return nil }
+            let memberCount =
+                switch entry.group {
+                case .simple: 0
+                case .classic(let group): group.members.count
+                case .consumer(let group): group.members.count
+                case .unserved(let group): group.members.count
+                }
+            let fits = entry.offsets.count <= left
+            if fits { left -= entry.offsets.count }
+            return GroupOutline(
+                id: entry.id, type: entry.group.type, state: entry.group.stateName,
+                protocolType: entry.group.protocolType, memberCount: memberCount,
+                commits: fits ? self.commits(entry.offsets) : nil)
+        }
+    }
+
+    private func commits(_ offsets: GroupOffsets) -> [GroupOutline.Commit] {
+        offsets.sortedTopics.flatMap { topic, offsets in
+            let name = self.topics[topic]
+            return offsets.entries.map {
+                GroupOutline.Commit(
+                    partition: TopicPartition(topic: name, partition: $0.partition), offset: $0.offset,
+                    time: $0.commitTimestamp)
+            }
+        }
+    }
+}

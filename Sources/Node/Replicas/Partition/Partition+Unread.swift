@@ -1,0 +1,83 @@
+package import ApusCore
+import KafkaPrimitives
+package import Lag
+import LogStorage
+import Replication
+
+extension Partition {
+    /// A scan reads this many bytes at a time, and gives up after this many reads of markers and aborted batches.
+    private static let unreadBytesMax = 4096
+    private static let unreadStepsMax = 1024
+
+    /// The offsets and the size of the log; nil unless this replica is a leader that knows its high watermark. Reads no
+    /// files.
+    package var leaderLog: UnreadLog? {
+        self.withState { state in
+            let decision = state.replica.listOffsets(
+                currentLeaderEpoch: nil, isolation: .highWatermark, leaderOnly: true,
+                lastStableOffset: state.lastStableOffset)
+            guard case .answer(let limit) = decision, !limit.isAwaitingHighWatermark else { return nil }
+            return UnreadLog(
+                start: state.log.logStartOffset, end: limit.lastFetchableOffset, stableEnd: state.lastStableOffset,
+                logBytes: state.log.size)
+        }
+    }
+
+    /// The size of the replica on the local disk.
+    package var localLogBytes: Int64 { self.withState { $0.log.size } }
+
+    /// What the log contains from `committed` on; nil like `leaderLog`. Records that are not on the local disk have an
+    /// unknown size and age. May block on the disk.
+    package func unreadLog(from committed: Offset) -> UnreadLog? {
+        guard var log = self.leaderLog else { return nil }
+        let offset = max(committed, log.start)
+        guard offset < log.end else {
+            (log.first, log.bytes) = (.nothing, 0)
+            return log
+        }
+        do throws(LogError) {
+            guard let read = try self.headers(from: offset, to: log.end) else { return log }
+            let end = try self.headers(from: log.end, to: Offset(.max))
+            log.bytes = self.withState { state in
+                max(0, state.log.bytes(after: read.position) - (end.map { state.log.bytes(after: $0.position) } ?? 0))
+            }
+            log.first = try self.firstUnread(read, end: log.end)
+        } catch {
+            // Retention or a truncation has removed the offset meanwhile, or the disk fails. The measures stay unknown.
+            return log
+        }
+        return log
+    }
+
+    private func firstUnread(_ first: LogRead, end: Offset) throws(LogError) -> UnreadLog.First {
+        var read = first
+        for _ in 0..<Self.unreadStepsMax {
+            guard let region = read.region else { return .nothing }
+            let aborted = read.abortedTransactions.map {
+                UnreadScan.Aborted(producerID: $0.producerID, firstOffset: $0.firstOffset, lastOffset: $0.lastOffset)
+            }
+            switch UnreadScan.step(try region.contents(), aborted: aborted) {
+            case .found(let first): return first
+            case .skipped(let offset):
+                guard offset < end else { return .nothing }
+                guard let next = try self.headers(from: offset, to: end) else { return .unknown }
+                read = next
+            }
+        }
+        return .unknown
+    }
+
+    /// The first bytes from the batch at `offset` on; nil if that is not on the local disk.
+    private func headers(from offset: Offset, to end: Offset) throws(LogError) -> LogRead? {
+        let plan = try self.withState { (state) throws(LogError) -> ReadPlan? in
+            guard offset >= state.log.firstSegmentOffset else { return nil }
+            return try state.log.planRead(
+                from: offset, maxBytes: Self.unreadBytesMax, minOneBatch: false, endOffset: end, listsAborted: true)
+        }
+        switch plan {
+        case nil: return nil
+        case .ready(let read): return read
+        case .deferred(let read): return try read.perform()
+        }
+    }
+}

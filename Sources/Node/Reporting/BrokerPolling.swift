@@ -1,0 +1,97 @@
+import ApusCore
+import BrokerReports
+import ClusterMetadata
+import EventLoop
+import KafkaPrimitives
+import Lag
+import Serving
+import Synchronization
+
+/// The calls that collect reports. Brokers that fail or do not respond in time are missing in the results.
+struct BrokerPolling: Sendable {
+    let calls: NodeCalls
+
+    /// A broker with 100,000 partitions needs about a second for its report.
+    private static let timeout = Interval.seconds(3)
+    /// The most positions in one call. Each may need some reads from a disk.
+    private static let placesMax = 5000
+
+    func ask<Answer: ReportPart>(
+        _ kind: NodeCallKind, _ question: ByteSlice = .empty, of broker: NodeID, timeout: Interval = Self.timeout
+    ) async -> Result<Answer, NodeCallError> {
+        let result = await withCheckedContinuation { continuation in
+            self.calls.call(kind, question, to: broker, timeout: timeout) { continuation.resume(returning: $0) }
+        }
+        return result.flatMap { payload in
+            do {
+                return .success(try Answer(payload: payload))
+            } catch {
+                // It is from a release with another layout.
+                return .failure(.unsupported)
+            }
+        }
+    }
+
+    /// Asks several brokers at the same time.
+    func ask<Answer: ReportPart>(_ kind: NodeCallKind, of brokers: [NodeID]) async -> [NodeID: Answer] {
+        await withTaskGroup(of: (NodeID, Result<Answer, NodeCallError>).self) { tasks in
+            for broker in brokers { tasks.addTask { (broker, await self.ask(kind, of: broker)) } }
+            var answers: [NodeID: Answer] = [:]
+            for await case (let broker, .success(let answer)) in tasks { answers[broker] = answer }
+            return answers
+        }
+    }
+
+    /// One round of reports.
+    func answers(of brokers: [NodeID], _ image: MetadataImage) async -> Survey.Answers {
+        async let reports: [NodeID: BrokerReport] = self.ask(.report, of: brokers)
+        var answers = Survey.Answers()
+        answers.groups = await self.ask(.groups, of: brokers)
+        answers.reports = await reports
+        let places = answers.groups.values.joined().flatMap { $0.commits ?? [] }.map(\.position)
+        answers.logs = await self.logs(at: Set(places), image, among: Set(answers.reports.keys))
+        return answers
+    }
+
+    /// Asks the leaders among `brokers` what their logs contain from some offsets on.
+    func logs(at places: Set<LogPlace>, _ image: MetadataImage, among brokers: Set<NodeID>) async -> [LogPlace:
+        UnreadLog]
+    {
+        let byLeader = Dictionary(grouping: places) { image.partition($0.partition)?.leader ?? .none }
+        return await withTaskGroup(of: [LogPlace: UnreadLog].self) { tasks in
+            for (leader, places) in byLeader where brokers.contains(leader) {
+                tasks.addTask { await self.logs(at: places, of: leader) }
+            }
+            return await tasks.reduce(into: [:]) { $0.merge($1) { $1 } }
+        }
+    }
+
+    private func logs(at places: [LogPlace], of leader: NodeID) async -> [LogPlace: UnreadLog] {
+        var found: [LogPlace: UnreadLog] = [:]
+        for start in stride(from: 0, to: places.count, by: Self.placesMax) {
+            let part = Array(places[start...].prefix(Self.placesMax))
+            let result: Result<[UnreadLog?], NodeCallError> = await self.ask(.lag, part.payload, of: leader)
+            guard case .success(let logs) = result else { break }
+            for (place, log) in zip(part, logs) { found[place] = log }
+        }
+        return found
+    }
+}
+
+/// Lets tasks wait for an event that happens once.
+final class Gate: Sendable {
+    /// Nil when the gate is open.
+    private let waiting = Mutex<[CheckedContinuation<Void, Never>]?>([])
+
+    var isOpen: Bool { self.waiting.withLock { $0 == nil } }
+
+    func wait() async {
+        await withCheckedContinuation { continuation in
+            if self.waiting.withLock({ $0?.append(continuation) == nil }) { continuation.resume() }
+        }
+    }
+
+    func open() {
+        for continuation in self.waiting.withLock({ $0.take() }) ?? [] { continuation.resume() }
+    }
+}

@@ -1,0 +1,211 @@
+import ApusCore
+package import Broker
+package import BrokerReports
+import ClusterMetadata
+package import Coordinators
+import EventLoop
+import Groups
+import KafkaPrimitives
+import Lag
+import Networking
+import Replicas
+package import Serving
+import Synchronization
+
+extension NodeCallKind {
+    static let pulse = NodeCallKind(1, "pulse")
+    static let report = NodeCallKind(2, "report")
+    static let groups = NodeCallKind(3, "groups")
+    static let lag = NodeCallKind(4, "lag")
+    static let clients = NodeCallKind(5, "clients")
+    static let rebalances = NodeCallKind(6, "rebalances")
+}
+
+/// Reports on this broker when another one asks. It does nothing in between.
+package final class BrokerReporter: NodeComponent {
+    private let services: BrokerServices
+    private let coordinators: BrokerCoordinators
+    private let network: Network
+    private let computing: BlockingPool
+    private let sources = Mutex<[@Sendable () -> [Figure]]>([])
+
+    /// These limits keep a response below some tens of megabytes.
+    private static let commitCountMax = 500_000
+    private static let clientCountMax = 20_000
+    /// The period in which rebalances are counted, in milliseconds.
+    private static let rebalanceWindow: Int64 = 600_000
+
+    /// - Parameter listeners: the request metrics of the broker's listeners.
+    package init(
+        services: BrokerServices, coordinators: BrokerCoordinators, platform: NodePlatform, calls: NodeCalls,
+        listeners: @escaping @Sendable () -> [RequestMetrics]
+    ) {
+        self.services = services
+        self.coordinators = coordinators
+        self.network = platform.dataNetwork
+        self.computing = platform.computing
+        calls.serve(.pulse) { _, reply in reply(.success(self.pulse(listeners()).payload)) }
+        calls.serve(.report) { _, reply in self.compute(reply) { self.report().payload } }
+        calls.serve(.groups) { _, reply in self.groups(reply) }
+        calls.serve(.clients) { _, reply in self.clients(reply) }
+        calls.serve(.lag) { payload, reply in
+            services.storageWork.perform { reply(Self.answer(payload, with: self.logs)) }
+        }
+        calls.serve(.rebalances) { payload, reply in
+            reply(Self.answer(payload) { coordinators.rebalances.current[GroupID($0)].map(Rebalance.init) })
+        }
+    }
+
+    /// Adds figures to each report. `source` is not called on a loop, and should not wait for a disk.
+    package func add(_ source: @escaping @Sendable () -> [Figure]) { self.sources.withLock { $0.append(source) } }
+
+    package func abandon() { self.sources.withLock { $0 = [] } }
+
+    private static func answer<Question: ReportPart>(
+        _ payload: ByteSlice, with answer: (Question) -> some ReportPart
+    ) -> Result<ByteSlice, NodeCallError> {
+        do {
+            return .success(answer(try Question(payload: payload)).payload)
+        } catch {
+            return .failure(.refused(.invalidRequest))
+        }
+    }
+
+    /// Does work that grows with the cluster on a thread for which no client waits.
+    private func compute(_ reply: @escaping NodeCalls.Reply, _ work: @escaping @Sendable () -> ByteSlice) {
+        if !self.computing.submit({ reply(.success(work())) }) { reply(.failure(.refused(.requestTimedOut))) }
+    }
+
+    // MARK: - Replicas
+
+    private func pulse(_ listeners: [RequestMetrics]) -> BrokerPulse {
+        let loads = listeners.map(\.load)
+        return BrokerPulse(
+            time: self.services.clock.wall, traffic: Traffic(self.services.traffic.totals),
+            requests: loads.reduce(0) { $0 + Int64($1.requests) }, connections: loads.reduce(0) { $0 + $1.connections })
+    }
+
+    private func report() -> BrokerReport {
+        let (replicas, now) = (self.services.replicas.all, self.services.clock.wall)
+        let partitions = replicas.compactMap { replica in
+            replica.leaderLog.map {
+                PartitionReport(
+                    id: replica.id, start: $0.start, end: $0.end, bytes: $0.logBytes,
+                    traffic: Traffic(replica.traffic.totals))
+            }
+        }
+        return BrokerReport(
+            version: ApusVersion.current, time: now, traffic: Traffic(self.services.traffic.totals),
+            replicas: replicas.count, logBytes: replicas.reduce(0) { $0 + $1.localLogBytes }, partitions: partitions,
+            figures: self.sources.withLock { $0 }.flatMap { $0() })
+    }
+
+    private func logs(_ places: [LogPlace]) -> [UnreadLog?] {
+        places.map { self.services.replicas[$0.partition]?.unreadLog(from: $0.offset) }
+    }
+
+    // MARK: - Groups
+
+    /// Refuses while a partition is being loaded, because its groups would seem to be deleted.
+    private func groups(_ reply: @escaping NodeCalls.Reply) {
+        let shards = self.coordinators.groups
+        let partitions = shards.activePartitions
+        let gathered = Gathering<[GroupOutline]?>(count: partitions.count) { parts in
+            guard !parts.contains(nil) else { return reply(.failure(.refused(.coordinatorLoadInProgress))) }
+            self.compute(reply) { self.report(parts.flatMap { $0 ?? [] }).payload }
+        }
+        for partition in partitions {
+            shards.read(partition) {
+                gathered.add($0?.outlines(commitCountMax: Self.commitCountMax / partitions.count))
+            }
+        }
+    }
+
+    private func report(_ groups: [GroupOutline]) -> [CoordinatedGroup] {
+        let (image, history) = (self.services.metadata.current.image, self.coordinators.rebalances.current)
+        let since = self.services.clock.wall - Self.rebalanceWindow
+        return groups.filter { !InternalTopic.isProbeGroup($0.id.text) }.map { group in
+            let commits = group.commits?.compactMap { commit in
+                image.topicIDs[commit.partition.topic].map { topic in
+                    let id = TopicIDPartition(topicID: topic, partition: commit.partition.partition)
+                    return ReportedCommit(position: LogPlace(partition: id, offset: commit.offset), time: commit.time)
+                }
+            }
+            let rebalances = history[group.id]
+            return CoordinatedGroup(
+                id: group.id.text, type: group.type.rawValue, state: group.state, protocolType: group.protocolType,
+                members: group.memberCount, rebalances: rebalances.count { $0.time >= since },
+                lastRebalance: rebalances.last.map(Rebalance.init), commits: commits)
+        }
+    }
+
+    // MARK: - Clients
+
+    private func clients(_ reply: @escaping NodeCalls.Reply) {
+        let loopCount = self.network.loops.loops.count
+        let gathered = Gathering<ClientsReport>(count: loopCount) { parts in
+            self.compute(reply) {
+                ClientsReport(clients: parts.flatMap(\.clients), omitted: parts.reduce(0) { $0 + $1.omitted }).payload
+            }
+        }
+        self.network.visitAccepted { connections in
+            let served = connections.filter { $0.isOpen }
+            let clients = served.prefix(Self.clientCountMax / loopCount).map(ConnectedClient.init)
+            gathered.add(ClientsReport(clients: clients, omitted: served.count - clients.count))
+        }
+    }
+}
+
+/// Collects a known number of values from several threads.
+private final class Gathering<Value: Sendable>: Sendable {
+    private let count: Int
+    private let values = Mutex<[Value]>([])
+    private let completion: @Sendable ([Value]) -> Void
+
+    init(count: Int, completion: @escaping @Sendable ([Value]) -> Void) {
+        self.count = count
+        self.completion = completion
+        if count == 0 { completion([]) }
+    }
+
+    func add(_ value: Value) {
+        let all = self.values.withLock { values in
+            values.append(value)
+            return values.count == self.count ? values : nil
+        }
+        if let all { self.completion(all) }
+    }
+}
+
+extension Traffic {
+    fileprivate init(_ totals: (bytesIn: Int, recordsIn: Int, bytesOut: Int)) {
+        self.init(bytesIn: Int64(totals.bytesIn), recordsIn: Int64(totals.recordsIn), bytesOut: Int64(totals.bytesOut))
+    }
+}
+
+extension Rebalance {
+    fileprivate init(_ entry: RebalanceHistory.Entry) {
+        self.init(
+            time: entry.time, epoch: entry.epoch, cause: entry.cause.rawValue, reason: entry.reason,
+            duration: entry.duration)
+    }
+}
+
+extension ConnectedClient {
+    /// Longer client ids are cut, so that some thousand connections cannot fill a report.
+    private static let clientIDBytesMax = 500
+
+    /// Only on the loop of the connection.
+    fileprivate init(_ connection: Connection) {
+        let versions = connection.served?.versions ?? []
+        let clientID = connection.served?.clientID?.utf8.prefix(Self.clientIDBytesMax)
+        self.init(
+            listener: connection.listenerName, principal: "User:\(connection.principal.name)",
+            address: connection.peer.canonicalHost, port: Int(connection.peer.port),
+            clientID: clientID.map { String(decoding: $0, as: UTF8.self) }, softwareName: connection.software?.name,
+            softwareVersion: connection.software?.version,
+            connectedAt: connection.loop.clock.wall - (connection.loop.now - connection.openedAt).milliseconds,
+            bytesIn: Int64(clamping: connection.bytesIn), bytesOut: Int64(clamping: connection.bytesOut),
+            apis: versions.indices.filter { versions[$0] >= 0 }.map { UsedAPI(key: $0, version: Int(versions[$0])) })
+    }
+}

@@ -1,0 +1,112 @@
+import ApusCore
+package import Authorization
+package import BrokerReports
+package import ClusterMetadata
+import Serving
+import Synchronization
+
+/// For whom a list is made.
+package struct Viewer: Sendable {
+    /// Viewers with the same principal and address have the same rights, and share their lists.
+    fileprivate struct Key: Hashable {
+        var principal: Principal
+        var address: HostAddress
+    }
+
+    fileprivate let key: Key
+    fileprivate let mayDescribe: @Sendable (ResourceType, String) -> Bool
+
+    package init(
+        principal: Principal, address: HostAddress, mayDescribe: @escaping @Sendable (ResourceType, String) -> Bool
+    ) {
+        self.key = Key(principal: principal, address: address)
+        self.mayDescribe = mayDescribe
+    }
+}
+
+// Whole lists are cached, so that a page of one costs the same in any cluster.
+extension ReportKeeper {
+    /// The topics that the viewer may describe, from the current metadata.
+    package func topics(
+        _ query: TopicQuery, for viewer: Viewer
+    ) async -> (topics: [TopicImage], figures: ClusterFigures) {
+        let figures = await self.figures()
+        let image = self.metadata.current.image
+        let key = ListingCache.Key(viewer: viewer.key, query: .topics(query))
+        let survey = query.usesFigures ? figures.survey : nil
+        if case .topics(let topics) = self.listings.listing(key, survey) { return (topics, figures) }
+        let topics = query.list(image, figures.survey) { viewer.mayDescribe(.topic, $0) }
+        self.listings.add(.topics(topics), key, survey, image)
+        return (topics, figures)
+    }
+
+    /// The groups that the viewer may describe, from the last survey.
+    package func groups(
+        _ query: GroupQuery, for viewer: Viewer
+    ) async -> (groups: [GroupSummary], figures: ClusterFigures) {
+        let figures = await self.figures()
+        let image = self.metadata.current.image
+        let key = ListingCache.Key(viewer: viewer.key, query: .groups(query))
+        if case .groups(let groups) = self.listings.listing(key, figures.survey) { return (groups, figures) }
+        let groups = query.list(
+            figures.survey, mayDescribeGroup: { viewer.mayDescribe(.group, $0) },
+            mayDescribeTopic: { viewer.mayDescribe(.topic, $0) })
+        self.listings.add(.groups(groups), key, figures.survey, image)
+        return (groups, figures)
+    }
+}
+
+/// The lists that were made last. A list is valid until topics or ACLs change, or until the survey that it used is
+/// replaced.
+final class ListingCache: Sendable {
+    fileprivate struct Key: Hashable {
+        enum Query: Hashable {
+            case topics(TopicQuery)
+            case groups(GroupQuery)
+        }
+
+        var viewer: Viewer.Key
+        var query: Query
+    }
+
+    fileprivate enum Listing {
+        case topics([TopicImage])
+        case groups([GroupSummary])
+    }
+
+    private struct State {
+        /// The oldest first.
+        var entries: [(key: Key, survey: Survey?, listing: Listing)] = []
+        /// The last offset of the metadata that changed topics or ACLs.
+        var changedAt: Offset = -1
+    }
+
+    private let state = Mutex(State())
+
+    /// A list of 10,000 topics takes 400 KB.
+    private static let entriesMax = 32
+
+    /// Called before requests see the metadata.
+    func metadataChanged(_ publication: MetadataPublication) {
+        let delta = publication.delta
+        guard
+            delta.hasChangedAccessControl || !delta.createdTopics.isEmpty || !delta.deletedTopics.isEmpty
+                || !delta.changedPartitions.isEmpty
+        else { return }
+        self.state.withLock { $0 = State(changedAt: publication.image.lastOffset) }
+    }
+
+    func removeAll() { self.state.withLock { $0.entries = [] } }
+
+    fileprivate func listing(_ key: Key, _ survey: Survey?) -> Listing? {
+        self.state.withLock { $0.entries.first { $0.key == key && $0.survey === survey }?.listing }
+    }
+
+    fileprivate func add(_ listing: Listing, _ key: Key, _ survey: Survey?, _ image: MetadataImage) {
+        self.state.withLock { state in
+            guard image.lastOffset >= state.changedAt else { return }
+            state.entries.removeAll { $0.key == key || (survey != nil && $0.survey != nil && $0.survey !== survey) }
+            state.entries = state.entries.suffix(Self.entriesMax - 1) + [(key, survey, listing)]
+        }
+    }
+}

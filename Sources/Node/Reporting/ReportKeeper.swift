@@ -1,0 +1,241 @@
+package import ApusCore
+package import BrokerReports
+package import ClusterMetadata
+package import EventLoop
+import KafkaPrimitives
+package import Lag
+package import Serving
+import Synchronization
+
+/// Collects the reports of all brokers while they are asked for, and keeps the last ones. Thread-safe.
+///
+/// There are two kinds of rounds. A pulse asks for totals, costs next to nothing and shows who responds. A survey asks
+/// for all partitions, groups and lags. A caller starts a round if the last one is too old, and waits for it only if the
+/// last one is useless.
+package final class ReportKeeper: NodeComponent {
+    /// A round that has begun. `settled` opens at its end, `patience` then or after a short time.
+    private struct Round {
+        let began: Instant
+        let settled = Gate()
+        let patience = Gate()
+    }
+
+    private struct State {
+        var brokers: [NodeID: BrokerFigures] = [:]
+        var pulse: Round?
+        var round: Round?
+        /// The last survey, when its round began, and when the next one is due.
+        var last: (survey: Survey, began: Instant, due: Instant)?
+        /// Surveys that began before this time lack a change that a caller has made.
+        var outdatedAt: Instant?
+        var clients: (began: Instant, task: Task<[NodeID: ClientsReport], Never>)?
+        /// Nil while nothing is kept.
+        var askedAt: Instant?
+    }
+
+    let metadata: PublishedMetadata
+    let listings = ListingCache()
+    private let polling: BrokerPolling
+    private let loop: EventLoop
+    private let state = Mutex(State())
+
+    private static let pulseInterval = Interval.milliseconds(500)
+    private static let pulseTimeout = Interval.seconds(1)
+    private static let pulsePatience = Interval.milliseconds(200)
+    private static let surveyPatience = Interval.seconds(4)
+    /// A survey that is overdue by more than this is not shown.
+    private static let overdueMax = Interval.seconds(5)
+    private static let clientsAgeMax = Interval.seconds(2)
+    /// Longer than the interval of the inspection, whose rates and times without lag need the previous survey.
+    private static let idleMax = Interval.seconds(180)
+
+    package init(metadata: PublishedMetadata, calls: NodeCalls, loop: EventLoop) {
+        self.metadata = metadata
+        self.polling = BrokerPolling(calls: calls)
+        self.loop = loop
+    }
+
+    /// The last figures. Waits for at most some seconds if there are no recent ones.
+    package func figures() async -> ClusterFigures {
+        await self.pulse().patience.wait()
+        await self.awaitSurvey()
+        return self.current
+    }
+
+    /// The figures of a survey that begins after the call.
+    package func collect() async -> ClusterFigures {
+        await self.pulse().settled.wait()
+        await self.state.withLock { $0.round }?.settled.wait()
+        await self.state.withLock { self.beginSurvey(&$0) }.settled.wait()
+        return self.current
+    }
+
+    /// The caller has changed a group. The next figures contain that change.
+    package func invalidate() { self.state.withLock { $0.outdatedAt = self.loop.clock.monotonic } }
+
+    /// Asks the leaders for the lag of a group. The result has an entry for each offset.
+    package func lags(of offsets: [TopicPartition: Offset], group: String) async -> [TopicPartition: MeasuredLag] {
+        let image = self.metadata.current.image
+        var places: [TopicPartition: LogPlace] = [:]
+        for (name, offset) in offsets {
+            guard let topic = image.topicIDs[name.topic] else { continue }
+            // Without a committed offset, only the ends of the log are of interest.
+            places[name] = LogPlace(
+                partition: TopicIDPartition(topicID: topic, partition: name.partition),
+                offset: offset >= 0 ? offset : Offset(.max))
+        }
+        let logs = await self.polling.logs(at: Set(places.values), image, among: Set(await self.respondingBrokers()))
+        let caughtUp = self.state.withLock { $0.last?.survey }?.caughtUpTimes(of: group) ?? [:]
+        let now = self.loop.clock.wall
+        var lags: [TopicPartition: MeasuredLag] = [:]
+        for (name, offset) in offsets {
+            let log = places[name].flatMap { logs[$0] }
+            lags[name] = MeasuredLag(
+                log: log, lag: PartitionLag(committed: offset, log: log, now: now, caughtUpAt: caughtUp[name]))
+        }
+        return lags
+    }
+
+    /// The latest rebalances of a group, the oldest first; nil if its coordinator does not report them.
+    package func rebalances(of group: String, coordinator: NodeID) async -> [Rebalance]? {
+        switch await self.polling.ask(.rebalances, group.payload, of: coordinator) as Result<[Rebalance], _> {
+        case .success(let rebalances): rebalances
+        case .failure: nil
+        }
+    }
+
+    /// The connections of all brokers that respond, as of at most two seconds ago.
+    package func clients() async -> [NodeID: ClientsReport] {
+        let brokers = await self.respondingBrokers()
+        let now = self.loop.clock.monotonic
+        return await self.state.withLock { state in
+            if let clients = state.clients, now - clients.began < Self.clientsAgeMax { return clients.task }
+            let task = Task { await self.polling.ask(.clients, of: brokers) as [NodeID: ClientsReport] }
+            state.clients = (now, task)
+            return task
+        }.value
+    }
+
+    package func replicasUpdated(_ publication: MetadataPublication) { self.listings.metadataChanged(publication) }
+
+    private var current: ClusterFigures {
+        let (survey, brokers) = self.state.withLock { ($0.last?.survey, $0.brokers) }
+        let image = self.metadata.current.image
+        return ClusterFigures(
+            survey: survey ?? Survey(Survey.Answers(), image: image, time: self.loop.clock.wall, previous: nil),
+            brokers: Dictionary(uniqueKeysWithValues: image.brokerIDs.map { ($0, brokers[$0] ?? BrokerFigures()) }))
+    }
+
+    // MARK: - Pulses
+
+    /// The current round of pulses. Begins a new one if it is due.
+    private func pulse() -> Round {
+        let now = self.loop.clock.monotonic
+        return self.state.withLock { state in
+            if state.askedAt == nil { self.after(Self.idleMax) { self.forgetIfIdle() } }
+            state.askedAt = now
+            if let round = state.pulse, now - round.began < Self.pulseInterval { return round }
+            let round = self.begin(patience: Self.pulsePatience) {
+                await withTaskGroup(of: Void.self) { tasks in
+                    for broker in self.metadata.current.image.brokerIDs { tasks.addTask { await self.ping(broker) } }
+                }
+            }
+            state.pulse = round
+            return round
+        }
+    }
+
+    private func ping(_ broker: NodeID) async {
+        let sent = self.loop.clock.wall
+        let result: Result<BrokerPulse, NodeCallError> = await self.polling.ask(
+            .pulse, of: broker, timeout: Self.pulseTimeout)
+        let middle = sent + (self.loop.clock.wall - sent) / 2
+        self.state.withLock { state in
+            var figures = state.brokers[broker] ?? BrokerFigures()
+            switch result {
+            case .success(let pulse): figures.responded(pulse, at: middle)
+            case .failure(.unsupported): figures.failed(.notInspected)
+            case .failure(let error): figures.failed(.silent(error.description))
+            }
+            state.brokers[broker] = figures
+        }
+    }
+
+    /// The brokers whose last pulse has arrived. Waits for the outcome of the first pulse of each.
+    private func respondingBrokers() async -> [NodeID] {
+        let (round, brokers) = (self.pulse(), self.metadata.current.image.brokerIDs)
+        let areKnown = self.state.withLock { state in brokers.allSatisfy { state.brokers[$0] != nil } }
+        await (areKnown ? round.patience : round.settled).wait()
+        return self.state.withLock { state in brokers.filter { state.brokers[$0]?.status == .reporting } }
+    }
+
+    // MARK: - Surveys
+
+    private func awaitSurvey() async {
+        // The first round may have begun before the change of a caller.
+        for _ in 0..<2 {
+            let now = self.loop.clock.monotonic
+            let awaited = self.state.withLock { state -> Round? in
+                guard let last = state.last, state.outdatedAt.map({ $0 < last.began }) ?? true,
+                    now < last.due + Self.overdueMax
+                else { return self.beginSurvey(&state) }
+                if now >= last.due { _ = self.beginSurvey(&state) }
+                return nil
+            }
+            guard let awaited else { return }
+            await awaited.patience.wait()
+        }
+    }
+
+    /// The running survey, or else a new one.
+    private func beginSurvey(_ state: inout State) -> Round {
+        if let round = state.round, !round.settled.isOpen { return round }
+        let began = self.loop.clock.monotonic
+        let round = self.begin(patience: Self.surveyPatience) {
+            let brokers = await self.respondingBrokers()
+            let image = self.metadata.current.image
+            let answers = await self.polling.answers(of: brokers, image)
+            let previous = self.state.withLock { $0.last?.survey }
+            let survey = Survey(answers, image: image, time: self.loop.clock.wall, previous: previous)
+            let due = self.loop.clock.monotonic + survey.pause
+            self.state.withLock { $0.last = (survey, began, due) }
+        }
+        state.round = round
+        return round
+    }
+
+    /// Starts the task of a round. It ends by itself, because each of its calls has a timeout.
+    private func begin(patience: Interval, _ work: @escaping @Sendable () async -> Void) -> Round {
+        let round = Round(began: self.loop.clock.monotonic)
+        self.after(patience) { round.patience.open() }
+        Task {
+            await work()
+            round.settled.open()
+            round.patience.open()
+        }
+        return round
+    }
+
+    private func forgetIfIdle() {
+        let now = self.loop.clock.monotonic
+        let isIdle = self.state.withLock { state in
+            guard let askedAt = state.askedAt, now - askedAt < Self.idleMax else {
+                state = State()
+                return true
+            }
+            return false
+        }
+        if isIdle { self.listings.removeAll() } else { self.after(Self.idleMax) { self.forgetIfIdle() } }
+    }
+
+    private func after(_ interval: Interval, _ action: @escaping @Sendable () -> Void) {
+        self.loop.execute { _ = self.loop.schedule(after: interval, action) }
+    }
+}
+
+/// The lag of a group in one partition, with what the leader has reported.
+package struct MeasuredLag: Hashable, Sendable {
+    /// Nil if the leader did not respond.
+    package var log: UnreadLog?
+    package var lag: PartitionLag
+}

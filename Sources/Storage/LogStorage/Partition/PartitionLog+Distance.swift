@@ -1,0 +1,12 @@
+package import ApusCore
+
+extension PartitionLog {
+    /// The base offset of the first segment on the local disk.
+    package var firstSegmentOffset: Offset { self.segments.first?.baseOffset ?? self.logEndOffset }
+
+    /// The stored bytes from a position to the end of the log. Reads no files.
+    package func bytes(after position: LogPosition) -> Int64 {
+        let later = self.segments.reversed().prefix { $0.baseOffset >= position.segmentBaseOffset }
+        return max(0, later.reduce(0) { $0 + Int64($1.size) } - Int64(position.positionInSegment))
+    }
+}
