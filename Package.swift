@@ -117,7 +117,10 @@ let targets: [Target] =
         [
             target(
                 "LogStorage",
-                ["ApusCore", "CSystem", "FileSystem", "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages"]),
+                [
+                    "ApusCore", "CSystem", "FileSystem", "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages",
+                    "StoredObjects",
+                ]),
             target(
                 "StorageFormat",
                 [

@@ -74,6 +74,6 @@ package enum ObjectEnvelope {
         guard front[0] == Self.version else {
             throw DamagedObject(key: key, reason: "it has version \(front[0]), and this release reads \(Self.version)")
         }
-        guard front[1] == kind.rawValue else { throw DamagedObject(key: key, reason: "it is no \(kind) object") }
+        guard front[1] == kind.rawValue else { throw DamagedObject(key: key, reason: "its kind is not \(kind)") }
     }
 }

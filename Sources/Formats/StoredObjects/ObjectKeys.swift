@@ -19,14 +19,6 @@ package struct ObjectID: Hashable, Comparable, Sendable, CustomStringConvertible
     }
 }
 
-/// What a key stands for.
-package enum ObjectKey: Hashable, Sendable {
-    case identity(KafkaUUID)
-    case notice(Offset)
-    case partition(TopicIDPartition, ObjectKeys.Kind, ObjectID)
-    case stream(KafkaUUID, number: Int64)
-}
-
 /// The keys in an object store. Numbers have a fixed width, so that keys ascend with them. Prefixes end with a slash.
 package enum ObjectKeys {
     /// The kinds of objects of a partition, with the names of their folders.
@@ -34,6 +26,14 @@ package enum ObjectKeys {
         case segment = "segments"
         case manifest = "manifests"
         case page = "pages"
+    }
+
+    /// What a key stands for.
+    package enum Meaning: Hashable, Sendable {
+        case identity(KafkaUUID)
+        case notice(Offset)
+        case partition(TopicIDPartition, ObjectKeys.Kind, ObjectID)
+        case stream(KafkaUUID, number: Int64)
     }
 
     package static let identities = "identity/"
@@ -64,7 +64,7 @@ package enum ObjectKeys {
     package static func stream(_ id: KafkaUUID, number: Int64) -> String { Self.stream(id) + Self.digits(number) }
 
     /// Nil for a key that Apus does not write. Such objects are never deleted.
-    package static func parse(_ key: String) -> ObjectKey? {
+    package static func parse(_ key: String) -> Meaning? {
         let parts = key.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         switch (parts[0] + "/", parts.count) {
         case (Self.identities, 2):

@@ -46,7 +46,22 @@ package struct LogConfiguration: Hashable, Sendable {
     /// `min.insync.replicas`
     package var inSyncReplicasMin = 1
 
+    /// `remote.storage.enable` and `apus.storage`
+    package var storage = Storage.local
+    /// `local.retention.bytes` and `local.retention.ms` for uploaded segments; negative means no limit.
+    package var localRetentionBytes: Int64 = -1
+    package var localRetentionMilliseconds: Int64 = -1
+    /// `remote.log.copy.disable`
+    package var isUploadDisabled = false
+
     package init() {}
+
+    /// Where the records are. Unless it is `local`, the log may start before its first segment.
+    package enum Storage: String, Hashable, Sendable {
+        case local
+        case tiered
+        case cloud
+    }
 
     /// The cleanup policy. Both or (KIP-1161) neither may be set.
     package struct CleanupPolicy: OptionSet, Hashable, Sendable {

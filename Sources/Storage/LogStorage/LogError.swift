@@ -9,6 +9,8 @@ package struct LogError: Error, Sendable, CustomStringConvertible {
     package enum Code: Hashable, Sendable {
         /// The offset is below the log start offset or above the log end offset.
         case offsetOutOfRange
+        /// The offset is below the local start offset, so only the object store has it.
+        case offsetMoved
         /// The offsets of the batches do not continue the log.
         case offsetsOutOfOrder
         /// The length, format or checksum of a batch is wrong.

@@ -27,7 +27,7 @@ package struct TieringConfiguration: Hashable, Sendable {
     }
 
     /// Whether a controller accepts `remote.storage.enable=true`. Kafka's switch decides if it is set. Otherwise a store
-    /// is enough, and a node that is no broker leaves it to the stores of the brokers.
+    /// is enough, and a node that is not a broker leaves it to the stores of the brokers.
     static func allowsTieredTopics(_ layers: ConfigLayers) -> Bool {
         if let text = layers.text(Self.switchKey) { return text.trimmed.lowercased() == "true" }
         return layers.text("process.roles")?.trimmed == "controller" || Self.hasStore(layers)

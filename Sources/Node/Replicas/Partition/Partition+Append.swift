@@ -198,6 +198,7 @@ enum LogErrorCodes {
     static func code(of error: LogError) -> ErrorCode {
         switch error.code {
         case .offsetOutOfRange: .offsetOutOfRange
+        case .offsetMoved: .offsetMovedToTieredStorage
         case .offsetsOutOfOrder, .corruptBatch: .corruptMessage
         case .batchTooLarge: .recordListTooLarge
         case .corruptFile, .locked, .storage, .unavailable: .kafkaStorageError

@@ -49,7 +49,7 @@ package final class CompactionPass {
     private let aborted: AbortedRecords
     private let scratch = CompressionScratch()
     private let sparesCache: Bool
-    private var window = RecordWindow()
+    private var keys: KeyCollector
     private var compactor: BatchCompactor?
     /// The remaining groups in reverse order.
     private var groups: [Range<Int>] = []
@@ -68,6 +68,8 @@ package final class CompactionPass {
             recordCount: ticket.endOffset - ticket.dirtyStart, memory: memory, secret: secret)
         self.sparesCache = ticket.segments.reduce(0) { $0 + $1.size } > memory.cachedBytesMax
         self.aborted = AbortedRecords(ticket.aborted)
+        self.keys = KeyCollector(
+            newest: self.newest, aborted: self.aborted, dirtyStart: ticket.dirtyStart, scratch: self.scratch)
         self.endOffset = ticket.endOffset
         self.stage = .indexing(ticket.segments.firstIndex { $0.endOffset > ticket.dirtyStart } ?? 0)
         self.storage = ByteStorage(
@@ -126,20 +128,6 @@ package final class CompactionPass {
         return false
     }
 
-    /// Converts old messages. They are stored in the new format only if compaction changes them.
-    private func batch(of piece: SegmentReader.Piece) throws(LogError) -> (RecordBatchHeader, ByteSlice) {
-        if let header = piece.batch.header { return (header, piece.slice) }
-        do throws(RecordError) {
-            var scanner = LogEntryScanner(piece.slice)
-            guard let batch = try scanner.next()?.asBatch(scratch: self.scratch) else {
-                throw RecordError(.corruptBatch, "it is incomplete")
-            }
-            return (batch.header, batch.bytes)
-        } catch {
-            throw LogError(.corruptBatch, "message \(piece.batch.lastOffset): \(error)")
-        }
-    }
-
     // MARK: - Collecting keys
 
     private func index(_ index: Int, _ progress: inout CompactionProgress) throws(LogError) {
@@ -149,36 +137,10 @@ package final class CompactionPass {
             return
         }
         while let piece = try self.reader?.next() {
-            guard try self.noteKeys(of: piece) else { return try self.beginRewriting() }
+            guard let end = try self.keys.collect(from: piece) else { continue }
+            self.endOffset = end
+            return try self.beginRewriting()
         }
-    }
-
-    /// Collects the keys of a batch. Returns false if the memory is full. Markers and aborted records do not count.
-    private func noteKeys(of piece: SegmentReader.Piece) throws(LogError) -> Bool {
-        let (header, batch) = try self.batch(of: piece)
-        guard !header.isControl, header.recordCount > 0,
-            header.lastOffset >= self.ticket.dirtyStart, self.aborted.transaction(of: header) == nil
-        else { return true }
-        let records = batch[RecordBatchHeader.size..<batch.count]
-        let plain = try BatchCompactor.plain(header, records, self.scratch)
-        let bytes = UnsafeRawBufferPointer(start: plain.pointer, count: plain.count)
-        defer { withExtendedLifetime(plain) {} }
-        var scanner = RecordScanner(bytes)
-        var scanned: Int32 = 0
-        while self.window.fill(from: &scanner, of: bytes, limit: header.recordCount - scanned, for: self.newest) {
-            scanned += Int32(self.window.records.count)
-            for index in self.window.records.indices {
-                let record = self.window.records[index]
-                let offset = try header.offset(of: record)
-                guard record.hasKey, offset >= self.ticket.dirtyStart else { continue }
-                guard self.newest.insert(self.window.hashes[index], at: offset) else {
-                    self.endOffset = offset
-                    return false
-                }
-            }
-        }
-        guard scanned == header.recordCount, scanner.isAtEnd else { throw header.malformed }
-        return true
     }
 
     private func beginRewriting() throws(LogError) {
@@ -229,7 +191,7 @@ package final class CompactionPass {
     }
 
     private func rewrite(_ piece: SegmentReader.Piece) throws(LogError) {
-        let (header, batch) = try self.batch(of: piece)
+        let (header, batch) = try piece.converted(self.scratch)
         let keepsHeader = self.keepsHeader(header)
         var outcome = BatchCompactor.Outcome.stays
         if header.isControl {

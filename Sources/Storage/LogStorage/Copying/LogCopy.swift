@@ -78,6 +78,7 @@ package final class LogCopy {
                 _ = try self.log.truncate(to: common.offsets.upperBound)
             } else {
                 try self.restart(at: original.firstOffset, producers: producers, now: now)
+                self.log.logStartOffset = min(original.logStartOffset, original.firstOffset)
             }
             self.truncations = original.truncations
             return 0

@@ -101,7 +101,8 @@ struct LogOpener {
             end = try self.endOffset()
         }
         let first = self.segments.first?.baseOffset ?? self.origin.logStartOffset
-        let start = max(self.origin.logStartOffset, first)
+        let isLocal = self.origin.configuration.storage == .local
+        let start = isLocal ? max(self.origin.logStartOffset, first) : self.origin.logStartOffset
         if max(start, end) < self.origin.recoveryPoint, self.origin.recoveryPoint.rawValue < .max {
             self.origin.report(
                 RecoveryNotice(

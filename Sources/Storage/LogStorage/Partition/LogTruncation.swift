@@ -12,6 +12,8 @@ package struct LogTruncation: Sendable {
         case end(Offset)
         /// See `PartitionLog.truncateFully(startingAt:now:)`.
         case restart(Offset)
+        /// See `PartitionLog.restart(at:)`.
+        case beginning(LogBeginning)
     }
 
     /// The state of the log after the truncation, or after the part of it that succeeded.
@@ -30,6 +32,7 @@ package struct LogTruncation: Sendable {
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
             case .restart(let offset): try log.truncateFully(startingAt: offset)
+            case .beginning(let beginning): try log.restart(at: beginning)
             }
         } catch {
             return Outcome(state: log.image, failure: error)

@@ -56,10 +56,11 @@ extension PartitionLog {
             cache: self.cache, changes: self.closedSegmentChanges, spareHeadersEnd: self.spareHeadersEnd, now: now)
     }
 
-    /// Whether the log may be compacted. A change of `cleanup.policy` also ends a running compaction.
+    /// Whether the log may be compacted. A change of `cleanup.policy` also ends a running compaction. Other logs
+    /// than local ones are compacted in the object store.
     package var isCompactable: Bool {
         !self.isFailed && !self.isBeingTruncated && !self.isCompactionPaused
-            && self.configuration.cleanupPolicy.contains(.compact)
+            && self.configuration.cleanupPolicy.contains(.compact) && self.configuration.storage == .local
     }
 
     /// Whether a compaction may go on: its segments are unchanged, and the log is still compacted.

@@ -37,6 +37,7 @@ extension PartitionLog {
         notNewerThan timestamp: Timestamp, visibleEnd: Offset, now: Timestamp, countMax: Int
     ) -> [Offset] {
         var candidates = self.segments.map { (offset: max($0.baseOffset, self.logStartOffset), time: $0.modified) }
+        candidates[0].offset = self.logStartOffset
         if self.active.size > 0 { candidates.append((self.logEndOffset, now)) }
         switch timestamp {
         case -1: break

@@ -27,7 +27,8 @@ extension PartitionLog {
     ///
     /// The region has no `SpareHeaders`, unless the reader needs one to reach `endOffset`.
     ///
-    /// Throws `offsetOutOfRange` if the offset is below `logStartOffset` or above `logEndOffset`.
+    /// Throws `offsetOutOfRange` if the offset is below `logStartOffset` or above `logEndOffset`, and `offsetMoved` if it is
+    /// below `localStartOffset`.
     package func read(
         from offset: Offset, maxBytes: Int, minOneBatch: Bool, endOffset: Offset, listsAborted: Bool = false
     ) throws(LogError) -> LogRead {
@@ -50,7 +51,9 @@ extension PartitionLog {
             return offset == self.logEndOffset
                 ? .ready(LogRead(emptyAt: self.endPosition)) : .ready(LogRead(emptyAt: try self.position(of: offset)))
         }
-        guard let index = self.segmentIndex(for: offset) else { preconditionFailure("the offset is in range") }
+        guard let index = self.segmentIndex(for: offset) else {
+            throw LogError(.offsetMoved, "\(offset) is below the local start offset \(self.localStartOffset)")
+        }
         let first = self.piece(index, from: offset, to: endOffset)
         let request = DeferredRead.Request(offset: offset, maxBytes: maxBytes, minOneBatch: minOneBatch)
         let spare = offset < self.spareHeadersEnd
@@ -118,10 +121,10 @@ extension PartitionLog {
         return self.endPosition
     }
 
-    /// The aborted transactions with records from `offset` to `endOffset`.
+    /// The aborted transactions with records from `offset` to `endOffset`, as far as their markers are in the segments.
     package func abortedTransactions(from offset: Offset, to endOffset: Offset) -> [AbortedTransaction] {
         var found: [AbortedTransaction] = []
-        guard var index = self.segmentIndex(for: offset) else { return [] }
+        var index = self.segmentIndex(for: offset) ?? 0
         while index < self.segments.count {
             let segment = self.segments[index]
             guard segment.abortedTransactions.collect(from: offset, to: endOffset, into: &found) else { break }

@@ -55,8 +55,8 @@ extension PartitionLog {
         return count
     }
 
-    /// Removes the `count` oldest segments from the log and advances the log start offset. Creates an empty segment
-    /// first if no other is left.
+    /// Removes the `count` oldest segments from the log, and advances the log start offset unless the object store
+    /// has their records. Creates an empty segment first if no other is left.
     ///
     /// When it returns, the files are renamed so that the log ignores them when it is opened. A power loss may restore
     /// the segments, but the log start offset in the checkpoint prevents reading them. `takeRemovableFiles` returns the
@@ -72,7 +72,7 @@ extension PartitionLog {
             try LogError.storage { () throws(FileSystemError) in
                 try self.producers.writeDue(from: start, folder: self.folder, self.fileSystem)
             }
-            if start > self.logStartOffset {
+            if start > self.logStartOffset, self.configuration.storage == .local {
                 self.logStartOffset = start
                 self.producers.table.logStartAdvanced(to: start)
                 if self.epochs.truncate(before: start) { try self.writeEpochs() }

@@ -19,7 +19,8 @@ extension PartitionLog {
             return false
         }
         guard offset >= self.segments[0].baseOffset else {
-            try self.truncateFully(startingAt: offset)
+            // The log start offset must not rise, or a later leader would delete records from the object store.
+            try self.truncateFully(startingAt: min(offset, self.logStartOffset))
             return true
         }
         try self.segments.last { $0.baseOffset <= offset }?.checkChangeable()
@@ -72,7 +73,7 @@ extension PartitionLog {
     }
 
     /// Updates all states after the log end offset has changed.
-    private func truncated() throws(LogError) {
+    func truncated() throws(LogError) {
         try self.lowerRecoveryPoint()
         try self.forgetRemovedGaps()
         self.logStartOffset = min(self.logStartOffset, self.logEndOffset)

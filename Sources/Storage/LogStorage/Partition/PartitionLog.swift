@@ -102,6 +102,10 @@ package final class PartitionLog {
     /// The active segment.
     var active: LogSegment { self.segments[self.segments.count - 1] }
 
+    /// The first offset in the segments that can be read. From the log start offset up to it, records are only in the
+    /// object store.
+    package var localStartOffset: Offset { max(self.logStartOffset, self.segments[0].baseOffset) }
+
     /// The size of all batches in bytes.
     package var size: Int64 { self.segments.reduce(0) { $0 + Int64($1.size) } }
 

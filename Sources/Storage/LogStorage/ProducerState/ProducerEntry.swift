@@ -48,6 +48,9 @@ package struct ProducerEntry: Hashable, Sendable {
         if let batch { self.batches = [batch] }
     }
 
+    /// Replaces the batches by the latest of `batches`.
+    mutating func remember(_ batches: [Batch]) { self.batches = batches.suffix(Self.batchCountMax) }
+
     /// `none` without a batch of this epoch.
     package var lastSequence: SequenceNumber { self.batches.last?.lastSequence ?? .none }
 

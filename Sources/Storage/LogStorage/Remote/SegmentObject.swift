@@ -1,0 +1,124 @@
+import ApusCore
+package import KafkaPrimitives
+import KafkaRecords
+package import StoredObjects
+
+/// A segment for the object store.
+package struct SegmentObject: Sendable {
+    /// The writer of the manifest sets its id.
+    package var entry: RemoteSegment
+    /// The bytes of the object.
+    package let parts: [ByteSlice]
+}
+
+/// Builds the indexes and the entry of a `SegmentObject` from its batches.
+struct SegmentObjectBuilder {
+    private(set) var entry: RemoteSegment
+    private var offsets: [OffsetIndexEntry] = []
+    private var times: [TimeIndexEntry] = []
+    private var newest: TimeIndexEntry?
+    private var indexedPosition = 0
+
+    /// The bytes between index entries. It is fixed, because a reader has to download and keep the indexes.
+    private static let indexInterval = 4096
+
+    init(baseOffset: Offset) {
+        self.entry = RemoteSegment(
+            id: ObjectID(epoch: .unknown, number: 0), baseOffset: baseOffset, endOffset: baseOffset)
+    }
+
+    /// Notes the next batch. Throws `corruptBatch` if its offsets do not follow those before.
+    mutating func add(_ batch: StoredBatch) throws(LogError) {
+        guard batch.baseOffset >= self.entry.endOffset, batch.lastOffset.rawValue < .max - 1,
+            let relative = Int32(exactly: batch.lastOffset - self.entry.baseOffset),
+            let position = Int32(exactly: self.entry.batchBytes), batch.size <= Int32.max - position
+        else {
+            throw LogError(
+                .corruptBatch, "batch \(batch.baseOffset) to \(batch.lastOffset) instead of \(self.entry.endOffset)")
+        }
+        if position == 0 { self.entry.firstTimestamp = batch.maxTimestamp }
+        if batch.maxTimestamp > self.entry.maxTimestamp {
+            self.entry.maxTimestamp = batch.maxTimestamp
+            self.newest = TimeIndexEntry(timestamp: batch.maxTimestamp, relativeOffset: relative)
+        }
+        if self.entry.batchBytes - self.indexedPosition > Self.indexInterval {
+            self.offsets.append(OffsetIndexEntry(relativeOffset: relative, position: position))
+            self.indexNewest()
+            self.indexedPosition = self.entry.batchBytes
+        }
+        self.entry.batchBytes += batch.size
+        self.entry.endOffset = batch.lastOffset + 1
+    }
+
+    /// - Parameters:
+    ///   - batches: the bytes of all batches that were added.
+    ///   - aborted: the transactions whose abort markers are among them.
+    ///   - time: the age of the segment if no batch has a timestamp.
+    mutating func finish(batches: ByteSlice, aborted: [AbortedTransaction], time: Timestamp) -> SegmentObject {
+        precondition(batches.count == self.entry.batchBytes && batches.count > 0, "other batches were added")
+        self.indexNewest()
+        var writer = ByteWriter()
+        for transaction in aborted { transaction.write(to: &writer) }
+        let indexes = [Self.encode(self.offsets), Self.encode(self.times), writer.finish()]
+        self.entry.offsetIndexBytes = indexes[0].count
+        self.entry.timeIndexBytes = indexes[1].count
+        self.entry.transactionIndexBytes = indexes[2].count
+        self.entry.batchChecksum = ObjectEnvelope.checksum(of: [batches])
+        self.entry.indexChecksum = ObjectEnvelope.checksum(of: indexes)
+        self.entry.newestTime = self.entry.maxTimestamp >= 0 ? self.entry.maxTimestamp : time
+        self.entry.firstAbortedOffset = aborted.map(\.firstOffset).min()
+        return SegmentObject(
+            entry: self.entry, parts: [RemoteSegment.header, batches] + indexes.filter { !$0.isEmpty })
+    }
+
+    private mutating func indexNewest() {
+        guard let newest = self.newest, self.times.last.map({ newest.follows($0) }) ?? newest.mayBeFirst else { return }
+        self.times.append(newest)
+    }
+
+    private static func encode<Entry: IndexEntry>(_ entries: [Entry]) -> ByteSlice {
+        let storage = ByteStorage(capacity: entries.count * Entry.size)
+        for (index, entry) in entries.enumerated() { entry.write(to: storage.base + index * Entry.size) }
+        return ByteSlice(storage: storage, start: 0, count: storage.capacity)
+    }
+}
+
+/// Reads the batches in memory, and checks their checksums.
+struct CheckedBatches {
+    private let bytes: ByteSlice
+    /// How many bytes of batches follow in the segment. If there are any, `bytes` may end within a batch.
+    private let following: Int
+    /// The position of the next batch.
+    private(set) var position = 0
+
+    init(_ bytes: ByteSlice, following: Int = 0) {
+        self.bytes = bytes
+        self.following = following
+    }
+
+    /// The next whole batch, or nil. Throws `corruptBatch` if it is damaged.
+    mutating func next() throws(LogError) -> SegmentReader.Piece? {
+        let available = self.bytes.count - self.position
+        guard available > 0,
+            let batch = try StoredBatch(
+                at: self.bytes.pointer + self.position, available: available, left: available + self.following,
+                position: self.position), batch.size <= available
+        else { return nil }
+        let slice = self.bytes[batch.position..<batch.endPosition]
+        let bytes = UnsafeRawBufferPointer(start: slice.pointer, count: slice.count)
+        guard Self.hasValidChecksum(batch, bytes) else {
+            throw LogError(.corruptBatch, "the batch at offset \(batch.baseOffset) has a wrong checksum")
+        }
+        self.position = batch.endPosition
+        return SegmentReader.Piece(batch: batch, bytes: bytes, slice: slice)
+    }
+
+    private static func hasValidChecksum(_ batch: StoredBatch, _ bytes: UnsafeRawBufferPointer) -> Bool {
+        if let header = batch.header {
+            return CRC32C.checksum(of: .init(rebasing: bytes[RecordBatchHeader.checksummedStart...])) == header.crc
+        }
+        var checksum = LegacyChecksum()
+        checksum.add(UnsafeRawBufferPointer(rebasing: bytes[16...]))
+        return checksum.value == UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: 12, as: UInt32.self))
+    }
+}

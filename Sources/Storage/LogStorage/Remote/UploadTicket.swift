@@ -1,0 +1,137 @@
+package import ApusCore
+import FileSystem
+package import KafkaPrimitives
+import KafkaRecords
+package import StoredObjects
+
+/// The next part of a log for the object store. Created with the log's lock and performed without it.
+///
+/// The producer state at its end comes from that of the manifest and the batches on the way, so an upload can end at any
+/// batch, also within a transaction.
+package struct UploadTicket: Sendable {
+    /// What a ticket has read.
+    package struct Upload: Sendable {
+        /// Ascending. None crosses the end of a local segment, so retention is as precise as it is for local logs.
+        package var objects: [SegmentObject] = []
+        package var endOffset: Offset
+        /// The epochs of the log below `endOffset`, and the producers there.
+        package var epochs: [Manifest.EpochStart] = []
+        package var producers = ByteSlice.empty
+    }
+
+    fileprivate let image: PartitionLog.Image
+    fileprivate let manifest: Manifest
+    fileprivate let offsets: Range<Offset>
+    fileprivate let bytesMax: Int
+
+    /// More objects at once would only wait for connections.
+    private static let objectCountMax = 32
+
+    /// Reads the batches and builds the objects. May block on the disk.
+    ///
+    /// The result, or the error, counts only if `PartitionLog.isCurrent` returns true for the ticket afterwards. Throws
+    /// `corruptBatch` for a damaged batch, which must not become the only copy.
+    package func perform(now: Timestamp) throws(LogError) -> Upload {
+        let log = PartitionLog(self.image)
+        var producers = try self.producers(of: log, now: now)
+        var upload = Upload(endOffset: self.offsets.upperBound)
+        var (offset, byteCount) = (self.offsets.lowerBound, 0)
+        while offset < self.offsets.upperBound, byteCount < self.bytesMax, upload.objects.count < Self.objectCountMax {
+            guard let index = log.segmentIndex(for: offset) else { preconditionFailure("the range is in the log") }
+            guard let object = try self.object(from: offset, in: log.segments[index], producers: &producers) else {
+                offset = log.endOffset(ofSegment: index)
+                continue
+            }
+            upload.objects.append(object)
+            (offset, upload.endOffset) = (object.entry.endOffset, object.entry.endOffset)
+            byteCount += object.entry.batchBytes
+        }
+        producers.removeExpired(now: now, expirationMs: log.configuration.producerIDExpirationMilliseconds)
+        upload.producers = Manifest.encode(producers)
+        upload.epochs = log.epochs.entries.filter { $0.startOffset < upload.endOffset }
+            .map { Manifest.EpochStart(epoch: $0.epoch, startOffset: $0.startOffset) }
+        return upload
+    }
+
+    /// The state before the first batch that is not uploaded yet.
+    private func producers(of log: PartitionLog, now: Timestamp) throws(LogError) -> ProducerStateTable {
+        let start = self.offsets.lowerBound
+        guard start > self.manifest.endOffset else {
+            do throws(DamagedObject) {
+                return try self.manifest.producerStates()
+            } catch {
+                throw LogError(.corruptFile, error.description)
+            }
+        }
+        let context = ProducerStates.ReplayContext(
+            folder: log.folder, fileSystem: log.fileSystem, logStartOffset: log.logStartOffset, now: now,
+            expirationMilliseconds: log.configuration.producerIDExpirationMilliseconds)
+        var table = ProducerStateTable(endOffset: log.segments[0].baseOffset)
+        for snapshot in log.producers.snapshots.reversed() where snapshot <= start {
+            guard let loaded = try log.producers.load(snapshot, context: context) else { continue }
+            table = loaded
+            break
+        }
+        try table.replay(log.segments, to: start)
+        return table
+    }
+
+    /// The object with the next batches of a segment; nil if it has no more in the range.
+    private func object(
+        from offset: Offset, in segment: LogSegment, producers: inout ProducerStateTable
+    ) throws(LogError) -> SegmentObject? {
+        guard let first = try segment.batch(atOrAfter: offset) else { return nil }
+        let available =
+            (try segment.batch(atOrAfter: self.offsets.upperBound)?.position ?? segment.size) - first.position
+        guard available > 0 else { return nil }
+        let count = max(first.size, min(available, RemoteSegment.batchBytesMax))
+        let file = try segment.openFile()
+        let bytes = try LogError.storage { () throws(FileSystemError) in
+            try file.readSlice(at: Int64(first.position), count: count)
+        }
+        guard bytes.count == count, count <= available else {
+            throw LogError(.corruptBatch, "\(file.path) ends within a batch")
+        }
+        var batches = CheckedBatches(bytes, following: available - count)
+        var builder = SegmentObjectBuilder(baseOffset: offset)
+        while let piece = try batches.next() {
+            try builder.add(piece.batch)
+            guard let header = piece.batch.header, header.baseOffset >= producers.endOffset else { continue }
+            do throws(RecordError) {
+                let records = piece.slice[RecordBatchHeader.size..<piece.slice.count]
+                _ = producers.update(header, end: try TransactionEnd(header: header, records: records))
+            } catch {
+                throw LogError(.corruptBatch, "the marker at \(header.baseOffset) is invalid: \(error)")
+            }
+        }
+        let end = builder.entry.endOffset
+        guard end > offset, end <= self.offsets.upperBound else {
+            throw LogError(.corruptBatch, "\(file.path) has a batch with wrong offsets after \(offset)")
+        }
+        var aborted: [AbortedTransaction] = []
+        _ = segment.abortedTransactions.collect(from: offset, to: end, into: &aborted)
+        return builder.finish(
+            batches: bytes[0..<batches.position], aborted: aborted.filter { $0.lastOffset < end },
+            time: segment.newestTime)
+    }
+}
+
+extension PartitionLog {
+    /// Prepares the upload of the batches in `offsets`, or of about `bytesMax` bytes of them. Uses no file.
+    ///
+    /// - Parameter offsets: they begin with a batch: at the end of `manifest`, at one of its last segments to replace those,
+    ///   or later if the log no longer has the records at its end.
+    /// - Returns: nil if the log does not have the offsets now.
+    package func prepareUpload(of offsets: Range<Offset>, after manifest: Manifest, bytesMax: Int) -> UploadTicket? {
+        guard !self.isFailed, !self.isBeingTruncated, offsets.lowerBound >= self.segments[0].baseOffset,
+            offsets.upperBound <= self.logEndOffset
+        else { return nil }
+        return UploadTicket(image: self.image, manifest: manifest, offsets: offsets, bytesMax: bytesMax)
+    }
+
+    /// Whether the records that a ticket reads were neither truncated nor deleted since it was created.
+    package func isCurrent(_ ticket: UploadTicket) -> Bool {
+        !self.isBeingTruncated && self.truncations == ticket.image.changes.truncations
+            && self.segments[0].baseOffset <= ticket.offsets.lowerBound
+    }
+}
