@@ -151,7 +151,7 @@ let targets: [Target] =
                     "ClusterMetadata",
                 ]),
             target("Transactions", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
-            target("Tiering", ["ApusCore"]),
+            target("Tiering", ["ApusCore", "StoredObjects"]),
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("Streaming", ["ApusCore"]),

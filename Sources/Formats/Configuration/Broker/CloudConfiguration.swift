@@ -27,6 +27,8 @@ package struct CloudConfiguration: Hashable, Sendable {
     package let store: Store
     /// `apus.cloud.cache.bytes`
     package let cacheBytes: Int
+    /// `apus.cloud.read.ahead.bytes`
+    package let readAheadBytesMax: Int
     /// `apus.cloud.linger.ms`, or its default for the kind of store.
     package let linger: Interval
     /// `apus.cloud.stream.bytes`
@@ -56,6 +58,7 @@ package struct CloudConfiguration: Hashable, Sendable {
             self.store = .directory(text)
         }
         self.cacheBytes = settings.int("apus.cloud.cache.bytes")
+        self.readAheadBytesMax = settings.int("apus.cloud.read.ahead.bytes")
         self.linger = .milliseconds(settings.optionalInteger("apus.cloud.linger.ms") ?? (isBucket ? 250 : 2))
         self.streamBytesMax = settings.int("apus.cloud.stream.bytes")
         self.pendingBytesMax = settings.int("apus.cloud.pending.bytes")
@@ -109,22 +112,5 @@ package struct CloudConfiguration: Hashable, Sendable {
     /// The value is not shown, because a URL may contain a password.
     private static func invalid(_ name: String, _ layers: ConfigLayers, _ reason: String) -> ConfigurationError {
         ConfigurationError(.invalidValue, "\(layers.origin(name)): \(name): \(reason)")
-    }
-}
-
-/// Kafka's limits for reads from the store. They can be changed at runtime.
-package struct ColdReadConfiguration: Hashable, Sendable {
-    /// `remote.fetch.max.wait.ms`
-    package var fetchWaitMax: Interval
-    /// `remote.log.manager.fetch.max.bytes.per.second`; nil for no limit.
-    package var bytesPerSecondMax: Int64?
-
-    /// Invalid dynamic values are replaced by the default, because another version may have accepted them.
-    package init(_ layers: ConfigLayers) {
-        func number(_ name: String) -> Int64? {
-            layers.text(name).flatMap { Int64($0.trimmed) }.flatMap { (1..<Int64.max).contains($0) ? $0 : nil }
-        }
-        self.fetchWaitMax = .milliseconds(number("remote.fetch.max.wait.ms") ?? 500)
-        self.bytesPerSecondMax = number("remote.log.manager.fetch.max.bytes.per.second")
     }
 }

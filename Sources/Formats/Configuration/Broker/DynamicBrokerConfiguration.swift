@@ -19,6 +19,10 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
     package var leaderThrottledRate: Int64?
     /// `follower.replication.throttled.rate` in bytes per second; nil for no limit.
     package var followerThrottledRate: Int64?
+    /// `remote.fetch.max.wait.ms`
+    package var remoteFetchWaitMax: Interval
+    /// `remote.log.manager.fetch.max.bytes.per.second`; nil for no limit.
+    package var remoteFetchRate: Int64?
 
     /// Reads the configs from `layers`. Invalid dynamic values are replaced by the default, because another version may
     /// have accepted them.
@@ -34,6 +38,8 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
         }
         self.leaderThrottledRate = Self.rate("leader.replication.throttled.rate", layers)
         self.followerThrottledRate = Self.rate("follower.replication.throttled.rate", layers)
+        self.remoteFetchWaitMax = .milliseconds(Int64(Self.int("remote.fetch.max.wait.ms", layers)))
+        self.remoteFetchRate = Self.rate("remote.log.manager.fetch.max.bytes.per.second", layers)
     }
 
     private static func rate(_ name: String, _ layers: ConfigLayers) -> Int64? {

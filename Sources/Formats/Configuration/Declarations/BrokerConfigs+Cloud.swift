@@ -24,6 +24,9 @@ extension BrokerConfigs {
             "apus.cloud.cache.bytes", .long, "134217728", valid: .between(65_536, 1 << 40), .medium,
             "The memory for reading from the store, including downloads, indexes and unsent responses."),
         ConfigKey(
+            "apus.cloud.read.ahead.bytes", .long, "33554432", valid: .between(0, 1 << 40), .low,
+            "How far the store is read ahead of a consumer, at most half of the cache; 0 never reads ahead."),
+        ConfigKey(
             "apus.cloud.linger.ms", .int, nil, valid: .between(0, 60_000), .medium,
             "How long a broker collects the records of cloud topics for one put; by default 250 for S3 and 2 for a "
                 + "directory."),

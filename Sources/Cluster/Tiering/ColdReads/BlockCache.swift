@@ -1,0 +1,199 @@
+package import ApusCore
+package import StoredObjects
+
+/// A range of a segment object that is downloaded and cached as one: its indexes, or a slice of its batches.
+package struct SegmentBlock: Hashable, Sendable {
+    package var partition: TopicIDPartition
+    package var segment: ObjectID
+    package var range: Range<Int>
+
+    package init(partition: TopicIDPartition, segment: ObjectID, range: Range<Int>) {
+        self.partition = partition
+        self.segment = segment
+        self.range = range
+    }
+
+    package var key: String { ObjectKeys.key(.segment, self.segment, of: self.partition) }
+}
+
+/// Decides which blocks are downloaded and which stay in memory. Downloads count from their start.
+///
+/// A *demand* is all the blocks that one read needs. Demands get their memory whole and in order of arrival, and a block is
+/// *held* for a moment after it has arrived. So every reader makes progress, however many share the cache. Only a demand
+/// that is larger than the cache exceeds it, and is then alone in it.
+package struct BlockCache<Content: Sendable>: Sendable {
+    package typealias Demand = [SegmentBlock]
+
+    package struct Effects: Equatable, Sendable {
+        package var downloads: [SegmentBlock] = []
+        /// The readers of these demands try again.
+        package var ended: [Demand] = []
+        /// When to call `timerFired`, because a demand waits for held blocks.
+        package var timer: Instant?
+
+        package init() {}
+    }
+
+    private struct Entry {
+        /// Nil during the download.
+        var content: Content?
+        /// Orders entries by their last use.
+        var use: UInt64
+        var usedAt: Instant
+        var heldUntil = Instant(nanoseconds: .min)
+        /// A reader has passed its end, so it is evicted first.
+        var isSpent = false
+        /// The demands that have their memory and wait for a download.
+        var pins = 0
+    }
+
+    /// Long enough for a consumer to read a slice, and short enough that a slow one hardly delays the others.
+    package static var holdTime: Interval { .seconds(1) }
+    /// Reading ahead evicts a block that was not read to its end only after it has been unused for this long.
+    package static var idleTime: Interval { .seconds(10) }
+    /// More than the partitions that a broker serves from the store at once.
+    private static var queuedCountMax: Int { 10_000 }
+
+    package let capacity: Int
+    package private(set) var byteCount = 0
+    private var entries: [SegmentBlock: Entry] = [:]
+    /// The demands that wait for memory, and those that wait for downloads, each in order.
+    private var queued: [Demand] = []
+    private var loading: [Demand] = []
+    private var open: Set<Demand> = []
+    private var useCount: UInt64 = 0
+
+    package init(capacity: Int) { self.capacity = capacity }
+
+    /// The contents of the blocks, if all of them are here.
+    package mutating func contents(of blocks: Demand, now: Instant) -> [Content]? {
+        let contents = blocks.compactMap { self.entries[$0]?.content }
+        guard contents.count == blocks.count else { return nil }
+        for block in blocks {
+            self.useCount += 1
+            self.entries[block]?.use = self.useCount
+            self.entries[block]?.usedAt = now
+        }
+        return contents
+    }
+
+    /// A read needs these distinct blocks. The demand ends when all are here, or when the download of one has failed.
+    ///
+    /// - Returns: false if too many demands wait.
+    package mutating func demand(_ blocks: Demand, now: Instant, effects: inout Effects) -> Bool {
+        guard !self.open.contains(blocks) else { return true }
+        guard self.queued.count < Self.queuedCountMax else { return false }
+        self.open.insert(blocks)
+        if blocks.allSatisfy({ self.entries[$0] != nil }) {
+            self.admit(blocks, now: now, effects: &effects)
+        } else {
+            self.queued.append(blocks)
+            // A longer queue already waits for a timer or a download.
+            if self.queued.count == 1 { self.advance(now: now, effects: &effects) }
+        }
+        return true
+    }
+
+    /// Downloads a block that a reader will need, if that takes memory from no other reader.
+    ///
+    /// - Returns: false if memory is short.
+    package mutating func readAhead(_ block: SegmentBlock, now: Instant, effects: inout Effects) -> Bool {
+        guard self.entries[block] == nil else { return true }
+        guard self.queued.isEmpty,
+            self.makeRoom(for: self.cost(of: block), evicting: { $1.isSpent || now - $1.usedAt >= Self.idleTime })
+        else { return false }
+        self.download(block, now: now, effects: &effects)
+        return true
+    }
+
+    package mutating func arrived(_ block: SegmentBlock, content: Content, now: Instant, effects: inout Effects) {
+        self.entries[block]?.content = content
+        self.entries[block]?.usedAt = now
+        self.entries[block]?.heldUntil = now + Self.holdTime
+        self.end(self.loading.filter { $0.contains(block) && self.isComplete($0) }, now: now, effects: &effects)
+        self.advance(now: now, effects: &effects)
+    }
+
+    /// Forgets a block whose download has failed, or whose content must not be used any more.
+    package mutating func drop(_ block: SegmentBlock, now: Instant, effects: inout Effects) {
+        self.end(self.loading.filter { $0.contains(block) }, now: now, effects: &effects)
+        self.remove(block)
+        self.advance(now: now, effects: &effects)
+    }
+
+    /// A reader has read the block to its end.
+    package mutating func spent(_ block: SegmentBlock, now: Instant, effects: inout Effects) {
+        self.entries[block]?.isSpent = true
+        self.entries[block]?.heldUntil = now
+        self.advance(now: now, effects: &effects)
+    }
+
+    package mutating func timerFired(now: Instant, effects: inout Effects) { self.advance(now: now, effects: &effects) }
+
+    /// A small block counts as a thousandth of the cache, which limits the number of entries.
+    private func cost(of block: SegmentBlock) -> Int { max(block.range.count, self.capacity / 1000) }
+
+    private func isComplete(_ demand: Demand) -> Bool { demand.allSatisfy { self.entries[$0]?.content != nil } }
+
+    private mutating func advance(now: Instant, effects: inout Effects) {
+        while let next = self.queued.first {
+            let missing = next.filter { self.entries[$0] == nil }.reduce(0) { $0 + self.cost(of: $1) }
+            let excess = max(0, next.reduce(0) { $0 + self.cost(of: $1) } - self.capacity)
+            guard
+                missing == 0
+                    || self.makeRoom(for: missing - excess, evicting: { $1.heldUntil <= now && !next.contains($0) })
+            else {
+                effects.timer = self.entries.values.map(\.heldUntil).filter { $0 > now }.min()
+                return
+            }
+            self.admit(self.queued.removeFirst(), now: now, effects: &effects)
+        }
+    }
+
+    private mutating func admit(_ demand: Demand, now: Instant, effects: inout Effects) {
+        for block in demand {
+            if self.entries[block] == nil { self.download(block, now: now, effects: &effects) }
+            self.entries[block]?.pins += 1
+        }
+        self.loading.append(demand)
+        if self.isComplete(demand) { self.end([demand], now: now, effects: &effects) }
+    }
+
+    private mutating func download(_ block: SegmentBlock, now: Instant, effects: inout Effects) {
+        self.useCount += 1
+        self.entries[block] = Entry(use: self.useCount, usedAt: now)
+        self.byteCount += self.cost(of: block)
+        effects.downloads.append(block)
+    }
+
+    private mutating func end(_ demands: [Demand], now: Instant, effects: inout Effects) {
+        for demand in demands {
+            self.open.remove(demand)
+            self.loading.removeAll { $0 == demand }
+            for block in demand {
+                self.entries[block]?.pins -= 1
+                self.entries[block]?.heldUntil = now + Self.holdTime
+                self.entries[block]?.isSpent = false
+            }
+        }
+        effects.ended += demands
+    }
+
+    /// Evicts blocks, first the spent ones and then the least recently used, or none if that would not be enough.
+    private mutating func makeRoom(for bytes: Int, evicting isAllowed: (SegmentBlock, Entry) -> Bool) -> Bool {
+        guard self.byteCount + bytes > self.capacity else { return true }
+        let candidates = self.entries.filter { $1.content != nil && $1.pins == 0 && isAllowed($0, $1) }
+        guard self.byteCount + bytes - candidates.keys.reduce(0, { $0 + self.cost(of: $1) }) <= self.capacity else {
+            return false
+        }
+        let order = candidates.sorted {
+            ($0.value.isSpent ? 0 : 1, $0.value.use) < ($1.value.isSpent ? 0 : 1, $1.value.use)
+        }
+        for (block, _) in order where self.byteCount + bytes > self.capacity { self.remove(block) }
+        return true
+    }
+
+    private mutating func remove(_ block: SegmentBlock) {
+        if self.entries.removeValue(forKey: block) != nil { self.byteCount -= self.cost(of: block) }
+    }
+}
