@@ -273,6 +273,9 @@ let targets: [Target] =
                     "Serving",
                 ]),
             target("ServiceAssembly", ["Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving"]),
+            target(
+                "ManagementServer",
+                ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),
         ])
     + room(
         "Proof",

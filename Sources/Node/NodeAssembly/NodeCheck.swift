@@ -27,6 +27,9 @@ package enum NodeCheck {
             look { () throws(StartError) in _ = try ListenerConfiguration(listener, security) }
             look { () throws(StartError) in try security.checkPasswords(of: listener) }
         }
+        for listener in configuration.management.listeners {
+            look { () throws(StartError) in try security.checkExposure(ofManagement: listener) }
+        }
         for name in [configuration.listeners.interBrokerName, configuration.listeners.controllerNames.first] {
             guard let name else { continue }
             look { () throws(StartError) in _ = try security.client(name) }

@@ -6,6 +6,7 @@ import KafkaPrimitives
 package import Networking
 package import SASL
 package import Serving
+import Synchronization
 package import Telemetry
 
 extension ListenerSecurity {
@@ -35,12 +36,7 @@ extension ListenerSecurity {
         var handler = handler
         var authenticator: (any FrameHandler)?
         if listener.securityProtocol.usesSASL {
-            let tokens = BearerConfiguration(
-                configuration: self.configuration, listener: listener, javaOptions: Self.javaOptions,
-                threads: network.downloads, loop: network.loops.loops[0], log: self.log)
-            let policy = try LoginPolicy(
-                listener, self.configuration, file: try Self.loginFile(), credentials: credentials
-            ) { module throws(StartError) in try tokens.rules(module) }
+            let policy = try self.policy(of: listener, on: network, credentials: credentials)
             let logins = LoginHandler(
                 policy, versions: handler, threads: network.serverLogins, metrics: metrics, addresses: addresses)
             authenticator = logins
@@ -52,6 +48,21 @@ extension ListenerSecurity {
         } catch {
             throw StartError(.listener, "listener \(listener.name): \(error)")
         }
+    }
+
+    /// The logins of a listener with SASL, which the management listeners with its name share. Blocks the first time.
+    func policy(
+        of listener: ListenerEndpoint, on network: Network, credentials: ScramCredentials
+    ) throws(StartError) -> LoginPolicy {
+        if let known = self.policies.withLock({ $0[listener.name] }) { return known }
+        let tokens = BearerConfiguration(
+            configuration: self.configuration, listener: listener, javaOptions: Self.javaOptions,
+            threads: network.downloads, loop: network.loops.loops[0], log: self.log)
+        let policy = try LoginPolicy(
+            listener, self.configuration, file: try Self.loginFile(), credentials: credentials
+        ) { module throws(StartError) in try tokens.rules(module) }
+        self.policies.withLock { $0[listener.name] = policy }
+        return policy
     }
 
     /// The credentials of this node for a listener with that name on other nodes; nil if the listener does not use

@@ -18,6 +18,8 @@ package final class ListenerSecurity: Sendable {
     let log: Logger
     let connections: ConnectionLimits
     package let addresses: AddressGuard
+    /// By listener name.
+    let policies = Mutex<[String: LoginPolicy]>([:])
     private let state: Mutex<State>
 
     private struct State {

@@ -52,6 +52,13 @@ final class LoginMetrics: ListenerObserver {
         self.write(event, connection.peer, connection.listenerName, reason)
     }
 
+    /// The credentials of an HTTP request were refused. Its connection stays open.
+    func refused(_ connection: Connection, _ reason: String) {
+        self.failures.increment()
+        self.write(
+            "client authentication failed", connection.peer, connection.listenerName, .authenticationFailed(reason))
+    }
+
     // MARK: Events of the listener
 
     func connectionRefused(from peer: SocketAddress, listener: String, reason: CloseReason) {

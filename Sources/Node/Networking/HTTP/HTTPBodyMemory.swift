@@ -1,7 +1,7 @@
 import Synchronization
 
-/// Limits the memory of the bodies that the handlers of a server hold. Thread-safe.
-final class HTTPBodyMemory: Sendable {
+/// Limits the memory of the bodies that the handlers of one or more servers hold. Thread-safe.
+package final class HTTPBodyMemory: Sendable {
     private struct Held {
         var total = 0
         var byUser: [String: Int] = [:]
@@ -36,7 +36,7 @@ final class HTTPBodyMemory: Sendable {
     private let rules: HTTPRules
     private let held = Mutex(Held())
 
-    init(rules: HTTPRules) { self.rules = rules }
+    package init(rules: HTTPRules) { self.rules = rules }
 
     /// The piece that completes a streamed record of the maximum size may hold the start of the next ones.
     private var claimBytesMax: Int { self.rules.bodyBytesMax + (64 << 10) }

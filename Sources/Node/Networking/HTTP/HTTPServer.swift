@@ -7,10 +7,12 @@ package final class HTTPServer: Sendable {
     let memory: HTTPBodyMemory
     let serve: @Sendable (HTTPExchange) -> Void
 
-    /// - Parameter serve: takes each request on the loop of its connection, before its body is read. It must not block.
-    package init(rules: HTTPRules, serve: @escaping @Sendable (HTTPExchange) -> Void) {
+    /// - Parameters:
+    ///   - memory: limits the bodies together with those of other servers.
+    ///   - serve: takes each request on the loop of its connection, before its body is read. It must not block.
+    package init(rules: HTTPRules, memory: HTTPBodyMemory? = nil, serve: @escaping @Sendable (HTTPExchange) -> Void) {
         self.rules = rules
-        self.memory = HTTPBodyMemory(rules: rules)
+        self.memory = memory ?? HTTPBodyMemory(rules: rules)
         self.serve = serve
     }
 }

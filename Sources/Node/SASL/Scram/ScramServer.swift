@@ -140,11 +140,13 @@ package struct ScramServer: Sendable {
 package enum ScramNonce {
     /// 192 random bits as text. They come from the system's generator, not from the node's seed, because they must be
     /// unpredictable.
-    package static func random() -> [UInt8] {
+    package static func random() -> [UInt8] { Base64.encode(self.randomBytes()) }
+
+    static func randomBytes() -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: 24)
         let result = getentropy(&bytes, bytes.count)
         precondition(result == 0, "the system has no random numbers")
-        return Base64.encode(bytes)
+        return bytes
     }
 
     /// Known only to this process.

@@ -1,5 +1,5 @@
 import ApusCore
-import Authorization
+package import Authorization
 import ClusterMetadata
 package import Configuration
 package import EventLoop
@@ -10,7 +10,7 @@ package import Telemetry
 /// Authorizes operations with the ACLs of the node's current metadata. Thread-safe.
 package final class AccessControl: Sendable {
     /// Nil if the node has no authorizer. Everything is then allowed.
-    private let authorizer: Authorizer?
+    package let authorizer: Authorizer?
     private let metadata: PublishedMetadata
     private let audit: AccessAudit
     private let denials: Counter

@@ -48,7 +48,7 @@ package final class CallerIdentity: Sendable {
     }
 
     /// Creates the identity of the authenticated peer of a connection.
-    convenience init(_ connection: Connection, access: AccessControl) {
+    package convenience init(_ connection: Connection, access: AccessControl) {
         guard let address = HostAddress(bytes: connection.peer.addressBytes) else {
             preconditionFailure("an address must have 4 or 16 bytes")
         }

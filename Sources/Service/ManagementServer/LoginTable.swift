@@ -1,0 +1,60 @@
+package import ApusCore
+package import Logins
+import Networking
+package import SASL
+
+/// Logins by the digest of the secret that proves them, until they are too old or were not used for too long.
+package struct LoginTable: Sendable {
+    private struct Entry {
+        let login: WebLogin
+        let began: Instant
+        var used: Instant
+    }
+
+    private let lifetime: Interval
+    private let idleMax: Interval
+    private var entries: [SecretDigest: Entry] = [:]
+
+    /// More logins of a user replace the one that this user has not used for longest, so that no user ends another's.
+    package static let userCountMax = 256
+    /// About 3 MB.
+    package static let countMax = 10_000
+
+    /// The sessions of the console.
+    package static let sessions = LoginTable(lifetime: .seconds(12 * 3600), idleMax: .seconds(30 * 60))
+    /// Passwords and tokens that were checked, which takes longer than most requests.
+    package static let credentials = LoginTable(lifetime: .seconds(60), idleMax: .seconds(60))
+
+    private init(lifetime: Interval, idleMax: Interval) {
+        self.lifetime = lifetime
+        self.idleMax = idleMax
+    }
+
+    /// Returns false if the table is full.
+    package mutating func add(_ login: WebLogin, for secret: SecretDigest, now: Instant) -> Bool {
+        if self.entries.count >= Self.countMax { self.entries = self.entries.filter { self.lasts($0.value, at: now) } }
+        let own = self.entries.lazy.filter { $0.value.login.principal.name == login.principal.name }
+        if own.count >= Self.userCountMax, let oldest = own.min(by: { $0.value.used < $1.value.used }) {
+            self.entries[oldest.key] = nil
+        }
+        guard self.entries.count < Self.countMax else { return false }
+        self.entries[secret] = Entry(login: login, began: now, used: now)
+        return true
+    }
+
+    /// The login of a secret, which counts as a use of it; nil if there is none or if it has ended.
+    package mutating func use(_ secret: SecretDigest, now: Instant) -> WebLogin? {
+        guard let entry = self.entries[secret], self.lasts(entry, at: now) else {
+            self.remove(secret)
+            return nil
+        }
+        self.entries[secret]?.used = now
+        return entry.login
+    }
+
+    package mutating func remove(_ secret: SecretDigest) { self.entries[secret] = nil }
+
+    private func lasts(_ entry: Entry, at now: Instant) -> Bool {
+        now < entry.began + self.lifetime && now < entry.used + self.idleMax
+    }
+}

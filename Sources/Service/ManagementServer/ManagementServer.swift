@@ -1,0 +1,108 @@
+import ApusCore
+package import Configuration
+import EventLoop
+package import Logins
+package import Networking
+package import Serving
+import Synchronization
+package import Telemetry
+
+/// Serves the console and the management API on `apus.management.listeners`.
+package final class ManagementServer: NodeComponent {
+    /// What the listeners serve. Both are called on the loop, and must not block.
+    package struct Content: Sendable {
+        /// A file of the console; nil if there is none.
+        let file: @Sendable (_ path: String) -> (contentType: String, bytes: [UInt8])?
+        /// Answers an authenticated request of the API.
+        let api: @Sendable (HTTPExchange, Caller) -> Void
+
+        package init(
+            file: @escaping @Sendable (_ path: String) -> (contentType: String, bytes: [UInt8])?,
+            api: @escaping @Sendable (HTTPExchange, Caller) -> Void
+        ) {
+            self.file = file
+            self.api = api
+        }
+    }
+
+    private let listeners: [(socket: Networking.Listener, requests: ManagementListener, url: String)]
+    private let network: Network
+    private let hashing: BlockingPool
+    private let log: Logger
+
+    /// Binds the listeners.
+    ///
+    /// - Parameters:
+    ///   - network: has one loop, which serves all their connections.
+    ///   - kafka: the network of the broker's listeners.
+    package init(
+        configuration: BrokerConfiguration, network: Network, kafka: Network, security: ListenerSecurity,
+        credentials: ScramCredentials, access: AccessControl, content: Content, log: Logger, metrics: MetricRegistry
+    ) throws(StartError) {
+        let (management, plan, loop) = (configuration.management, configuration.listeners, network.loops.loops[0])
+        let site = SitePolicy(
+            listenerHosts: (plan.advertised + management.listeners).map(\.host), configuredHosts: management.hosts)
+        let hashing = try Self.hashingPool(on: loop, capacity: management.connectionsMax)
+        var rules = HTTPRules()
+        rules.responseHeaders = SitePolicy.responseHeaders
+        let memory = HTTPBodyMemory(rules: rules)
+        var listeners: [(socket: Networking.Listener, requests: ManagementListener, url: String)] = []
+        do throws(StartError) {
+            for endpoint in management.listeners {
+                let security = try WebListenerSecurity(
+                    endpoint, security, on: network, kafka: kafka, credentials: credentials, metrics: metrics)
+                let requests = ManagementListener(
+                    nodeID: configuration.nodeID, site: site,
+                    logins: RequestLogins(security, loop: loop, hashing: hashing),
+                    loop: loop, access: access, content: content)
+                let socket = try security.listen(HTTPServer(rules: rules, memory: memory) { requests.serve($0) })
+                listeners.append(
+                    (socket, requests, "\(endpoint.securityProtocol.usesTLS ? "https" : "http")://\(socket.address)/"))
+            }
+        } catch {
+            hashing.stop()
+            throw error
+        }
+        self.listeners = listeners
+        self.network = network
+        self.hashing = hashing
+        self.log = log
+    }
+
+    /// One thread, so that clients that guess passwords take one processor at most.
+    private static func hashingPool(on loop: EventLoop, capacity: Int) throws(StartError) -> BlockingPool {
+        if let host = loop.clock.host { return BlockingPool(host: host) }
+        do {
+            return try BlockingPool(threadCount: 1, capacity: capacity, name: "web-login")
+        } catch {
+            throw StartError(.system, "cannot create the node's threads: \(error)")
+        }
+    }
+
+    package func start() {
+        for listener in self.listeners {
+            listener.socket.start()
+            self.log.info("serving the console and the management API", ["url": LogValue(listener.url)])
+        }
+    }
+
+    package func brokerServes() {
+        for listener in self.listeners { listener.requests.isServing.store(true, ordering: .relaxed) }
+    }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        for listener in self.listeners { listener.socket.stop() }
+        self.network.closeAll()
+        // Stopping the pool waits for its thread.
+        let isQueued = self.network.blocking.submit {
+            self.hashing.stop()
+            completion()
+        }
+        if !isQueued { completion() }
+    }
+
+    package func abandon() {
+        for listener in self.listeners { listener.socket.abandon() }
+        self.hashing.stop()
+    }
+}
