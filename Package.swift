@@ -238,7 +238,7 @@ let targets: [Target] =
                     "Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller",
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
-                    "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting",
+                    "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects",
                 ]),
             target("Monitoring", ["ApusCore", "CHTTP", "Configuration", "EventLoop", "Telemetry"]),
         ])

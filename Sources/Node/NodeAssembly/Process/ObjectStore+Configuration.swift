@@ -4,6 +4,7 @@ import Glibc
 package import ObjectStore
 import S3Store
 package import Serving
+import StoredObjects
 
 extension ObjectStore {
     /// Opens the configured store. It sends no request, so the store may be down.
@@ -11,7 +12,7 @@ extension ObjectStore {
         switch configuration.store {
         case .directory(let path):
             do throws(SystemError) {
-                return try .directory(path)
+                return try .directory(path, anchor: ObjectKeys.identities)
             } catch {
                 throw StartError(.system, "cannot create the threads for apus.cloud.store: \(error)")
             }

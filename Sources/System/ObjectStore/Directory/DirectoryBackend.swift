@@ -5,9 +5,12 @@ import Synchronization
 extension ObjectStore {
     /// Opens the store in a directory. It does not touch the directory, which may be missing for now.
     ///
+    /// - Parameter anchor: see `ObjectDirectory`.
     /// - Throws: if its threads cannot be created.
-    package static func directory(_ root: String) throws(SystemError) -> ObjectStore {
-        ObjectStore(name: root, backend: try DirectoryBackend(ObjectDirectory(root: root, files: PosixFileSystem())))
+    package static func directory(_ root: String, anchor: String? = nil) throws(SystemError) -> ObjectStore {
+        ObjectStore(
+            name: root,
+            backend: try DirectoryBackend(ObjectDirectory(root: root, anchor: anchor, files: PosixFileSystem())))
     }
 }
 

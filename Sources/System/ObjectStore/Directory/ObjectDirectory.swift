@@ -26,12 +26,16 @@ package final class ObjectDirectory: Sendable {
     private static let scanCountMax = 4
 
     private let root: String
+    private let anchor: String?
     private let files: FileSystemPort
     private let clock: NodeClock
     private let state = Mutex(State())
 
-    package init(root: String, files: FileSystemPort, clock: NodeClock = .system) {
+    /// - Parameter anchor: a prefix with a slash at its end. Other keys cannot be put before one with this prefix, so that
+    ///   a process that starts before the volume is mounted writes nothing below the mount point.
+    package init(root: String, anchor: String? = nil, files: FileSystemPort, clock: NodeClock = .system) {
         self.root = root
+        self.anchor = anchor
         self.files = files
         self.clock = clock
     }
@@ -53,7 +57,7 @@ package final class ObjectDirectory: Sendable {
             return response.map { .success($0) } ?? .failure(.missing(key))
         } catch {
             if error.errno == ENOMEDIUM {
-                let reason = "the directory \(self.root) is missing or was unmounted; mount or create it"
+                let reason = "the directory \(self.root) is missing or not mounted; mount or create it"
                 return .failure(ObjectStoreError(.refused, key: key, reason))
             }
             let isLasting = [EACCES, EPERM, EROFS, ENOSPC, EDQUOT, EFBIG, ENOTDIR, EISDIR].contains(error.errno)
@@ -82,6 +86,9 @@ package final class ObjectDirectory: Sendable {
     // MARK: Writing
 
     private func put(_ key: String, _ parts: [ByteSlice]) throws(FileSystemError) {
+        if let anchor = self.anchor, !key.hasPrefix(anchor), try self.files.attributes(self.path(anchor)) == nil {
+            throw FileSystemError(.attributes, errno: ENOMEDIUM, path: self.root)
+        }
         if try !self.requireMounted() { try self.createFolder(Self.incoming) }
         try self.sweepIfDue()
         let name = String(UInt64.random(in: .min ... .max), radix: 16)
