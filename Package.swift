@@ -272,7 +272,18 @@ let targets: [Target] =
                     "ApusCore", "Configuration", "EventLoop", "KafkaClient", "Networking", "RequestChannels",
                     "Serving",
                 ]),
-            target("ServiceAssembly", ["Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving"]),
+            target(
+                "Elasticity",
+                [
+                    "ApusCore", "Broker", "ByteSlices", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
+                    "KafkaPrimitives", "Serving", "Telemetry", "Throughput", "TimeZones",
+                ]),
+            target(
+                "ServiceAssembly",
+                [
+                    "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
+                    "Telemetry",
+                ]),
             target(
                 "ManagementServer",
                 ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),

@@ -100,8 +100,8 @@ package struct Ledger: Sendable {
             let totals = hour.changed.sorted(by: Self.precedes).compactMap { key in
                 hour.counts.entries[key].map {
                     LedgerEntry(
-                        hour: hour.start, key: "\(self.writer)/\(key.topicID)\(key.user.map { "/\($0)" } ?? "")",
-                        .usage(user: key.user, topic: $0.topic, $0.usage))
+                        hour: hour.start, key: "\(self.writer)/\(key.topicID)\(key.user.map { "/\($0.text)" } ?? "")",
+                        .usage(user: key.user?.text, topic: $0.topic, $0.usage))
                 }
             }
             // An hour is complete only when its totals are written.
@@ -122,6 +122,6 @@ package struct Ledger: Sendable {
     }
 
     private static func precedes(_ left: UsageKey, _ right: UsageKey) -> Bool {
-        (left.topicID, left.user.map { "/\($0)" } ?? "") < (right.topicID, right.user.map { "/\($0)" } ?? "")
+        (left.topicID, left.user ?? ExactText("")) < (right.topicID, right.user ?? ExactText(""))
     }
 }

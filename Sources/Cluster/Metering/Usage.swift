@@ -27,14 +27,14 @@ package struct Usage: Hashable, Sendable {
 /// What usage is counted for.
 package struct UsageKey: Hashable, Sendable {
     /// The name of a principal of type User; nil for replication and storage.
-    package var user: String?
+    package var user: ExactText?
     /// Zero for the topics beyond the limit of keys.
     package var topicID: TopicID
 
     /// Of one broker in one hour. Beyond it, further topics of a user count together.
     package static let countMax = 10_000
 
-    package init(user: String?, topicID: TopicID) { (self.user, self.topicID) = (user, topicID) }
+    package init(user: String?, topicID: TopicID) { (self.user, self.topicID) = (user.map(ExactText.init), topicID) }
 }
 
 /// Usage by user and topic, with a limit of keys.
@@ -53,7 +53,7 @@ package struct UsageCounts: Equatable, Sendable {
     @discardableResult
     package mutating func add(_ usage: Usage, to key: UsageKey, topic: String?) -> UsageKey {
         guard self.entries.count < UsageKey.countMax || self.entries[key] != nil || topic == nil else {
-            return self.add(usage, to: UsageKey(user: key.user, topicID: TopicID(.zero)), topic: nil)
+            return self.add(usage, to: UsageKey(user: key.user?.text, topicID: TopicID(.zero)), topic: nil)
         }
         self.entries[key, default: Entry(topic: topic, usage: Usage())].usage += usage
         return key

@@ -12,7 +12,7 @@ extension UsageSheet {
         for row in rows {
             let (subject, usage) = (row.subject, row.usage)
             let topic = subject.topic.map { $0 == Self.otherTopics ? $0 : "topic:\($0)" }
-            let names = [subject.start.map(time), subject.account, topic].map { Self.encoded($0 ?? "") }
+            let names = [subject.start.map(time), subject.account?.text, topic].map { Self.encoded($0 ?? "") }
             let numbers = [usage.bytesIn, usage.bytesOut, usage.bytesAcrossZones, usage.storedByteHours]
             text += (names + numbers.map(String.init)).joined(separator: ",") + "\r\n"
         }

@@ -20,12 +20,12 @@ package struct UsageSheet: Sendable {
             /// The start of the hour, or of the day in UTC.
             package var start: Timestamp?
             /// `User:NAME`, or `clusterAccount`.
-            package var account: String?
+            package var account: ExactText?
             /// A name, or `otherTopics`.
             package var topic: String?
 
             package init(start: Timestamp?, account: String?, topic: String?) {
-                (self.start, self.account, self.topic) = (start, account, topic)
+                (self.start, self.account, self.topic) = (start, account.map(ExactText.init), topic)
             }
         }
 
@@ -89,8 +89,8 @@ package struct UsageSheet: Sendable {
 
     /// By time, account and topic.
     package var rows: [Row] {
-        func key(_ row: Row) -> (Timestamp, String, String) {
-            (row.subject.start ?? 0, row.subject.account ?? "", row.subject.topic ?? "")
+        func key(_ row: Row) -> (Timestamp, ExactText, String) {
+            (row.subject.start ?? 0, row.subject.account ?? ExactText(""), row.subject.topic ?? "")
         }
         return self.sums.map(Row.init).sorted { key($0) < key($1) }
     }

@@ -1,8 +1,11 @@
+import Broker
 import Configuration
+import Elasticity
 package import EventLoop
 package import NodeAssembly
 import ServiceContext
 package import Serving
+import Telemetry
 
 /// Creates the service components of a broker from its configuration.
 package struct ServiceAssembly {
@@ -33,6 +36,11 @@ package struct ServiceAssembly {
 
     /// The list of services.
     private mutating func assemble() throws(StartError) {
+        self.add(
+            LeaseDriver(
+                configuration: self.host.configuration, gate: self.host.broker.throughput, calls: self.host.calls,
+                metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
+                metrics: self.host.metrics))
         if self.host.configuration.management.isEnabled { _ = try self.clients() }
     }
 

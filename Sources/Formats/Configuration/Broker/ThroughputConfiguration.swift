@@ -27,6 +27,8 @@ package struct ThroughputConfiguration: Hashable, Sendable {
 
     package init() {}
 
+    package init(_ layers: ConfigLayers) { self.init(text: layers.text) }
+
     /// Invalid values count as missing, because another version may have accepted them.
     ///
     /// - Parameter text: returns the value of a config.

@@ -1,0 +1,23 @@
+import ByteSlices
+package import Configuration
+package import FileSystem
+package import Throughput
+import TimeZones
+
+extension ThroughputPlan {
+    /// Reads the time zones of the schedules, so it blocks on the disk.
+    package init(_ configuration: ThroughputConfiguration, zonesIn files: FileSystemPort) {
+        var zones: [String: TimeZoneRules] = [:]
+        for name in Set(configuration.schedules.map(\.zone)).subtracting(["UTC"]).sorted() {
+            guard let path = TimeZoneRules.path(of: name) else { continue }
+            do {
+                guard let file = try files.contents(of: path, maxBytes: TimeZoneRules.fileBytesMax) else { continue }
+                zones[name] = try TimeZoneRules(file: file.withUnsafeBytes(Array.init))
+            } catch {
+                // `ignoredSchedules` reports it.
+                continue
+            }
+        }
+        self.init(configuration, zones: zones)
+    }
+}
