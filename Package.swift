@@ -74,7 +74,6 @@ let targets: [Target] =
             library("CSASL", pkgConfig: "libsasl2", package: "libsasl2-dev"),
             library("CGSSAPI", package: "libkrb5-dev"),
             library("CCurl", pkgConfig: "libcurl", package: "libcurl4-openssl-dev"),
-            library("CEvent", pkgConfig: "libevent", package: "libevent-dev"),
             library("CISAL", pkgConfig: "libisal", package: "libisal-dev"),
             library("CLZ4", pkgConfig: "liblz4", package: "liblz4-dev"),
             library("CPCRE2", pkgConfig: "libpcre2-8", package: "libpcre2-dev"),
@@ -83,7 +82,6 @@ let targets: [Target] =
             library("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
             library("CZlib", pkgConfig: "zlib", package: "zlib1g-dev"),
             library("CZstd", pkgConfig: "libzstd", package: "libzstd-dev"),
-            shim("CHTTP", ["CEvent"]),
             shim("CFileSystem"),
             shim("CRegularExpression", ["CRE2"]),
             shim("CSystem"),
@@ -240,7 +238,7 @@ let targets: [Target] =
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects",
                 ]),
-            target("Monitoring", ["ApusCore", "CHTTP", "Configuration", "EventLoop", "Telemetry"]),
+            target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
     + room(
         "Client",

@@ -1,7 +1,8 @@
-import CHTTP
+import ApusCore
 package import Configuration
 import EventLoop
 import Glibc
+import Networking
 import Synchronization
 package import Telemetry
 
@@ -9,20 +10,15 @@ package import Telemetry
 ///
 /// It runs from `init` until `stop`. `stop` waits for the thread and must be called before the server is released.
 package final class MonitoringServer: Sendable {
-    /// The maximum size of the request line and headers.
-    package static let headerBytesMax = 16 << 10
-    /// The maximum size of a request body. Bodies are ignored.
-    package static let bodyBytesMax = 4 << 10
-    /// The number of seconds after which an idle connection is closed.
-    package static let idleSecondsMax: Int32 = 10
+    /// The time after which an idle connection is closed.
+    private static let idleMax = Interval.seconds(10)
+    /// The maximum number of waiting requests for metrics. A node has only a few scrapers.
+    private static let waitingMax = 32
 
     /// The address of the listener, with the actual port if port 0 was configured.
     package let address: HTTPListenerAddress
-    // Created here and used only by the thread. Exceptions are `apus_http_stop` and `apus_http_wake`, which are
-    // thread-safe, and `apus_http_free`, which is called after the thread was joined.
-    private nonisolated(unsafe) let server: OpaquePointer
-    private let thread: WorkerThread
-    private let handler: MonitoringHandler
+    private let network: Network
+    private let listener: Networking.Listener
     private let isStopped = Mutex(false)
 
     /// Listens on `address` and starts to serve requests.
@@ -35,62 +31,71 @@ package final class MonitoringServer: Sendable {
         _ address: HTTPListenerAddress, registry: MetricRegistry, logger: Logger = .disabled,
         readiness: (@Sendable () -> HealthReport)? = nil, health: @escaping @Sendable () -> HealthReport
     ) throws(MonitoringServerError) {
-        let handler = try MonitoringHandler(
-            registry: registry, logger: logger, health: health, readiness: readiness ?? health)
-        let server = try Self.listen(address, handler)
+        let network = try Self.startThreads()
+        let handler = MonitoringHandler(
+            registry: registry, reader: network.blocking, logger: logger, health: health, readiness: readiness ?? health
+        )
         do {
-            // Starting a thread is a memory barrier, so the thread sees everything written before.
-            nonisolated(unsafe) let handed = server
-            self.thread = try WorkerThread(name: "apus-http") { apus_http_run(handed) }
+            self.listener = try Networking.Listener(
+                Self.configuration(address), network: network,
+                handler: HTTPServer(rules: Self.rules) { handler.answer($0) })
         } catch {
-            handler.stop()
-            apus_http_free(server)
-            throw MonitoringServerError(code: .resources, message: "\(error)")
+            network.blocking.stop()
+            network.loops.stop()
+            throw MonitoringServerError(
+                code: .address, message: "cannot listen for HTTP on \(address): \(error.reason)")
         }
-        self.server = server
-        self.handler = handler
-        self.address = HTTPListenerAddress(host: address.host, port: apus_http_port(server))
+        self.network = network
+        self.address = HTTPListenerAddress(host: address.host, port: self.listener.port)
+        self.listener.start()
         logger.info("serving HTTP", ["address": LogValue(self.address)])
     }
 
-    /// Closes the listener and all connections, and waits for the thread. Further calls have no effect.
+    /// Closes the listener and all connections, and waits for the threads. Further calls have no effect.
     package func stop() {
         let isFirst = self.isStopped.withLock { isStopped in
             defer { isStopped = true }
             return !isStopped
         }
         guard isFirst else { return }
-        self.handler.stop()
-        apus_http_stop(self.server)
-        self.thread.join()
-        apus_http_free(self.server)
+        self.listener.stop()
+        self.network.blocking.stop()
+        self.network.closeAll()
+        self.network.loops.stop()
     }
 
     deinit {
         precondition(self.isStopped.withLock { $0 }, "stop() must be called before the server is released")
     }
 
-    private static func listen(
-        _ address: HTTPListenerAddress, _ handler: MonitoringHandler
-    ) throws(MonitoringServerError) -> OpaquePointer {
-        let limits = apus_http_limits(
-            header_bytes_max: Self.headerBytesMax, body_bytes_max: Self.bodyBytesMax,
-            idle_seconds_max: Self.idleSecondsMax)
-        var number: CInt = 0
-        // The server object contains the handler and joins the thread before it is released.
-        let server = apus_http_create(
-            address.host.isEmpty ? nil : address.host, address.port, limits,
-            { context, server, exchange in
-                guard let context, let server else { return }
-                let handler = Unmanaged<MonitoringHandler>.fromOpaque(context).takeUnretainedValue()
-                if let exchange { handler.answer(exchange, of: server) } else { handler.sendFinished() }
-            }, Unmanaged.passUnretained(handler).toOpaque(), &number)
-        guard let server else {
-            handler.stop()
-            throw MonitoringServerError(
-                code: .address, message: "cannot listen for HTTP on \(address): \(String(cString: strerror(number)))")
+    private static func startThreads() throws(MonitoringServerError) -> Network {
+        do {
+            let loops = EventLoopGroup([try EventLoop(name: "apus-http")])
+            let reader = try BlockingPool(threadCount: 1, capacity: Self.waitingMax, name: "metrics")
+            try loops.start()
+            return Network(loops: loops, blocking: reader)
+        } catch {
+            throw MonitoringServerError(code: .resources, message: "\(error)")
         }
-        return server
+    }
+
+    private static func configuration(_ address: HTTPListenerAddress) -> ListenerConfiguration {
+        var configuration = ListenerConfiguration(name: "HTTP", host: address.host, port: address.port)
+        configuration.isDualStack = address.host != "0.0.0.0"
+        configuration.idleMax = Self.idleMax
+        configuration.backlog = 128
+        // The log files and the clients of the node need the other descriptors.
+        configuration.budget = ConnectionLimit(min(max(sysconf(Int32(_SC_OPEN_MAX)) / 32, 16), 2048))
+        return configuration
+    }
+
+    /// Health checks may be as simple as `printf` and `nc`.
+    private static var rules: HTTPRules {
+        var rules = HTTPRules()
+        rules.acceptsBareLineFeeds = true
+        rules.halfCloseMax = Self.idleMax
+        rules.responseHeaders = ["Cache-Control": "no-store"]
+        return rules
     }
 }
 

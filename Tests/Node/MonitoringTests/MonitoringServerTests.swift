@@ -130,7 +130,7 @@ struct MonitoringServerTests {
     func hostile() throws {
         try Self.withServer { server in
             let large =
-                "GET /health HTTP/1.1\r\nX: \(String(repeating: "x", count: MonitoringServer.headerBytesMax))\r\n\r\n"
+                "GET /health HTTP/1.1\r\nX: \(String(repeating: "x", count: 16 << 10))\r\n\r\n"
             let body = "POST /health HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999999\r\n\r\n"
             for request in [large, "nonsense\r\n\r\n", body] {
                 let response = try Self.exchange(server, request)

@@ -73,6 +73,8 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
                     self.context.observer?.acceptFailed(listener: self.context.configuration.name, error: error)
                     self.pause()
                     return
+                case EINVAL:
+                    return self.suspend()
                 default:
                     // The client has already disconnected, or there was a network error. The next connection may be
                     // valid.
@@ -100,6 +102,13 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
             }
             self.loop.setInterest(.readable, of: registration)
         }
+    }
+
+    /// The socket does not listen, for example because `ss --kill` has shut it down. It is always ready then, so it must not
+    /// be watched.
+    private func suspend() {
+        if let registration = self.registration.take() { self.loop.deregister(registration) }
+        _ = self.loop.schedule(after: Self.pauseInterval) { [weak self] in self?.begin() }
     }
 
     /// Accepts a connection now, or after a pause if the rate of new connections is too high.
