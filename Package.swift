@@ -277,14 +277,15 @@ let targets: [Target] =
                     "KafkaPrimitives", "Serving", "Telemetry", "Throughput", "TimeZones",
                 ]),
             target(
+                "ManagementServer",
+                ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),
+            target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
-                    "Telemetry",
+                    "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
+                    "Networking",
                 ]),
-            target(
-                "ManagementServer",
-                ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),
         ])
     + room(
         "Proof",

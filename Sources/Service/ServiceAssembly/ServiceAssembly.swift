@@ -2,6 +2,9 @@ import Broker
 import Configuration
 import Elasticity
 package import EventLoop
+import Logins
+import ManagementAPI
+import ManagementServer
 package import NodeAssembly
 import ServiceContext
 package import Serving
@@ -41,7 +44,24 @@ package struct ServiceAssembly {
                 configuration: self.host.configuration, gate: self.host.broker.throughput, calls: self.host.calls,
                 metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
                 metrics: self.host.metrics))
-        if self.host.configuration.management.isEnabled { _ = try self.clients() }
+        guard self.host.configuration.management.isEnabled else { return }
+        var routes: [Route] = []
+        routes += SessionRoutes.all
+        try self.addManagementServer(routes)
+    }
+
+    private mutating func addManagementServer(_ routes: [Route]) throws(StartError) {
+        let host = self.host
+        let node = APINode(
+            id: host.configuration.nodeID, clusterID: host.clusterID, authorizer: host.access.authorizer,
+            metadata: host.metadata)
+        let content = ManagementServer.Content(router: Router(node: node, routes: routes), clients: try self.clients())
+        let loop = try self.addLoop("management")
+        self.add(
+            try ManagementServer(
+                configuration: host.configuration, network: loop.network, kafka: host.platform.dataNetwork,
+                security: host.security, credentials: ScramCredentials(metadata: host.metadata, tokens: host.tokens),
+                access: host.access, content: content, log: host.logs.logger("management"), metrics: host.metrics))
     }
 
     @discardableResult
