@@ -254,7 +254,7 @@ let targets: [Target] =
         "Service",
         [
             shim("CConsole"),
-            target("Console", ["CConsole"], exclude: ["Site"]),
+            target("Console", ["CConsole"], exclude: ["Site", "Types", "deno.json"]),
             target(
                 "Scaling",
                 ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient", "KafkaProtocol"]),

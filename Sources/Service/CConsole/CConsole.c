@@ -4,16 +4,260 @@
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
+static const unsigned char core_api_js[] = {
+#embed "../Console/Site/core/api.js"
+};
+static const unsigned char core_bytes_js[] = {
+#embed "../Console/Site/core/bytes.js"
+};
+static const unsigned char core_cluster_js[] = {
+#embed "../Console/Site/core/cluster.js"
+};
+static const unsigned char core_curl_js[] = {
+#embed "../Console/Site/core/curl.js"
+};
+static const unsigned char core_dom_js[] = {
+#embed "../Console/Site/core/dom.js"
+};
+static const unsigned char core_format_js[] = {
+#embed "../Console/Site/core/format.js"
+};
+static const unsigned char core_input_js[] = {
+#embed "../Console/Site/core/input.js"
+};
+static const unsigned char core_json_js[] = {
+#embed "../Console/Site/core/json.js"
+};
+static const unsigned char core_router_js[] = {
+#embed "../Console/Site/core/router.js"
+};
+static const unsigned char core_session_js[] = {
+#embed "../Console/Site/core/session.js"
+};
 static const unsigned char icon_svg[] = {
 #embed "../Console/Site/icon.svg"
 };
 static const unsigned char index_html[] = {
 #embed "../Console/Site/index.html"
 };
+static const unsigned char main_js[] = {
+#embed "../Console/Site/main.js"
+};
+static const unsigned char pages_access_acls_js[] = {
+#embed "../Console/Site/pages/access/acls.js"
+};
+static const unsigned char pages_access_addresses_js[] = {
+#embed "../Console/Site/pages/access/addresses.js"
+};
+static const unsigned char pages_access_explain_js[] = {
+#embed "../Console/Site/pages/access/explain.js"
+};
+static const unsigned char pages_access_page_js[] = {
+#embed "../Console/Site/pages/access/page.js"
+};
+static const unsigned char pages_access_quotas_js[] = {
+#embed "../Console/Site/pages/access/quotas.js"
+};
+static const unsigned char pages_access_tokens_js[] = {
+#embed "../Console/Site/pages/access/tokens.js"
+};
+static const unsigned char pages_access_users_js[] = {
+#embed "../Console/Site/pages/access/users.js"
+};
+static const unsigned char pages_brokers_actions_js[] = {
+#embed "../Console/Site/pages/brokers/actions.js"
+};
+static const unsigned char pages_brokers_broker_js[] = {
+#embed "../Console/Site/pages/brokers/broker.js"
+};
+static const unsigned char pages_brokers_list_js[] = {
+#embed "../Console/Site/pages/brokers/list.js"
+};
+static const unsigned char pages_brokers_picture_js[] = {
+#embed "../Console/Site/pages/brokers/picture.js"
+};
+static const unsigned char pages_clients_js[] = {
+#embed "../Console/Site/pages/clients.js"
+};
+static const unsigned char pages_configs_js[] = {
+#embed "../Console/Site/pages/configs.js"
+};
+static const unsigned char pages_destinations_js[] = {
+#embed "../Console/Site/pages/destinations.js"
+};
+static const unsigned char pages_groups_actions_js[] = {
+#embed "../Console/Site/pages/groups/actions.js"
+};
+static const unsigned char pages_groups_group_js[] = {
+#embed "../Console/Site/pages/groups/group.js"
+};
+static const unsigned char pages_groups_lag_js[] = {
+#embed "../Console/Site/pages/groups/lag.js"
+};
+static const unsigned char pages_groups_list_js[] = {
+#embed "../Console/Site/pages/groups/list.js"
+};
+static const unsigned char pages_overview_js[] = {
+#embed "../Console/Site/pages/overview.js"
+};
+static const unsigned char pages_quorum_js[] = {
+#embed "../Console/Site/pages/quorum.js"
+};
+static const unsigned char pages_records_browser_js[] = {
+#embed "../Console/Site/pages/records/browser.js"
+};
+static const unsigned char pages_records_produce_js[] = {
+#embed "../Console/Site/pages/records/produce.js"
+};
+static const unsigned char pages_records_reader_js[] = {
+#embed "../Console/Site/pages/records/reader.js"
+};
+static const unsigned char pages_records_record_js[] = {
+#embed "../Console/Site/pages/records/record.js"
+};
+static const unsigned char pages_reference_js[] = {
+#embed "../Console/Site/pages/reference.js"
+};
+static const unsigned char pages_topics_actions_js[] = {
+#embed "../Console/Site/pages/topics/actions.js"
+};
+static const unsigned char pages_topics_list_js[] = {
+#embed "../Console/Site/pages/topics/list.js"
+};
+static const unsigned char pages_topics_partitions_js[] = {
+#embed "../Console/Site/pages/topics/partitions.js"
+};
+static const unsigned char pages_topics_topic_js[] = {
+#embed "../Console/Site/pages/topics/topic.js"
+};
+static const unsigned char pages_traffic_js[] = {
+#embed "../Console/Site/pages/traffic.js"
+};
+static const unsigned char pages_transactions_js[] = {
+#embed "../Console/Site/pages/transactions.js"
+};
+static const unsigned char shell_frame_js[] = {
+#embed "../Console/Site/shell/frame.js"
+};
+static const unsigned char shell_keys_js[] = {
+#embed "../Console/Site/shell/keys.js"
+};
+static const unsigned char shell_login_js[] = {
+#embed "../Console/Site/shell/login.js"
+};
+static const unsigned char shell_palette_js[] = {
+#embed "../Console/Site/shell/palette.js"
+};
+static const unsigned char shell_theme_js[] = {
+#embed "../Console/Site/shell/theme.js"
+};
+static const unsigned char styles_content_css[] = {
+#embed "../Console/Site/styles/content.css"
+};
+static const unsigned char styles_controls_css[] = {
+#embed "../Console/Site/styles/controls.css"
+};
+static const unsigned char styles_shell_css[] = {
+#embed "../Console/Site/styles/shell.css"
+};
+static const unsigned char styles_tokens_css[] = {
+#embed "../Console/Site/styles/tokens.css"
+};
+static const unsigned char ui_change_js[] = {
+#embed "../Console/Site/ui/change.js"
+};
+static const unsigned char ui_chart_js[] = {
+#embed "../Console/Site/ui/chart.js"
+};
+static const unsigned char ui_code_js[] = {
+#embed "../Console/Site/ui/code.js"
+};
+static const unsigned char ui_dialog_js[] = {
+#embed "../Console/Site/ui/dialog.js"
+};
+static const unsigned char ui_form_js[] = {
+#embed "../Console/Site/ui/form.js"
+};
+static const unsigned char ui_icons_js[] = {
+#embed "../Console/Site/ui/icons.js"
+};
+static const unsigned char ui_live_js[] = {
+#embed "../Console/Site/ui/live.js"
+};
+static const unsigned char ui_states_js[] = {
+#embed "../Console/Site/ui/states.js"
+};
+static const unsigned char ui_table_js[] = {
+#embed "../Console/Site/ui/table.js"
+};
+static const unsigned char ui_widgets_js[] = {
+#embed "../Console/Site/ui/widgets.js"
+};
 
 static const apus_console_file files[] = {
+    {"core/api.js", core_api_js, sizeof core_api_js},
+    {"core/bytes.js", core_bytes_js, sizeof core_bytes_js},
+    {"core/cluster.js", core_cluster_js, sizeof core_cluster_js},
+    {"core/curl.js", core_curl_js, sizeof core_curl_js},
+    {"core/dom.js", core_dom_js, sizeof core_dom_js},
+    {"core/format.js", core_format_js, sizeof core_format_js},
+    {"core/input.js", core_input_js, sizeof core_input_js},
+    {"core/json.js", core_json_js, sizeof core_json_js},
+    {"core/router.js", core_router_js, sizeof core_router_js},
+    {"core/session.js", core_session_js, sizeof core_session_js},
     {"icon.svg", icon_svg, sizeof icon_svg},
     {"index.html", index_html, sizeof index_html},
+    {"main.js", main_js, sizeof main_js},
+    {"pages/access/acls.js", pages_access_acls_js, sizeof pages_access_acls_js},
+    {"pages/access/addresses.js", pages_access_addresses_js, sizeof pages_access_addresses_js},
+    {"pages/access/explain.js", pages_access_explain_js, sizeof pages_access_explain_js},
+    {"pages/access/page.js", pages_access_page_js, sizeof pages_access_page_js},
+    {"pages/access/quotas.js", pages_access_quotas_js, sizeof pages_access_quotas_js},
+    {"pages/access/tokens.js", pages_access_tokens_js, sizeof pages_access_tokens_js},
+    {"pages/access/users.js", pages_access_users_js, sizeof pages_access_users_js},
+    {"pages/brokers/actions.js", pages_brokers_actions_js, sizeof pages_brokers_actions_js},
+    {"pages/brokers/broker.js", pages_brokers_broker_js, sizeof pages_brokers_broker_js},
+    {"pages/brokers/list.js", pages_brokers_list_js, sizeof pages_brokers_list_js},
+    {"pages/brokers/picture.js", pages_brokers_picture_js, sizeof pages_brokers_picture_js},
+    {"pages/clients.js", pages_clients_js, sizeof pages_clients_js},
+    {"pages/configs.js", pages_configs_js, sizeof pages_configs_js},
+    {"pages/destinations.js", pages_destinations_js, sizeof pages_destinations_js},
+    {"pages/groups/actions.js", pages_groups_actions_js, sizeof pages_groups_actions_js},
+    {"pages/groups/group.js", pages_groups_group_js, sizeof pages_groups_group_js},
+    {"pages/groups/lag.js", pages_groups_lag_js, sizeof pages_groups_lag_js},
+    {"pages/groups/list.js", pages_groups_list_js, sizeof pages_groups_list_js},
+    {"pages/overview.js", pages_overview_js, sizeof pages_overview_js},
+    {"pages/quorum.js", pages_quorum_js, sizeof pages_quorum_js},
+    {"pages/records/browser.js", pages_records_browser_js, sizeof pages_records_browser_js},
+    {"pages/records/produce.js", pages_records_produce_js, sizeof pages_records_produce_js},
+    {"pages/records/reader.js", pages_records_reader_js, sizeof pages_records_reader_js},
+    {"pages/records/record.js", pages_records_record_js, sizeof pages_records_record_js},
+    {"pages/reference.js", pages_reference_js, sizeof pages_reference_js},
+    {"pages/topics/actions.js", pages_topics_actions_js, sizeof pages_topics_actions_js},
+    {"pages/topics/list.js", pages_topics_list_js, sizeof pages_topics_list_js},
+    {"pages/topics/partitions.js", pages_topics_partitions_js, sizeof pages_topics_partitions_js},
+    {"pages/topics/topic.js", pages_topics_topic_js, sizeof pages_topics_topic_js},
+    {"pages/traffic.js", pages_traffic_js, sizeof pages_traffic_js},
+    {"pages/transactions.js", pages_transactions_js, sizeof pages_transactions_js},
+    {"shell/frame.js", shell_frame_js, sizeof shell_frame_js},
+    {"shell/keys.js", shell_keys_js, sizeof shell_keys_js},
+    {"shell/login.js", shell_login_js, sizeof shell_login_js},
+    {"shell/palette.js", shell_palette_js, sizeof shell_palette_js},
+    {"shell/theme.js", shell_theme_js, sizeof shell_theme_js},
+    {"styles/content.css", styles_content_css, sizeof styles_content_css},
+    {"styles/controls.css", styles_controls_css, sizeof styles_controls_css},
+    {"styles/shell.css", styles_shell_css, sizeof styles_shell_css},
+    {"styles/tokens.css", styles_tokens_css, sizeof styles_tokens_css},
+    {"ui/change.js", ui_change_js, sizeof ui_change_js},
+    {"ui/chart.js", ui_chart_js, sizeof ui_chart_js},
+    {"ui/code.js", ui_code_js, sizeof ui_code_js},
+    {"ui/dialog.js", ui_dialog_js, sizeof ui_dialog_js},
+    {"ui/form.js", ui_form_js, sizeof ui_form_js},
+    {"ui/icons.js", ui_icons_js, sizeof ui_icons_js},
+    {"ui/live.js", ui_live_js, sizeof ui_live_js},
+    {"ui/states.js", ui_states_js, sizeof ui_states_js},
+    {"ui/table.js", ui_table_js, sizeof ui_table_js},
+    {"ui/widgets.js", ui_widgets_js, sizeof ui_widgets_js},
 };
 
 const apus_console_file *apus_console_file_at(size_t index) {

@@ -1,0 +1,113 @@
+// Requests to the management API of the node that served the page.
+
+import { parse } from "./json.js";
+
+const TOKEN_KEY = "apus.token";
+
+/** Longer than the longest wait of a read of records. */
+const TIMEOUT_MS = 40_000;
+
+/** A refusal by the API. The status is 0 if the node did not answer. */
+export class ApiError extends Error {
+  /** @param {number} status @param {string} message */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+
+  /** Whether the same request may succeed later. */
+  get isTransient() {
+    return this.status === 0 || this.status === 429 || this.status >= 500;
+  }
+}
+
+/** The token of this tab's login. Cookies would also go to other ports of the host. */
+export const token = {
+  get: () => sessionStorage.getItem(TOKEN_KEY),
+  set: (/** @type {string} */ value) => sessionStorage.setItem(TOKEN_KEY, value),
+  clear: () => sessionStorage.removeItem(TOKEN_KEY),
+};
+
+/** A query string with its question mark, or nothing. @param {Query} query */
+export function queryString(query) {
+  const pairs = Object.entries(query).flatMap(([name, value]) => [value ?? []].flat().map((one) => [name, one]));
+  // A lone surrogate has no encoding.
+  const encode = (/** @type {unknown} */ value) => encodeURIComponent(String(value).replace(/\p{Cs}/gu, "\ufffd"));
+  return pairs.map(([name, value], index) => `${index === 0 ? "?" : "&"}${name}=${encode(value)}`).join("");
+}
+
+/** The path and query of a call. A path without a leading slash is below `/apus/v1`. @param {Call} call */
+export function target({ path, query = {} }) {
+  return (path.startsWith("/") ? path : `/apus/v1/${path}`) + queryString(query);
+}
+
+/** @typedef {{ signal?: AbortSignal, authorization?: string, timeoutMs?: number }} Options */
+
+/** Sends a request and returns the text of the response. @param {Call} call @param {Options} options */
+export async function sendForText(call, { signal, authorization, timeoutMs = TIMEOUT_MS } = {}) {
+  const login = authorization ?? (token.get() && `Bearer ${token.get()}`);
+  const body = call.body === undefined ? undefined : JSON.stringify(call.body);
+  // With X-Requested-With, a 401 does not make the browser ask for a password.
+  const headers = new Headers({ "X-Requested-With": "apus-console" });
+  if (login) headers.set("Authorization", login);
+  if (body) headers.set("Content-Type", "application/json");
+  let response, text;
+  try {
+    const limit = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal ? [signal] : [])]);
+    response = await fetch(target(call), { method: call.method, headers, body, signal: limit });
+    text = await response.text();
+  } catch {
+    const outcome = call.method === "GET" ? "" : " The change may or may not have been made.";
+    throw new ApiError(0, `The node at ${location.host} does not answer.${outcome}`);
+  }
+  if (response.ok) return text;
+  if (response.status === 401 && !authorization) dispatchEvent(new Event("apus:logged-out"));
+  throw new ApiError(response.status, messageOf(text) ?? `The node answered with status ${response.status}.`);
+}
+
+/** @param {string} text */
+function messageOf(text) {
+  try {
+    return /** @type {{ message?: string }} */ (parse(text)).message;
+  } catch {
+    // A proxy in front of the node may answer with anything.
+    return undefined;
+  }
+}
+
+/** Sends a request and returns its JSON. @template T @param {Call} call @param {Options} [options] @returns {Promise<T>} */
+export async function send(call, options) {
+  return /** @type {T} */ (parse(await sendForText(call, options) || "null"));
+}
+
+/**
+ * Reads a resource.
+ * @template {keyof Resources} Path
+ * @param {Path} path Each `{name}` in it takes the parameter of that name.
+ * @param {Query} parameters @param {Options} [options]
+ * @returns {Promise<Resources[Path]>}
+ */
+export function get(path, parameters = {}, options) {
+  const query = { ...parameters };
+  const filled = path.replace(/\{(\w+)\}/g, (_, name) => {
+    delete query[name];
+    return segment(String(parameters[name]));
+  });
+  return send({ method: "GET", path: filled, query }, options);
+}
+
+/** Encodes a name for a path. A browser would resolve dots, which leads to another resource. @param {string} name */
+export function segment(name) {
+  if (/^\.{0,2}$/.test(name)) throw new ApiError(404, `"${name}" is not a valid name.`);
+  return queryString({ name }).slice("?name=".length);
+}
+
+/** For a part that a page can do without: null if the API refuses it. @template T @param {Promise<T>} request */
+export async function optional(request) {
+  try {
+    return await request;
+  } catch (error) {
+    if (error instanceof ApiError) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,46 @@
+// Views and their URLs. Names are in the query of the fragment, where a browser leaves `..` and `%2F` alone.
+
+import { queryString } from "./api.js";
+
+const refreshes = new EventTarget();
+
+/** The URL of a view. @param {string} path @param {Query} query */
+export const href = (path, query = {}) => `#/${path}${queryString(query)}`;
+
+/** @param {string} path @param {Query} [query] */
+export function go(path, query) {
+  location.hash = href(path, query);
+}
+
+/** Reloads the live regions of the page. */
+export function refresh() {
+  refreshes.dispatchEvent(new Event("refresh"));
+}
+
+/** Calls `show` now and after each navigation. @param {(path: string, view: View) => void} show */
+export function route(show) {
+  let visit = new AbortController();
+  const navigate = () => {
+    visit.abort();
+    visit = new AbortController();
+    const { signal } = visit;
+    const [, path = "", query = ""] = location.hash.match(/^#\/([^?]*)\??(.*)/s) ?? [];
+    const parameters = new URLSearchParams(query);
+    show(path, {
+      signal,
+      get: (name) => parameters.get(name) ?? "",
+      set(changes) {
+        if (signal.aborted) return;
+        for (const [name, value] of Object.entries(changes)) {
+          if (value === "") parameters.delete(name);
+          else parameters.set(name, value);
+        }
+        history.replaceState(null, "", href(path, Object.fromEntries(parameters)));
+        refresh();
+      },
+      onRefresh: (listener) => refreshes.addEventListener("refresh", listener, { signal }),
+    });
+  };
+  addEventListener("hashchange", navigate);
+  navigate();
+}

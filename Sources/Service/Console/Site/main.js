@@ -1,0 +1,24 @@
+// Starts the console: the login if the listener needs one, and then the pages.
+
+import { ApiError } from "./core/api.js";
+import { h } from "./core/dom.js";
+import { loginMethods, resume } from "./core/session.js";
+import { frame } from "./shell/frame.js";
+import { loginPage } from "./shell/login.js";
+import { applyTheme } from "./shell/theme.js";
+import { failure } from "./ui/states.js";
+
+async function start() {
+  try {
+    const methods = await loginMethods();
+    const session = await resume(methods);
+    document.body.replaceChildren(session ? frame(session) : loginPage(methods, start));
+    if (!session) document.querySelector("input")?.focus();
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    document.body.replaceChildren(h("main.entrance", failure(error, start)));
+  }
+}
+
+applyTheme();
+await start();

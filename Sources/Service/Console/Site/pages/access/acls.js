@@ -1,0 +1,129 @@
+// The access control lists.
+
+import { get } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { words } from "../../core/format.js";
+import { change } from "../../ui/change.js";
+import { live } from "../../ui/live.js";
+import { empty } from "../../ui/states.js";
+import { pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
+import { badge, button, iconButton, mono, muted, name } from "../../ui/widgets.js";
+
+/** @param {string} names @returns {[string, string][]} */
+const options = (names) => names.split(" ").map((one) => [one, words(one)]);
+
+export const RESOURCE_TYPES = options("TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER");
+export const OPERATIONS = options(
+  "READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS CLUSTER_ACTION IDEMPOTENT_WRITE " +
+    "CREATE_TOKENS DESCRIBE_TOKENS",
+);
+
+/** The cluster is the only resource of its type. @param {Values} values */
+export const resourceName = (values) => values.resource_type === "CLUSTER" ? "kafka-cluster" : values.resource_name;
+
+/** A name alone means a user. @param {string} text */
+export const principal = (text) => text.includes(":") ? text : `User:${text}`;
+
+/** @param {Values} given Values that the fields begin with. */
+export function addAcl(given = {}) {
+  const isNamed = (/** @type {Values} */ values) => values.resource_type !== "CLUSTER";
+  /** @type {Field[]} */
+  const all = [
+    { name: "principal", label: "Principal", placeholder: "User:alice", required: true },
+    { name: "permission", label: "Permission", options: options("ALLOW DENY"), short: true },
+    { name: "operation", label: "Operation", options: [...OPERATIONS, ["ALL", "All"]], short: true },
+    { name: "host", label: "From host", placeholder: "Any", short: true },
+    { name: "resource_type", label: "Resource type", options: RESOURCE_TYPES, short: true },
+    {
+      name: "pattern_type",
+      label: "Match",
+      options: [["LITERAL", "Whole name"], ["PREFIXED", "Prefix"]],
+      short: true,
+      when: isNamed,
+    },
+    {
+      name: "resource_name",
+      label: "Resource name",
+      placeholder: "* for all",
+      required: true,
+      short: true,
+      when: isNamed,
+    },
+  ];
+  change({
+    title: "Add an ACL",
+    fields: all.map((field) => ({ ...field, value: given[field.name] })),
+    submit: "Add ACL",
+    call(values) {
+      const defaults = { host: values.host || "*", pattern_type: values.pattern_type || "LITERAL" };
+      const acl = {
+        ...values,
+        ...defaults,
+        principal: principal(values.principal),
+        resource_name: resourceName(values),
+      };
+      return { method: "POST", path: "acls", body: { acls: [acl] } };
+    },
+    done: () => "Added the ACL.",
+  });
+}
+
+/** @param {Acl} acl */
+function deleteAcl(acl) {
+  const resource = `${words(acl.resource_type).toLowerCase()} ${acl.resource_name}${
+    acl.pattern_type === "PREFIXED" ? "…" : ""
+  }`;
+  change({
+    title: "Delete the ACL",
+    text: `It ${acl.permission === "ALLOW" ? "allows" : "denies"} ${
+      words(acl.operation)
+    } on the ${resource} to ${acl.principal}.`,
+    submit: "Delete ACL",
+    destructive: true,
+    call: () => ({ method: "DELETE", path: "acls", query: { ...acl } }),
+    done: () => "Deleted the ACL.",
+  });
+}
+
+/** @type {Column<Acl>[]} */
+export const aclColumns = [
+  { title: "Principal", kind: "text", cell: (acl) => acl.principal },
+  { title: "Permission", cell: ({ permission }) => badge(words(permission), permission === "ALLOW" ? "good" : "bad") },
+  { title: "Operation", cell: (acl) => words(acl.operation) },
+  {
+    title: "Resource",
+    kind: "text",
+    cell: (
+      acl,
+    ) => [
+      muted(`${words(acl.resource_type)} `),
+      mono(name(acl.resource_name)),
+      acl.pattern_type === "PREFIXED" && badge("Prefix"),
+    ],
+  },
+  { title: "From host", minor: true, cell: ({ host }) => host === "*" ? muted("Any") : mono(host) },
+  {
+    title: "Actions",
+    kind: "actions",
+    cell: (acl) => iconButton("trash", `Delete this ACL of ${acl.principal}`, () => deleteAcl(acl)),
+  },
+];
+
+/** @param {View} view */
+export function aclsTab(view) {
+  const none = (/** @type {boolean} */ isEnabled) =>
+    isEnabled
+      ? empty("No ACLs", "Without ACLs only super users have access, unless allow.everyone.if.no.acl.found is set.")
+      : empty("ACLs are off", "Every client may do everything. Set authorizer.class.name on all nodes to use ACLs.");
+  return [
+    toolbar(
+      searchField(view, "Filter ACLs"),
+      h("div.actions", button("Add ACL", () => addAcl(), { icon: "plus", kind: "primary" })),
+    ),
+    live(
+      view,
+      () => get("acls", pageQuery(view, "search")),
+      (page) => pagedTable(view, "ACLs", page, aclColumns, none(page.enabled)),
+    ),
+  ];
+}

@@ -1,0 +1,66 @@
+// Says whether a principal may do something, and which rule decides it.
+
+import { get } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { fields } from "../../ui/form.js";
+import { live } from "../../ui/live.js";
+import { empty } from "../../ui/states.js";
+import { table } from "../../ui/table.js";
+import { button, card, notice } from "../../ui/widgets.js";
+import { aclColumns, addAcl, OPERATIONS, principal, RESOURCE_TYPES, resourceName } from "./acls.js";
+
+/** @type {Field[]} */
+const QUESTION = [
+  { name: "principal", label: "Principal", placeholder: "User:alice", required: true, short: true },
+  { name: "operation", label: "Operation", options: OPERATIONS, short: true },
+  { name: "resource_type", label: "Resource type", options: RESOURCE_TYPES, short: true },
+  {
+    name: "resource_name",
+    label: "Resource name",
+    required: true,
+    short: true,
+    when: (values) => values.resource_type !== "CLUSTER",
+  },
+  { name: "host", label: "From host", placeholder: "Optional", short: true },
+];
+
+/** @param {Explanation} answer @param {Values} question */
+function verdict({ allowed, explanation, acl, address_refusal }, question) {
+  return [
+    notice(allowed ? "good" : "bad", h("strong", allowed ? "Allowed. " : "Denied. "), explanation),
+    address_refusal && notice("warn", address_refusal),
+    acl && card("The ACL that decides", null, table("The ACL that decides", [acl], aclColumns)),
+    !allowed && !acl && !address_refusal &&
+    h("div", button("Add an ACL that allows it", () => addAcl(question), { icon: "plus" })),
+  ];
+}
+
+/** @param {View} view */
+export function explainTab(view) {
+  const form = fields(QUESTION.map((field) => ({ ...field, value: view.get(field.name) })));
+  const asked = () => Object.fromEntries(QUESTION.map(({ name }) => [name, view.get(name)]));
+  async function load() {
+    const question = asked();
+    if (question.principal === "") return null;
+    const exact = { principal: principal(question.principal), resource_name: resourceName(question) };
+    return await get("acls/explain", { ...question, ...exact, host: question.host || undefined });
+  }
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    view.set(form.read());
+  };
+  const intro = () =>
+    h(
+      "div.card",
+      empty("Ask about one request", "The broker's own authorizer answers, and names the rule that decides."),
+    );
+  return [
+    h(
+      "form.card.inline",
+      { onsubmit, oninput: form.read },
+      form.element,
+      h("button.button.primary", { type: "submit" }, "Explain"),
+    ),
+    live(view, load, (answer) => answer ? verdict(answer, asked()) : intro()),
+  ];
+}

@@ -1,0 +1,99 @@
+// Delegation tokens.
+
+import { get } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { integer } from "../../core/input.js";
+import { change } from "../../ui/change.js";
+import { copyable, openDialog } from "../../ui/dialog.js";
+import { live } from "../../ui/live.js";
+import { empty } from "../../ui/states.js";
+import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
+import { button, iconButton, mono, relative } from "../../ui/widgets.js";
+import { principal } from "./acls.js";
+
+function createToken() {
+  change({
+    title: "Create a token",
+    text: "A client that logs in with a delegation token has the rights of its owner.",
+    fields: [
+      { name: "owner", label: "Owner", placeholder: "You", short: true },
+      { name: "lifetime", label: "Lifetime in seconds", type: "integer", placeholder: "The longest", short: true },
+    ],
+    submit: "Create token",
+    call: ({ owner, lifetime }) => ({
+      method: "POST",
+      path: "tokens",
+      body: { owner: owner ? principal(owner) : undefined, lifetime_seconds: integer(lifetime) },
+    }),
+    done(/** @type {Token & { hmac: string }} */ { id, hmac }) {
+      const secrets = [
+        h("h3", "User name"),
+        copyable(id, "the user name"),
+        h("h3", "Password"),
+        copyable(hmac, "the password"),
+      ];
+      openDialog(
+        "The new token",
+        "form",
+        h("div.body", h("p", "Copy the password now. The console does not show it again."), secrets),
+      );
+      return "Created the token.";
+    },
+  });
+}
+
+/** @param {Token} token */
+function renewToken({ id }) {
+  change({
+    title: "Renew the token",
+    text: `${id} stays valid for another period, but not beyond its lifetime.`,
+    submit: "Renew",
+    call: () => ({ method: "POST", path: "tokens/renew", body: { id } }),
+    done: () => "Renewed the token.",
+  });
+}
+
+/** @param {Token} token */
+function expireToken({ id }) {
+  change({
+    title: "Expire the token",
+    text: `Clients cannot log in with ${id} any more.`,
+    submit: "Expire",
+    destructive: true,
+    call: () => ({ method: "POST", path: "tokens/expire", body: { id } }),
+    done: () => "The token has expired.",
+  });
+}
+
+/** @type {Column<Token>[]} */
+const columns = [
+  { title: "Token", cell: ({ id }) => mono(id) },
+  { title: "Owner", kind: "wide", cell: ({ owner }) => owner },
+  { title: "Issued", minor: true, cell: (token) => relative(token.issued_at) },
+  { title: "Expires", cell: (token) => relative(token.expires_at) },
+  { title: "Lifetime ends", minor: true, cell: (token) => relative(token.max_expires_at) },
+  {
+    title: "Actions",
+    kind: "actions",
+    cell: (
+      token,
+    ) => [
+      iconButton("undo", "Renew this token", () => renewToken(token)),
+      iconButton("trash", "Expire this token", () => expireToken(token)),
+    ],
+  },
+];
+
+/** @param {View} view */
+export function tokensTab(view) {
+  return [
+    toolbar(
+      searchField(view, "Filter tokens"),
+      h("div.actions", button("Create token", createToken, { icon: "plus", kind: "primary" })),
+    ),
+    live(view, () => get("tokens"), ({ data }) => {
+      const none = empty("No tokens", "A delegation token lets a program act for a user without the user's password.");
+      return pagedTable(view, "tokens", localPage(view, data, ({ id, owner }) => `${id} ${owner}`), columns, none);
+    }),
+  ];
+}

@@ -1,0 +1,124 @@
+// The page of one broker.
+
+import { get } from "../../core/api.js";
+import { isDown } from "../../core/cluster.js";
+import { h } from "../../core/dom.js";
+import { bytes, count } from "../../core/format.js";
+import { live, liveCluster } from "../../ui/live.js";
+import { empty } from "../../ui/states.js";
+import { pagedTable, pageQuery, table } from "../../ui/table.js";
+import {
+  badge,
+  button,
+  card,
+  heading,
+  menu,
+  missingBrokers,
+  mono,
+  muted,
+  stats,
+  status,
+  tabs,
+  topicLink,
+} from "../../ui/widgets.js";
+import { configsTab } from "../configs.js";
+import { trafficCharts } from "../traffic.js";
+import { cordon, decommission, recommission, unregister } from "./actions.js";
+import { diskUse } from "./list.js";
+import { brokerState } from "./picture.js";
+
+/** @param {Broker} broker */
+function summary(broker) {
+  const { id } = broker;
+  const isLeaving = broker.state === "decommissioning" || broker.state === "decommissioned";
+  const actions = menu("More actions", [
+    isLeaving ? ["Recommission", () => recommission(id)] : ["Decommission", () => decommission(id), "danger"],
+    isDown(broker) && ["Unregister", () => unregister(id), "danger"],
+  ]);
+  const text = [broker.address, broker.zone].filter(Boolean).join(" · ");
+  return [
+    heading(`Broker ${id}`, { parent: ["brokers", "Brokers"], text, actions }),
+    stats([
+      { label: "State", value: brokerState(broker), note: broker.is_controller && "the active controller" },
+      { label: "Leads", value: count(broker.leaders), note: "partitions" },
+      { label: "Replicas", value: count(broker.replicas) },
+      { label: "Logs", value: bytes(broker.bytes) },
+      { label: "Connections", value: count(broker.connections) },
+    ]),
+  ];
+}
+
+/** @param {View} view @param {string} id */
+function directories(view, id) {
+  /** @type {Column<LogDirectory>[]} */
+  const columns = [
+    { title: "Path", kind: "text", cell: ({ path }) => mono(path) },
+    {
+      title: "State",
+      cell: (one) =>
+        one.offline ? status("Offline", "bad") : one.cordoned ? status("Cordoned", "warn") : status("Online", "good"),
+    },
+    { title: "Replicas", kind: "number", minor: true, cell: (one) => count(one.replicas) },
+    { title: "Logs", kind: "number", minor: true, cell: (one) => bytes(one.bytes) },
+    {
+      title: "Disk",
+      kind: "number",
+      cell: ({ total_bytes: total, usable_bytes: free }) =>
+        diskUse(free === null ? null : Number(total) - Number(free), total),
+    },
+    {
+      title: "Actions",
+      kind: "actions",
+      cell: (one) => button(one.cordoned ? "Uncordon" : "Cordon", () => cordon(id, one), { kind: "small" }),
+    },
+  ];
+  return live(view, () => get("log-dirs", { broker: id }), ({ data, missing_brokers }) => [
+    missingBrokers(missing_brokers),
+    data.length > 0 && card("Log directories", null, table("Log directories", data, columns)),
+  ], { seconds: 10 });
+}
+
+/** @param {View} view @param {string} id */
+function replicas(view, id) {
+  return live(
+    view,
+    () => get("brokers/{id}/replicas", { id, ...pageQuery(view) }),
+    (page) =>
+      pagedTable(view, "replicas", page, [
+        {
+          title: "Partition",
+          kind: "wide",
+          cell: (one) => [topicLink(one.topic), muted(`-${one.partition}`), one.future && [" ", badge("Copy", "info")]],
+        },
+        { title: "Directory", kind: "text", minor: true, cell: ({ path }) => muted(mono(path)) },
+        { title: "Behind by", kind: "number", cell: (one) => count(one.offset_lag) },
+        { title: "Size", kind: "number", cell: (one) => bytes(one.bytes) },
+      ], empty("This broker has no replicas")),
+    { seconds: 10 },
+  );
+}
+
+/** @param {View} view */
+export function brokerPage(view) {
+  const id = view.get("id");
+  const find = (/** @type {Overview} */ { brokers }) => brokers.find((broker) => String(broker.id) === id);
+  const unknown = () => [
+    heading(`Broker ${id}`, { parent: ["brokers", "Brokers"] }),
+    h("div.card", empty("Not found", "No broker with this id is registered.")),
+  ];
+  return [
+    liveCluster(view, (overview) => {
+      const broker = find(overview);
+      return broker ? summary(broker) : unknown();
+    }),
+    h(
+      "div.stack",
+      tabs(view, "broker", { id }, [
+        ["load", "Load and disks", () => [liveCluster(view, () => trafficCharts(find)), directories(view, id)]],
+        ["replicas", "Replicas", () => replicas(view, id)],
+        ["configs", "Configs", () => configsTab(view, { type: "broker", name: id })],
+        ["loggers", "Log levels", () => configsTab(view, { type: "broker_logger", name: id })],
+      ]),
+    ),
+  ];
+}

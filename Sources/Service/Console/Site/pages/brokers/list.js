@@ -1,0 +1,155 @@
+// Brokers and zones, and the replicas that move between them.
+
+import { get, optional } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { byteRate, bytes, count, duration, MISSING, plural, words } from "../../core/format.js";
+import { live, liveCluster } from "../../ui/live.js";
+import { allClear } from "../../ui/states.js";
+import { table } from "../../ui/table.js";
+import {
+  badge,
+  brokerLink,
+  button,
+  card,
+  facts,
+  heading,
+  meter,
+  mono,
+  muted,
+  notice,
+  tabs,
+  topicLink,
+} from "../../ui/widgets.js";
+import { configsTab } from "../configs.js";
+import { electLeaders } from "../topics/actions.js";
+import { replica } from "../topics/partitions.js";
+import { cancelMoves, configureBalancer, drainZone, restoreZone } from "./actions.js";
+import { brokerState, zonePicture } from "./picture.js";
+
+const MOVES_SHOWN = 50;
+
+/** How full a disk is. @param {number | null} used @param {Int64 | null} total */
+export function diskUse(used, total) {
+  if (used === null || total === null) return MISSING;
+  const fraction = used / (Number(total) || 1);
+  return [
+    `${Math.round(100 * fraction)}% of ${bytes(total)}`,
+    meter(fraction, fraction > 0.9 ? "bad" : fraction > 0.8 ? "warn" : "info"),
+  ];
+}
+
+/** @type {Column<Broker>[]} */
+const columns = [
+  { title: "Broker", cell: ({ id }) => brokerLink(id) },
+  { title: "State", cell: brokerState },
+  { title: "Address", minor: true, cell: ({ address }) => mono(address ?? MISSING) },
+  { title: "In", kind: "number", cell: (broker) => byteRate(broker.bytes_in_per_second) },
+  { title: "Out", kind: "number", cell: (broker) => byteRate(broker.bytes_out_per_second) },
+  { title: "Connections", kind: "number", minor: true, cell: (broker) => count(broker.connections) },
+  { title: "Logs", kind: "number", minor: true, cell: (broker) => bytes(broker.bytes) },
+  {
+    title: "Disk",
+    kind: "number",
+    minor: true,
+    cell: ({ disk_used_bytes: used, disk_total_bytes: total }) => diskUse(used === null ? null : Number(used), total),
+  },
+];
+
+/** @param {Page<Reassignment>} page */
+function moves({ data, total }) {
+  if (total === 0) return card("Moves in progress", null, allClear("No replica is moving"));
+  /** @param {Reassignment} move */
+  const path = ({ replicas, target, adding, removing }) => [
+    replicas.filter((id) => !adding.includes(id)).map((id) =>
+      removing.includes(id) ? replica(id, "leaving", "warn") : replica(id, "stays", "plain")
+    ),
+    muted("→ "),
+    target.map((id) => adding.includes(id) ? replica(id, "joining", "info") : replica(id, "stays", "plain")),
+  ];
+  return card(
+    "Moves in progress",
+    [plural(total, "partition"), button("Cancel all", cancelMoves, { kind: "small" })],
+    table("Moves in progress", data, [
+      { title: "Partition", kind: "wide", cell: ({ topic, partition }) => [topicLink(topic), muted(`-${partition}`)] },
+      { title: "Replicas", cell: path },
+      {
+        title: "Copied",
+        kind: "number",
+        cell: (
+          { copied_bytes: copied, total_bytes: all },
+        ) => [`${bytes(copied)} of ${bytes(all)}`, meter(Number(copied) / Number(all))],
+      },
+    ]),
+  );
+}
+
+/** @type {Record<string, string>} */
+const MODES = {
+  off: "It moves replicas only off decommissioned brokers.",
+  membership: "It moves replicas when brokers join or leave.",
+  continuous: "It keeps replicas and leaders even at all times.",
+};
+
+/** @param {Balancer} state */
+function balancer(state) {
+  const isIdle = state.running.length + state.waiting_moves === 0;
+  const left = `${bytes(state.remaining_bytes)}, about ${duration(state.seconds_left)}`;
+  return card(
+    "Balancer",
+    button("Configure", () => configureBalancer(state), { kind: "small" }),
+    h(
+      "div.body",
+      facts([
+        ["Mode", [words(state.mode), muted(` · ${MODES[state.mode]}`)]],
+        ["Rate limit", byteRate(state.bytes_per_second)],
+        [
+          "Work",
+          isIdle
+            ? "None"
+            : `${plural(state.running.length, "move")} running, ${count(state.waiting_moves)} waiting: ${left}`,
+        ],
+      ]),
+      state.obstacles.map((text) => notice("warn", text)),
+    ),
+  );
+}
+
+/** @param {View} view */
+function layout(view) {
+  /** The picture does not wait for these, which need a controller. @type {Zone[]} */
+  let zones = [];
+  /** @param {string | null} name */
+  function zoneActions(name) {
+    const zone = zones.find((one) => one.zone === name);
+    if (!zone || name === null || zones.length < 2) return null;
+    return [
+      zone.partitions_at_risk > 0 && badge(`${count(zone.partitions_at_risk)} depend on it`, "warn"),
+      zone.state !== "leads" && badge(words(zone.state), "info"),
+      zone.state === "leads"
+        ? button("Drain", () => drainZone(name), { kind: "small" })
+        : button("Restore", () => restoreZone(name), { kind: "small" }),
+    ];
+  }
+  const loadMoves = async () => {
+    optional(get("zones")).then((list) => zones = list?.data ?? []);
+    return await get("reassignments", { limit: MOVES_SHOWN });
+  };
+  return [
+    liveCluster(
+      view,
+      (overview) => [zonePicture(overview, zoneActions), h("div.card", table("Brokers", overview.brokers, columns))],
+    ),
+    h("div.columns.halves", live(view, loadMoves, moves, { seconds: 2 }), live(view, () => get("balancer"), balancer)),
+  ];
+}
+
+/** @param {View} view */
+export function brokersPage(view) {
+  return [
+    heading("Brokers", { actions: button("Elect preferred leaders", () => electLeaders()) }),
+    tabs(view, "brokers", {}, [
+      ["zones", "Zones and moves", () => layout(view)],
+      ["configs", "Configs of all brokers", () => configsTab(view, { type: "broker_defaults" })],
+    ]),
+  ];
+}

@@ -1,0 +1,59 @@
+// All pages, in the order of the navigation.
+
+import { accessPage } from "./access/page.js";
+import { brokerPage } from "./brokers/broker.js";
+import { brokersPage } from "./brokers/list.js";
+import { clientsPage } from "./clients.js";
+import { groupPage } from "./groups/group.js";
+import { groupsPage } from "./groups/list.js";
+import { overviewPage } from "./overview.js";
+import { quorumPage } from "./quorum.js";
+import { referencePage } from "./reference.js";
+import { topicsPage } from "./topics/list.js";
+import { topicPage } from "./topics/topic.js";
+import { transactionPage, transactionsPage } from "./transactions.js";
+
+/** @type {Destination[]} */
+export const destinations = [
+  { section: "", path: "", title: "Overview", icon: "overview", key: "o", render: overviewPage },
+  {
+    section: "Data",
+    path: "topics",
+    title: "Topics",
+    icon: "topics",
+    key: "t",
+    render: topicsPage,
+    detail: { path: "topic", render: topicPage },
+  },
+  {
+    section: "Data",
+    path: "groups",
+    title: "Groups",
+    icon: "groups",
+    key: "g",
+    render: groupsPage,
+    detail: { path: "group", render: groupPage },
+  },
+  {
+    section: "Data",
+    path: "transactions",
+    title: "Transactions",
+    icon: "transactions",
+    key: "x",
+    render: transactionsPage,
+    detail: { path: "transaction", render: transactionPage },
+  },
+  {
+    section: "Cluster",
+    path: "brokers",
+    title: "Brokers",
+    icon: "brokers",
+    key: "b",
+    render: brokersPage,
+    detail: { path: "broker", render: brokerPage },
+  },
+  { section: "Cluster", path: "quorum", title: "Quorum", icon: "quorum", key: "q", render: quorumPage },
+  { section: "Cluster", path: "clients", title: "Clients", icon: "clients", key: "c", render: clientsPage },
+  { section: "Cluster", path: "access", title: "Access", icon: "access", key: "a", render: accessPage },
+  { section: "Develop", path: "api", title: "API reference", icon: "code", key: "i", render: referencePage },
+];

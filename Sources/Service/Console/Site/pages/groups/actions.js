@@ -1,0 +1,121 @@
+// The changes of groups.
+
+import { count, plural } from "../../core/format.js";
+import { instant, integers } from "../../core/input.js";
+import { go } from "../../core/router.js";
+import { change } from "../../ui/change.js";
+import { table } from "../../ui/table.js";
+import { name } from "../../ui/widgets.js";
+
+/** @param {Group} group */
+const topicsOf = ({ offsets }) => [...new Set(offsets.map(({ topic }) => topic))];
+
+/** @param {Group} group */
+export function resetOffsets(group) {
+  const query = { id: group.id };
+  const running = group.members.length > 0 && ` Stop its ${plural(group.members.length, "member")} first.`;
+  change({
+    title: "Reset offsets",
+    text: ["The group continues at the new offsets, so it skips records or reads them again.", running],
+    fields: [
+      {
+        name: "to",
+        label: "Move to",
+        short: true,
+        options: [["earliest", "The start"], ["latest", "The end"], ["time", "A time"], ["offset", "An offset"], [
+          "shift",
+          "A distance from here",
+        ]],
+      },
+      {
+        name: "time",
+        label: "Time",
+        type: "datetime-local",
+        short: true,
+        required: true,
+        when: ({ to }) => to === "time",
+      },
+      {
+        name: "offset",
+        label: "Offset",
+        type: "integer",
+        short: true,
+        required: true,
+        when: ({ to }) => to === "offset",
+      },
+      {
+        name: "shift",
+        label: "Distance",
+        type: "integer",
+        placeholder: "-100",
+        short: true,
+        required: true,
+        when: ({ to }) => to === "shift",
+      },
+      { name: "topic", label: "Topic", short: true, options: [["", "All of the group"], ...topicsOf(group)] },
+      { name: "partitions", label: "Partitions", placeholder: "All", short: true, when: ({ topic }) => topic !== "" },
+    ],
+    submit: "Reset offsets",
+    destructive: true,
+    preview: {
+      call: ({ to, time, offset, shift, topic, partitions }) => ({
+        method: "POST",
+        path: "group/reset",
+        query,
+        body: {
+          to,
+          time: instant(time),
+          offset: offset.trim() || undefined,
+          shift: shift.trim() || undefined,
+          topics: topic ? [{ topic, partitions: integers(partitions) }] : undefined,
+        },
+      }),
+      render: (/** @type {OffsetReset} */ { offsets }) =>
+        table("Preview", offsets, [
+          { title: "Partition", kind: "wide", cell: ({ topic, partition }) => `${topic}-${partition}` },
+          { title: "Committed", kind: "number", cell: (row) => count(row.committed) },
+          { title: "New offset", kind: "number", cell: (row) => count(row.new) },
+          { title: "New lag", kind: "number", cell: (row) => count(row.lag) },
+        ]),
+    },
+    // It commits what the preview showed, even if the partitions have grown since.
+    call: (_, preview) => ({
+      method: "POST",
+      path: "group/offsets",
+      query,
+      body: {
+        offsets: preview?.offsets.map((row) => ({ topic: row.topic, partition: row.partition, offset: row.new })),
+      },
+    }),
+    done: () => "Reset the offsets.",
+  });
+}
+
+/** @param {Group} group */
+export function deleteOffsets(group) {
+  change({
+    title: "Delete offsets",
+    text:
+      "The group forgets how far it has read the topic. If it subscribes again, auto.offset.reset decides where it starts.",
+    fields: [{ name: "topic", label: "Topic", options: topicsOf(group) }],
+    submit: "Delete offsets",
+    destructive: true,
+    call: ({ topic }) => ({ method: "DELETE", path: "group/offsets", query: { id: group.id, topic } }),
+    done: (_, { topic }) => `Deleted the offsets for ${topic}.`,
+  });
+}
+
+/** @param {string} id */
+export function deleteGroup(id) {
+  change({
+    title: `Delete ${name(id)}`,
+    text: "This deletes the group and all its offsets. It cannot be undone. The group must have no members.",
+    submit: "Delete group",
+    destructive: true,
+    call: () => ({ method: "DELETE", path: "group", query: { id } }),
+    done() {
+      go("groups");
+      return `Deleted ${name(id)}.`;
+    },
+  });
+}

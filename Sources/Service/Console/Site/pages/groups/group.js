@@ -1,0 +1,129 @@
+// The page of one group.
+
+import { get } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { bytes, count, dateTime, duration, MISSING, words } from "../../core/format.js";
+import { href } from "../../core/router.js";
+import { live } from "../../ui/live.js";
+import { empty } from "../../ui/states.js";
+import { localPage, pagedTable } from "../../ui/table.js";
+import {
+  badge,
+  brokerLink,
+  button,
+  heading,
+  menu,
+  mono,
+  muted,
+  name,
+  stats,
+  tabs,
+  topicLink,
+} from "../../ui/widgets.js";
+import { configsTab } from "../configs.js";
+import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
+import { lagColumns } from "./lag.js";
+import { groupState } from "./list.js";
+
+/** @param {View} view @param {Group} group */
+function offsets(view, group) {
+  const clients = new Map(group.members.map(({ id, client_id }) => [id, client_id]));
+  /** @param {Group["offsets"][0]} row */
+  const committed = ({ topic, partition, committed: at }) =>
+    at === null
+      ? MISSING
+      : h("a", { href: href("topic", { name: topic, partitions: partition, from: "offset", at }) }, count(at));
+  return pagedTable(view, "partitions", localPage(view, group.offsets, ({ topic }) => topic), [
+    { title: "Topic", kind: "wide", cell: ({ topic }) => topicLink(topic) },
+    { title: "Partition", kind: "number", cell: ({ partition }) => partition },
+    {
+      title: "Read by",
+      minor: true,
+      cell: ({ member }) =>
+        member === null ? MISSING : h("span.clipped", { title: member }, name(clients.get(member) ?? member)),
+    },
+    { title: "Committed", kind: "number", minor: true, cell: committed },
+    { title: "End offset", kind: "number", minor: true, cell: ({ end }) => count(end) },
+    ...lagColumns(group.offsets).map((column) => ({ ...column, sort: undefined })),
+  ], empty("No offsets", "The group has not committed an offset."));
+}
+
+/** @param {TopicPartition[]} assignment */
+function assigned(assignment) {
+  /** @type {Map<string, number[]>} */
+  const byTopic = new Map(assignment.map(({ topic }) => [topic, []]));
+  for (const { topic, partition } of assignment) byTopic.get(topic)?.push(partition);
+  if (byTopic.size === 0) return muted("nothing");
+  return [...byTopic].map(([topic, partitions]) => h("div", topicLink(topic), muted(` ${partitions.join(", ")}`)));
+}
+
+/** @param {View} view @param {Group} group */
+function members(view, group) {
+  return pagedTable(view, "members", localPage(view, group.members, ({ id }) => id), [
+    {
+      title: "Client id",
+      kind: "text",
+      cell: (one) => [name(one.client_id), one.instance_id !== null && [" ", badge("Static", "info")]],
+    },
+    { title: "Host", cell: ({ host }) => host.replace(/^\//, "") },
+    { title: "Member id", kind: "text", minor: true, cell: ({ id }) => muted(mono(id)) },
+    { title: "Assignment", kind: "text", cell: ({ assignment }) => assigned(assignment) },
+  ], empty("No members", "No consumer of this group is running."));
+}
+
+/** @param {View} view @param {Group} group */
+function rebalances(view, group) {
+  const none = group.rebalances
+    ? empty("No rebalances", "The group has not rebalanced since its coordinator took it over.")
+    : empty("The history is not available", "The coordinator did not report it.");
+  return pagedTable(view, "rebalances", localPage(view, group.rebalances ?? [], ({ reason }) => reason), [
+    { title: "Time", cell: ({ time }) => dateTime(time) },
+    { title: "Epoch", kind: "number", minor: true, cell: ({ epoch }) => epoch },
+    { title: "Cause", cell: ({ cause }) => badge(words(cause)) },
+    { title: "Why", kind: "text", cell: ({ reason }) => reason },
+    {
+      title: "Took",
+      kind: "number",
+      minor: true,
+      cell: ({ duration_ms: ms }) => duration(ms === null ? null : Number(ms) / 1000),
+    },
+  ], none);
+}
+
+/** @param {View} view @param {Group} group */
+function content(view, group) {
+  const { id, lag } = group;
+  const actions = [
+    button("Reset offsets", () => resetOffsets(group), { icon: "undo" }),
+    menu("More actions", [
+      group.offsets.length > 0 && ["Delete offsets", () => deleteOffsets(group), "danger"],
+      ["Delete group", () => deleteGroup(id), "danger"],
+    ]),
+  ];
+  return [
+    heading(name(id), { parent: ["groups", "Groups"], actions }),
+    stats([
+      { label: "State", value: groupState(group.state), note: ["coordinated by ", brokerLink(group.coordinator)] },
+      { label: "Members", value: count(group.members.length), note: group.assignor && `${group.assignor} assignor` },
+      { label: "Lag in records", value: count(lag.records) },
+      { label: "Lag in bytes", value: bytes(lag.bytes) },
+      { label: "Lag in time", value: duration(lag.seconds), note: "of the oldest unread record" },
+    ]),
+    tabs(view, "group", { id }, [
+      ["offsets", "Offsets", () => offsets(view, group)],
+      ["members", "Members", () => members(view, group)],
+      ["rebalances", "Rebalances", () => rebalances(view, group)],
+      ["configs", "Configs", () => null],
+    ]),
+  ];
+}
+
+/** @param {View} view */
+export function groupPage(view) {
+  const id = view.get("id");
+  const head = () => heading(name(id), { parent: ["groups", "Groups"] });
+  return [
+    live(view, () => get("group", { id }), (group) => content(view, group), { head, seconds: 2 }),
+    view.get("tab") === "configs" && h("div.stack", configsTab(view, { type: "group", name: id })),
+  ];
+}

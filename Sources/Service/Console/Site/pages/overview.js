@@ -1,0 +1,94 @@
+// The cluster at a glance.
+
+import { get } from "../core/api.js";
+import { isDown } from "../core/cluster.js";
+import { h } from "../core/dom.js";
+import { byteRate, bytes, count, plural } from "../core/format.js";
+import { href } from "../core/router.js";
+import { live, liveCluster } from "../ui/live.js";
+import { empty } from "../ui/states.js";
+import { table } from "../ui/table.js";
+import { button, card, groupLink, heading, stats, topicLink } from "../ui/widgets.js";
+import { zonePicture } from "./brokers/picture.js";
+import { lagColumns } from "./groups/lag.js";
+import { createTopic } from "./topics/actions.js";
+import { trafficCharts } from "./traffic.js";
+
+const ROWS = 5;
+
+/** @param {Overview} overview */
+function figures(overview) {
+  const { brokers, offline_partitions: offline, under_replicated_partitions: short } = overview;
+  const down = brokers.filter(isDown).length;
+  const moving = overview.moving_partitions;
+  const link = (/** @type {number} */ number, /** @type {string} */ health, /** @type {string} */ none) =>
+    number > 0 ? h("a", { href: href("topics", { health, internal: true }) }, "Show topics") : none;
+  return stats([
+    {
+      label: "Brokers up",
+      value: `${brokers.length - down} of ${brokers.length}`,
+      note: `in ${plural(new Set(brokers.map(({ zone }) => zone)).size, "zone")}`,
+      tone: down > 0 && "bad",
+    },
+    { label: "Topics", value: count(overview.topics), note: plural(overview.partitions, "partition") },
+    {
+      label: "Under-replicated",
+      value: count(short),
+      note: link(short, "under_replicated", moving > 0 ? `${count(moving)} moving` : "all replicas in sync"),
+      tone: short > 0 && "warn",
+    },
+    {
+      label: "Offline",
+      value: count(offline),
+      note: link(offline, "offline", "all have a leader"),
+      tone: offline > 0 && "bad",
+    },
+    { label: "On disk", value: bytes(overview.bytes), note: "with all replicas" },
+    {
+      label: "Connections",
+      value: count(overview.connections),
+      note: h("a", { href: href("clients") }, "Show clients"),
+    },
+  ]);
+}
+
+/** @param {Page<Topic>} page */
+function busiestTopics({ data }) {
+  const content = data.length === 0
+    ? empty("No topics yet", null, button("Create topic", createTopic, { icon: "plus" }))
+    : table("Busiest topics", data, [
+      { title: "Topic", kind: "wide", cell: (topic) => topicLink(topic.name) },
+      { title: "In", kind: "number", cell: (topic) => byteRate(topic.bytes_in_per_second) },
+      { title: "Out", kind: "number", minor: true, cell: (topic) => byteRate(topic.bytes_out_per_second) },
+      { title: "Size", kind: "number", cell: (topic) => bytes(topic.bytes) },
+    ]);
+  return card("Busiest topics", h("a", { href: href("topics") }, "All topics"), content);
+}
+
+/** @param {Page<GroupSummary>} page */
+function largestLag({ data }) {
+  const content = data.length === 0
+    ? empty("No groups yet", "A group appears when a consumer joins it or commits an offset.")
+    : table("Largest lag", data, [
+      { title: "Group", kind: "wide", cell: ({ id }) => groupLink(id) },
+      ...lagColumns(data),
+    ]);
+  return card("Largest lag", h("a", { href: href("groups") }, "All groups"), content);
+}
+
+/** @param {View} view */
+export function overviewPage(view) {
+  return [
+    liveCluster(view, (overview) => [
+      heading("Overview", { text: `Cluster ${overview.cluster_id} · Apus ${overview.version}` }),
+      figures(overview),
+      trafficCharts((all) => all),
+      zonePicture(overview),
+    ]),
+    h(
+      "div.columns.halves",
+      live(view, () => get("topics", { sort: "bytes_in", order: "desc", limit: ROWS }), busiestTopics),
+      live(view, () => get("groups", { sort: "lag_records", order: "desc", limit: ROWS }), largestLag),
+    ),
+  ];
+}

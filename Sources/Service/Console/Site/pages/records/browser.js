@@ -1,0 +1,185 @@
+// Browses, searches and tails the records of a topic.
+
+import { ApiError } from "../../core/api.js";
+import { decode, hex } from "../../core/bytes.js";
+import { curl } from "../../core/curl.js";
+import { download, h, patch } from "../../core/dom.js";
+import { bytes, dateTime, plural } from "../../core/format.js";
+import { copyable, openDialog } from "../../ui/dialog.js";
+import { fields } from "../../ui/form.js";
+import { empty, failure, loading } from "../../ui/states.js";
+import { table } from "../../ui/table.js";
+import { badge, button, iconButton, mono, muted, notice, status } from "../../ui/widgets.js";
+import { recordQuery, RecordReader, whole } from "./reader.js";
+import { showRecord } from "./record.js";
+
+/** More characters than a row of the table can show. */
+const PREVIEW_LENGTH = 300;
+
+/** @param {Bytes | null} content */
+function preview(content) {
+  if (content === null || content.size === 0) return muted(content ? "empty" : "null");
+  if (content.type === "BINARY") return [badge("Binary"), " ", mono(hex(decode(content).subarray(0, 48)))];
+  return mono(content.data.slice(0, PREVIEW_LENGTH).replace(/\r?\n\s*/g, " "));
+}
+
+/** @param {string} topic @returns {Column<StoredRecord>[]} */
+const columns = (topic) => [
+  {
+    title: "Time",
+    cell: (record) =>
+      h("button.link", { type: "button", onclick: () => showRecord(topic, record) }, dateTime(record.timestamp)),
+  },
+  { title: "Partition", kind: "number", minor: true, cell: (record) => record.partition },
+  { title: "Offset", kind: "number", minor: true, cell: (record) => record.offset },
+  { title: "Key", minor: true, cell: (record) => h("span.clipped", preview(record.key)) },
+  { title: "Value", kind: "wide", cell: (record) => preview(record.value) },
+  { title: "Size", kind: "number", minor: true, cell: (record) => muted(bytes(record.value?.size)) },
+];
+
+/** Saves the records of the list as JSON lines. @param {string} topic @param {RecordReader} reader */
+async function save(topic, reader) {
+  try {
+    const lines = [];
+    for (const record of reader.records) lines.push(`${JSON.stringify(await whole(topic, record))}\n`);
+    download(`${topic}.jsonl`, lines.join(""));
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    reader.error = error;
+    reader.changed();
+  }
+}
+
+/** @param {string} topic @param {RecordReader} reader */
+function controls(topic, reader) {
+  const { isReading, isTail, records, scanned, query } = reader;
+  const command = () => copyable(curl({ method: "GET", path: "records", query }), "the curl command");
+  const searched = (query.text ?? query.regex) !== undefined;
+  return h(
+    "header",
+    h(
+      "div.actions",
+      isTail && (isReading ? status("Live", "good") : status("Paused", "plain")),
+      plural(records.length, "record"),
+      searched && ` found in ${plural(scanned.records, "record")}, ${bytes(scanned.bytes)}`,
+      reader.hasSkipped && " · a sample, because the topic is too fast to show all",
+    ),
+    h(
+      "div.actions",
+      iconButton(
+        "code",
+        "Show the curl command",
+        () => openDialog("The same with curl", "form", h("div.body", command())),
+      ),
+      iconButton("download", "Download these records", () => save(topic, reader), records.length === 0),
+      isReading
+        ? button(isTail ? "Pause" : "Stop", () => reader.stop(), { kind: "small", icon: "pause" })
+        : isTail && button("Resume", () => reader.read(), { kind: "small", icon: "play" }),
+    ),
+  );
+}
+
+/** @param {string} topic @param {RecordReader} reader */
+function results(topic, reader) {
+  const { records, error, isReading, isTail, isDone, query, failedPartitions: failed } = reader;
+  if (error && records.length === 0) return h("div.card", failure(error, () => reader.read()));
+  if (isReading && !reader.hasPosition) return loading();
+  const none = () => {
+    if (isTail) return empty("Waiting for records", "Records appear here as they are written.");
+    if (!isDone) return empty(isReading ? "Searching" : "Nothing found so far");
+    const isAll = Object.entries(query).every(([name, value]) =>
+      ["topic", "order"].includes(name) || value === undefined
+    );
+    return isAll
+      ? empty("This topic has no records", "Produce one, or follow the topic live.")
+      : empty("No records match");
+  };
+  const more = button(records.length > 0 ? "Load more" : "Continue", () => reader.read(), { kind: "small" });
+  return [
+    h("div.slot", error && notice("bad", error.message)),
+    h(
+      "div.slot",
+      failed.length > 0 &&
+        notice(
+          "warn",
+          `Partitions ${failed.map((one) => one.partition).join(", ")} cannot be read: ${failed[0].error}`,
+        ),
+    ),
+    h(
+      "div.card.records",
+      controls(topic, reader),
+      records.length > 0 ? table("Records", records, columns(topic)) : none(),
+      !isTail && !isDone && h("footer", isReading ? "Reading…" : more),
+    ),
+  ];
+}
+
+/** @param {View} view */
+function filters(view) {
+  /** @type {Field[]} */
+  const all = [
+    { name: "search", label: "Search", placeholder: "Text in keys, values or headers" },
+    { name: "match", label: "As", short: true, options: [["", "Text"], ["regex", "Expression"]] },
+    {
+      name: "in",
+      label: "In",
+      short: true,
+      options: [["", "Everything"], ["key", "Keys"], ["value", "Values"], ["headers", "Headers"]],
+    },
+    {
+      name: "from",
+      label: "Start",
+      short: true,
+      options: [["", "Newest first"], ["oldest", "Oldest first"], ["offset", "At an offset"], ["time", "At a time"], [
+        "tail",
+        "Live tail",
+      ]],
+    },
+    {
+      name: "at",
+      label: "Offset",
+      type: "integer",
+      short: true,
+      required: true,
+      when: ({ from }) => from === "offset",
+    },
+    { name: "since", label: "Time", type: "datetime-local", required: true, when: ({ from }) => from === "time" },
+    { name: "partitions", label: "Partitions", short: true, placeholder: "All" },
+  ];
+  const { element, read } = fields(all.map((field) => ({ ...field, value: view.get(field.name) })));
+  element.querySelector("input")?.setAttribute("type", "search");
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    view.set(read());
+  };
+  const onchange = (/** @type {Event} */ { target }) =>
+    target instanceof HTMLSelectElement && target.form?.checkValidity() && view.set(read());
+  return h(
+    "form.card.inline",
+    { onsubmit, onchange, oninput: read },
+    element,
+    h("button.button", { type: "submit" }, "Search"),
+  );
+}
+
+/** @param {View} view @param {string} topic */
+export function recordsTab(view, topic) {
+  const region = h("div.live");
+  /** @type {RecordReader | undefined} */
+  let reader;
+  function restart() {
+    const query = recordQuery(view, topic);
+    if (reader?.isTail && reader.isReading && JSON.stringify(query) === JSON.stringify(reader.query)) return;
+    reader?.stop();
+    const next = reader = new RecordReader(query, () => {
+      if (reader !== next) return;
+      region.setAttribute("aria-busy", String(next.isReading && !next.hasPosition));
+      patch(region, results(topic, next));
+    });
+    next.read();
+  }
+  view.onRefresh(restart);
+  view.signal.addEventListener("abort", () => reader?.stop());
+  restart();
+  return [filters(view), region];
+}

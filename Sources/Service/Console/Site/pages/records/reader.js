@@ -1,0 +1,136 @@
+// Reads the records that a view asks for: a page at a time, a search that goes on, or the tail.
+
+import { ApiError, get } from "../../core/api.js";
+import { pause } from "../../core/cluster.js";
+import { instant, list } from "../../core/input.js";
+
+const PAGE_SIZE = 50;
+
+/** The tail keeps this many records, and asks this often. A faster topic makes it skip ahead. */
+const TAIL_SIZE = 200;
+const TAIL_PAUSE_MS = 400;
+
+/** The list needs only the beginning of large keys and values. */
+const PREVIEW_BYTES = 2048;
+
+/** The request for the first records of a view. @param {View} view @param {string} topic @returns {Query} */
+export function recordQuery(view, topic) {
+  const from = view.get("from");
+  const search = view.get("search");
+  return {
+    topic,
+    partition: view.get("partitions") ? list(view.get("partitions")) : undefined,
+    order: from === "" ? "newest" : undefined,
+    from: from === "tail" ? "latest" : undefined,
+    offset: from === "offset" ? view.get("at").trim() : undefined,
+    time: from === "time" ? instant(view.get("since")) : undefined,
+    ...search &&
+      { [view.get("match") || "text"]: search, ignore_case: view.get("match") === "", in: view.get("in") || undefined },
+  };
+}
+
+/** A record with its whole key, value and headers. @param {string} topic @param {StoredRecord} record */
+export async function whole(topic, record) {
+  const parts = [record.key, record.value, ...record.headers.flatMap(({ name, value }) => [name, value])];
+  if (!parts.some((part) => part?.truncated)) return record;
+  const { records: [found] } = await get("records", {
+    topic,
+    partition: record.partition,
+    offset: record.offset,
+    limit: 1,
+  });
+  if (found?.offset !== record.offset) {
+    throw new ApiError(404, `The record at offset ${record.offset} has been deleted.`);
+  }
+  return found;
+}
+
+export class RecordReader {
+  /** @type {StoredRecord[]} */
+  records = [];
+  /** @type {RecordPage["partitions"]} */
+  failedPartitions = [];
+  /** @type {ApiError | null} */
+  error = null;
+  scanned = { records: 0, bytes: 0 };
+  isDone = false;
+  hasSkipped = false;
+  /** @type {string | undefined} */
+  #cursor;
+  /** @type {AbortController | null} */
+  #run = null;
+
+  /** @param {Query} query @param {() => void} changed */
+  constructor(query, changed) {
+    this.query = query;
+    this.changed = changed;
+  }
+
+  get isTail() {
+    return this.query.from === "latest";
+  }
+
+  get isReading() {
+    return this.#run !== null;
+  }
+
+  /** Reads until it has another page, or for a tail until `stop`. */
+  async read() {
+    const run = this.#run = new AbortController();
+    const wanted = this.records.length + PAGE_SIZE;
+    this.error = null;
+    this.changed();
+    try {
+      if (this.isTail) { while (!run.signal.aborted) await this.#follow(run.signal); }
+      else await this.#fill(wanted, run.signal);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      if (!run.signal.aborted) this.error = error;
+    }
+    if (this.#run === run) this.stop();
+  }
+
+  stop() {
+    this.#run?.abort();
+    this.#run = null;
+    this.changed();
+  }
+
+  /** @param {number} wanted @param {AbortSignal} signal */
+  async #fill(wanted, signal) {
+    while (this.records.length < wanted) {
+      const page = await this.#next({ limit: wanted - this.records.length }, signal);
+      this.records = [...this.records, ...page.records];
+      this.isDone = page.done;
+      // Without progress, as when a partition has no leader, the user decides whether to go on.
+      if (page.done || Number(page.scanned.records) === 0) return;
+      this.changed();
+    }
+  }
+
+  /** @param {AbortSignal} signal */
+  async #follow(signal) {
+    const page = await this.#next({ limit: TAIL_SIZE, wait_ms: this.#cursor ? 20_000 : 0 }, signal);
+    this.records = [...page.records.toReversed(), ...this.records].slice(0, TAIL_SIZE);
+    if (page.records.length === TAIL_SIZE && !page.done) [this.#cursor, this.hasSkipped] = [undefined, true];
+    this.changed();
+    await pause(TAIL_PAUSE_MS);
+  }
+
+  /** @param {Query} limits @param {AbortSignal} signal */
+  async #next(limits, signal) {
+    const page = await get("records", { ...this.query, ...limits, cursor: this.#cursor, truncate: PREVIEW_BYTES }, {
+      signal,
+    });
+    this.#cursor = page.cursor;
+    this.scanned.records += Number(page.scanned.records);
+    this.scanned.bytes += Number(page.scanned.bytes);
+    this.failedPartitions = page.partitions.filter(({ error }) => error);
+    return page;
+  }
+
+  /** Whether the node has answered at least once. */
+  get hasPosition() {
+    return this.#cursor !== undefined || this.hasSkipped;
+  }
+}

@@ -1,0 +1,91 @@
+// One record in full.
+
+import { ApiError } from "../../core/api.js";
+import { decode, hex, hexDump } from "../../core/bytes.js";
+import { download, fill, h } from "../../core/dom.js";
+import { bytes, dateTime } from "../../core/format.js";
+import { href } from "../../core/router.js";
+import { highlighted } from "../../ui/code.js";
+import { copyable, openDialog } from "../../ui/dialog.js";
+import { failure, loading } from "../../ui/states.js";
+import { table } from "../../ui/table.js";
+import { button, facts, iconButton, mono, muted, name } from "../../ui/widgets.js";
+import { produceAgain } from "./produce.js";
+import { whole } from "./reader.js";
+
+/** A browser lays out longer texts too slowly. The download has everything. */
+const SHOWN_BYTES = { STRING: 200_000, BINARY: 16_384 };
+
+/** @param {string} title @param {Bytes | null} content @param {string} file The name of its download. */
+function part(title, content, file) {
+  if (content === null || content.size === 0) {
+    return h("div.actions", h("h3", title), muted(content ? "empty" : "null"));
+  }
+  const limit = SHOWN_BYTES[content.type];
+  const isText = content.type === "STRING";
+  const shown = isText ? highlighted(content.data.slice(0, limit)) : hexDump(decode(content).subarray(0, limit));
+  return h(
+    "div",
+    h(
+      "div.actions",
+      h("h3", title),
+      muted(bytes(content.size), !isText && ", not UTF-8", content.size > limit && "; only the beginning is shown"),
+      iconButton("download", `Download the ${title.toLowerCase()}`, () => download(file, decode(content))),
+    ),
+    copyable(content.data, `the ${title.toLowerCase()}${isText ? "" : " in base64"}`, shown),
+  );
+}
+
+/** @param {Bytes | null} content */
+function headerText(content) {
+  if (content === null) return muted("null");
+  return content.type === "STRING" ? mono(name(content.data)) : mono(muted("hex "), hex(decode(content)));
+}
+
+/** @param {string} topic @param {StoredRecord} record */
+function details(topic, record) {
+  const file = `${topic}-${record.partition}-${record.offset}`;
+  return [
+    facts([
+      ["Time", [dateTime(record.timestamp), muted(` · ${record.timestamp_ms}`)]],
+      ["Partition", record.partition],
+      ["Offset", record.offset],
+    ]),
+    part("Key", record.key, `${file}.key`),
+    part("Value", record.value, `${file}.value`),
+    record.headers.length > 0 && h(
+      "div.card",
+      table("Headers", record.headers, [
+        { title: "Header", kind: "text", cell: (header) => headerText(header.name) },
+        { title: "Value", kind: "text", cell: (header) => headerText(header.value) },
+      ]),
+    ),
+  ];
+}
+
+/** @param {string} topic @param {StoredRecord} listed May be cut off. */
+export async function showRecord(topic, listed) {
+  const { partition, offset } = listed;
+  const body = h("div.body", { tabindex: 0 }, loading());
+  const url = href("topic", { name: topic, partitions: partition, from: "offset", at: offset });
+  const footer = h("footer", h("a.button", { href: url }, "Read from here"));
+  const dialog = openDialog(`${topic}-${partition} at ${offset}`, "drawer", body, footer);
+  try {
+    const record = await whole(topic, listed);
+    fill(body, details(topic, record));
+    if (record.headers.some(({ name }) => name.type === "BINARY")) return;
+    footer.append(button("Produce again", () => {
+      dialog.close();
+      produceAgain(topic, record);
+    }));
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    fill(
+      body,
+      failure(error, () => {
+        dialog.close();
+        showRecord(topic, listed);
+      }),
+    );
+  }
+}

@@ -1,0 +1,215 @@
+// The changes of topics.
+
+import { count, plural } from "../../core/format.js";
+import { dictionary, instant, integer, integers } from "../../core/input.js";
+import { go } from "../../core/router.js";
+import { change, checkOutcomes } from "../../ui/change.js";
+import { table } from "../../ui/table.js";
+
+export function createTopic() {
+  change({
+    title: "Create a topic",
+    fields: [
+      { name: "name", label: "Name", required: true, hint: "Letters, digits, dots, hyphens and underscores." },
+      { name: "partitions", label: "Partitions", type: "integer", placeholder: "Default", short: true },
+      { name: "replicas", label: "Replication factor", type: "integer", placeholder: "Default", short: true },
+      {
+        name: "configs",
+        label: "Configs",
+        type: "lines",
+        placeholder: "retention.ms=86400000\ncleanup.policy=compact",
+      },
+    ],
+    submit: "Create topic",
+    call: ({ name, partitions, replicas, configs }) => ({
+      method: "POST",
+      path: "topics",
+      body: {
+        name,
+        partitions: integer(partitions),
+        replication_factor: integer(replicas),
+        configs: dictionary(configs),
+      },
+    }),
+    done(_, { name }) {
+      go("topic", { name });
+      return `Created ${name}.`;
+    },
+  });
+}
+
+/** @param {string} name */
+export function deleteTopic(name) {
+  change({
+    title: `Delete ${name}`,
+    text:
+      "This deletes all records of the topic, and the offsets that groups have committed for it. It cannot be undone.",
+    submit: "Delete topic",
+    destructive: true,
+    confirm: name,
+    call: () => ({ method: "DELETE", path: `topics/${name}` }),
+    done() {
+      go("topics");
+      return `Deleted ${name}.`;
+    },
+  });
+}
+
+/** @param {Topic} topic */
+export function addPartitions({ name, partition_count }) {
+  change({
+    title: "Add partitions",
+    text: `${name} has ${plural(partition_count, "partition")}. Partitions cannot be removed, and producers will map ` +
+      "keys to other partitions than before.",
+    fields: [{ name: "total", label: "New number of partitions", type: "integer", required: true }],
+    submit: "Add partitions",
+    call: ({ total }) => ({ method: "PATCH", path: `topics/${name}`, body: { partitions: integer(total) } }),
+    done: (_, { total }) => `${name} has ${total} partitions.`,
+  });
+}
+
+/** @param {Topic} topic */
+export function editNote({ name, remark, tags }) {
+  const lines = Object.entries(tags ?? {}).map(([key, value]) => `${key}=${value}`).join("\n");
+  change({
+    title: "Remark and tags",
+    fields: [
+      { name: "remark", label: "Remark", value: remark ?? "", placeholder: "What the topic is for" },
+      { name: "tags", label: "Tags", type: "lines", value: lines, placeholder: "team=payments" },
+    ],
+    submit: "Save",
+    call: ({ remark, tags }) => ({
+      method: "PUT",
+      path: `topics/${name}/note`,
+      body: { remark, tags: dictionary(tags) },
+    }),
+    done: () => "Saved the remark and the tags.",
+  });
+}
+
+/** @param {string} name */
+export function deleteRecords(name) {
+  /** @param {Values} values @param {boolean} isDryRun @returns {Call} */
+  const call = ({ before, offset, time, partitions }, isDryRun) => ({
+    method: "POST",
+    path: `topics/${name}/delete-records`,
+    body: {
+      partitions: integers(partitions),
+      ...before === "all"
+        ? { all: true }
+        : before === "offset"
+        ? { before_offset: offset.trim() }
+        : { before_time: instant(time) },
+      dry_run: isDryRun || undefined,
+    },
+  });
+  change({
+    title: "Delete records",
+    text: "This moves the start of the partitions forward. The records before it cannot be read again.",
+    fields: [
+      {
+        name: "before",
+        label: "Records",
+        short: true,
+        options: [["time", "Before a time"], ["offset", "Before an offset"], ["all", "All"]],
+      },
+      {
+        name: "time",
+        label: "Time",
+        type: "datetime-local",
+        short: true,
+        required: true,
+        when: (v) => v.before === "time",
+      },
+      {
+        name: "offset",
+        label: "Offset",
+        type: "integer",
+        short: true,
+        required: true,
+        when: (v) => v.before === "offset",
+      },
+      { name: "partitions", label: "Partitions", placeholder: "All", short: true },
+    ],
+    submit: "Delete records",
+    destructive: true,
+    preview: {
+      call: (values) => call(values, true),
+      render: (
+        /** @type {List<Outcome & { start_offset_before: Int64 | null, start_offset: Int64 | null }>} */ { data },
+      ) =>
+        table("Preview", data, [
+          { title: "Partition", cell: (row) => row.partition },
+          { title: "Starts at", kind: "number", cell: (row) => count(row.start_offset_before) },
+          { title: "Will start at", kind: "number", cell: (row) => row.error ?? count(row.start_offset) },
+        ]),
+    },
+    call: (values) => call(values, false),
+    done(/** @type {List<Outcome>} */ { data }) {
+      checkOutcomes(data);
+      return "Deleted the records.";
+    },
+  });
+}
+
+/** @param {Topic} topic */
+export function reassign({ name, replication_factor }) {
+  change({
+    title: "Reassign partitions",
+    text: `This spreads the replicas of ${name} over the brokers and their zones. The topic stays available.`,
+    fields: [
+      { name: "brokers", label: "Brokers", placeholder: "All", short: true },
+      {
+        name: "replicas",
+        label: "Replication factor",
+        type: "integer",
+        value: String(replication_factor),
+        short: true,
+      },
+      { name: "throttle", label: "Bytes per second", type: "integer", placeholder: "No limit", short: true },
+    ],
+    submit: "Start moving",
+    preview: {
+      call: ({ brokers, replicas }) => ({
+        method: "POST",
+        path: "reassignments/plan",
+        body: { topics: [name], brokers: integers(brokers), replication_factor: integer(replicas) },
+      }),
+      render(/** @type {{ current: Placement[], proposed: Placement[] }} */ { current, proposed }) {
+        const present = new Map(current.map(({ partition, replicas }) => [partition, replicas]));
+        return table("Preview", proposed, [
+          { title: "Partition", cell: (row) => row.partition },
+          { title: "Replicas", cell: (row) => present.get(row.partition)?.join(", ") },
+          { title: "Will be", cell: (row) => row.replicas.join(", ") },
+        ]);
+      },
+    },
+    call: ({ throttle }, plan) => ({
+      method: "POST",
+      path: "reassignments",
+      body: {
+        partitions: plan?.proposed.map(({ topic, partition, replicas }) => ({ topic, partition, replicas })),
+        throttle: integer(throttle),
+        additional: true,
+      },
+    }),
+    done(/** @type {List<Outcome>} */ { data }) {
+      checkOutcomes(data);
+      return `Started to reassign ${name}.`;
+    },
+  });
+}
+
+/** @param {string} [topic] All topics if none is given. */
+export function electLeaders(topic) {
+  change({
+    title: "Elect preferred leaders",
+    text: `The first replica of each partition${topic ? ` of ${topic}` : ""} becomes its leader, if it is in sync.`,
+    submit: "Elect leaders",
+    call: () => ({ method: "POST", path: "elections", body: topic ? { topics: [topic] } : { all: true } }),
+    done(/** @type {List<Outcome>} */ { data }) {
+      checkOutcomes(data);
+      return `Changed ${plural(data.filter(({ changed }) => changed).length, "leader")}.`;
+    },
+  });
+}

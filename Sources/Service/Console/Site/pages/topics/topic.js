@@ -1,0 +1,65 @@
+// The page of one topic.
+
+import { get } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { byteRate, bytes, count, plural, words } from "../../core/format.js";
+import { live } from "../../ui/live.js";
+import { badge, button, heading, menu, stats, tabs } from "../../ui/widgets.js";
+import { configsTab } from "../configs.js";
+import { groupList } from "../groups/list.js";
+import { recordsTab } from "../records/browser.js";
+import { produce } from "../records/produce.js";
+import { addPartitions, deleteRecords, deleteTopic, editNote, electLeaders, reassign } from "./actions.js";
+import { figuresAge, topicHealth } from "./list.js";
+import { partitionsTab } from "./partitions.js";
+
+/** @param {Topic} topic */
+function actions(topic) {
+  return [
+    !topic.internal && button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
+    menu("More actions", [
+      ["Edit remark and tags", () => editNote(topic)],
+      !topic.internal && ["Add partitions", () => addPartitions(topic)],
+      ["Reassign partitions", () => reassign(topic)],
+      ["Elect preferred leaders", () => electLeaders(topic.name)],
+      !topic.internal && ["Delete records", () => deleteRecords(topic.name), "danger"],
+      !topic.internal && ["Delete topic", () => deleteTopic(topic.name), "danger"],
+    ]),
+  ];
+}
+
+/** @param {Topic} topic */
+function summary(topic) {
+  const tags = Object.entries(topic.tags ?? {}).map(([key, value]) => badge(value ? `${key}: ${value}` : key));
+  return [
+    heading(topic.name, {
+      parent: ["topics", "Topics"],
+      text: (topic.remark || tags.length > 0) && [topic.remark, " ", tags],
+      actions: actions(topic),
+    }),
+    stats([
+      { label: "Partitions", value: count(topic.partition_count), note: topicHealth(topic) },
+      { label: "Storage", value: words(topic.storage), note: plural(topic.replication_factor, "replica") },
+      { label: "Records", value: count(topic.records), note: "by offsets" },
+      { label: "Size", value: bytes(topic.bytes), note: figuresAge(topic) || "of one replica" },
+      { label: "In", value: byteRate(topic.bytes_in_per_second) },
+      { label: "Out", value: byteRate(topic.bytes_out_per_second) },
+    ]),
+  ];
+}
+
+/** @param {View} view */
+export function topicPage(view) {
+  const name = view.get("name");
+  const sections = h(
+    "div.stack",
+    tabs(view, "topic", { name }, [
+      ["records", "Records", () => recordsTab(view, name)],
+      ["partitions", "Partitions", () => partitionsTab(view, name)],
+      ["groups", "Groups", () => groupList(view, name)],
+      ["configs", "Configs", () => configsTab(view, { type: "topic", name })],
+    ]),
+  );
+  const head = () => heading(name, { parent: ["topics", "Topics"] });
+  return [live(view, () => get("topics/{topic}", { topic: name }), summary, { head, seconds: 2 }), sections];
+}

@@ -1,0 +1,103 @@
+// The types that the console's modules share. Only the type check reads this file.
+
+/** What an element can contain. A string is always text, never markup. */
+type Child = Node | string | number | false | null | undefined | Child[];
+
+/** Attributes by name, listeners as `onclick`, and custom properties of CSS as `--name`. */
+type Attributes = { [name: string]: string | number | boolean | null | undefined | ((event: never) => unknown) };
+
+/** The element for a selector such as `button.primary`. */
+type ElementOf<Selector extends string> = Selector extends `${infer Tag}.${string}` ? ElementOf<Tag>
+  : Selector extends keyof HTMLElementTagNameMap ? HTMLElementTagNameMap[Selector]
+  : HTMLElement;
+
+type Tone = "good" | "warn" | "bad" | "info" | "plain";
+
+/** Parameters of a URL. Those that are undefined or null are left out, and a list is repeated. */
+type Query = Record<string, string | string[] | number | boolean | null | undefined>;
+
+/** A request to the API. */
+interface Call {
+  method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+  path: string;
+  query?: Query;
+  body?: unknown;
+}
+
+/** One visit of a page. Its whole state is in the URL. */
+interface View {
+  /** A parameter of the URL, or the empty string. */
+  get(name: string): string;
+  /** Changes parameters and reloads the live regions. The empty string removes a parameter. */
+  set(changes: Record<string, string>): void;
+  /** Calls `listener` after `set` and after each change of the cluster by this user. */
+  onRefresh(listener: () => void): void;
+  /** Aborts when the user leaves the page. */
+  signal: AbortSignal;
+}
+
+interface Column<Row> {
+  title: string;
+  cell(row: Row): Child;
+  /** `number` aligns right, `wide` takes the spare room and is cut off, `text` wraps, `actions` has no visible title. */
+  kind?: "number" | "wide" | "text" | "actions";
+  /** Hidden in a narrow window. */
+  minor?: boolean;
+  /** The API's name of the order by this column. */
+  sort?: string;
+}
+
+interface Field {
+  name: string;
+  label: string;
+  type?: "text" | "password" | "integer" | "lines" | "checkbox" | "datetime-local" | "time";
+  /** Makes it a choice: values, or pairs of value and label. */
+  options?: (string | [string, string])[];
+  value?: string;
+  placeholder?: string;
+  hint?: string;
+  required?: boolean;
+  /** Shares its line with other short fields. */
+  short?: boolean;
+  /** Whether the field applies, given the other values. */
+  when?(values: Values): boolean;
+}
+
+/** The texts of a form by field. A checkbox has "true" or the empty string. */
+type Values = Record<string, string>;
+
+/** A change of the cluster, which the user completes and confirms in a dialog. */
+interface Change<Result, Preview> {
+  title: string;
+  text?: Child;
+  fields?: Field[];
+  /** The label of the button. */
+  submit: string;
+  destructive?: boolean;
+  /** A name that the user has to type. */
+  confirm?: string;
+  /** A request that changes nothing. The user sees its result before the change. */
+  preview?: { call(values: Values): Call; render(preview: Preview): Child };
+  call(values: Values, preview?: Preview): Call;
+  /** Returns the message of success. It throws an `ApiError` if the result reports a failure. */
+  done(result: Result, values: Values): string;
+}
+
+interface Series {
+  name: string;
+  /** A value for each time; null leaves a gap. */
+  values: (number | null)[];
+}
+
+interface Destination {
+  path: string;
+  title: string;
+  /** The section of the navigation. */
+  section: string;
+  icon: keyof typeof import("../Site/ui/icons.js").shapes;
+  /** `g` and this key open the page. */
+  key: string;
+  render(view: View): Child;
+  /** The page of one item of the list. */
+  detail?: { path: string; render(view: View): Child };
+}
