@@ -113,8 +113,9 @@ demo-secure: setup release
 	.build/release/apus demo-secure
 
 ## make format   format the sources
-format:
+format: setup
 	scripts/format.sh
+	scripts/console.py --format
 
 ## make lint     check the format
 lint:

@@ -25,6 +25,7 @@ step "settings" python3 scripts/settings.py
 step "table of metrics" python3 scripts/metrics.py --check
 step "mutants" python3 scripts/mutants.py --check
 step "scripts" python3 scripts/lint.py
+step "console" python3 scripts/console.py
 [ "$generates" -eq 0 ] || step "generated code" swift run generate-messages --check
 [ $failed -eq 0 ] && echo "soundness: all checks passed"
 exit $failed
