@@ -9,6 +9,8 @@ struct ClusterDescription: Codable {
     var zones: Int?
     /// The number of nodes that are controllers; nil for all.
     var controllers: Int?
+    /// True if the nodes serve the console; nil otherwise.
+    var console: Bool?
 
     init(layout: ClusterLayout) {
         self.nodes = layout.nodeCount
@@ -16,6 +18,7 @@ struct ClusterDescription: Codable {
         self.clusterID = layout.clusterID
         self.zones = layout.zoneCount == layout.nodeCount ? nil : layout.zoneCount
         self.controllers = layout.controllerCount == layout.nodeCount ? nil : layout.controllerCount
+        self.console = layout.hasConsole ? true : nil
     }
 
     /// Nil where `json` is not such a file or holds numbers no cluster can have.
@@ -34,6 +37,7 @@ struct ClusterDescription: Codable {
         var layout = ClusterLayout(
             nodeCount: self.nodes, firstPort: self.firstPort, clusterID: self.clusterID, zoneCount: self.zones)
         layout.controllerCount = self.controllers ?? self.nodes
+        layout.hasConsole = self.console ?? false
         return layout
     }
 

@@ -1,7 +1,8 @@
 /// The shape of a local cluster in zones: ports, folders and configuration.
 ///
 /// Node `i` serves clients on `firstPort + i`, the quorum on `firstPort + 100 + i` and other brokers on
-/// `firstPort + 200 + i`.
+/// `firstPort + 200 + i`. The first three nodes serve the console on the ports that no node can have: `firstPort + 99`,
+/// `firstPort + 199` and `firstPort + 299`.
 package struct ClusterLayout: Equatable, Sendable {
     /// How many nodes there are, 1 to 99.
     package var nodeCount: Int
@@ -14,6 +15,8 @@ package struct ClusterLayout: Equatable, Sendable {
     package var zoneCount: Int
     /// The first nodes, this many, are brokers and controllers. The others are brokers.
     package var controllerCount: Int
+    /// Whether the first nodes serve the console and the management API, and all nodes are inspected.
+    package var hasConsole = false
 
     /// - Parameter zoneCount: nil for one zone per node.
     package init(
@@ -43,10 +46,21 @@ package struct ClusterLayout: Equatable, Sendable {
 
     package func brokerPort(of node: Int) -> Int { self.firstPort + 200 + node }
 
+    /// Nil for a node that does not serve the console.
+    package func consolePort(of node: Int) -> Int? {
+        self.hasConsole && node < 3 ? self.firstPort + 100 * node + 99 : nil
+    }
+
+    /// The addresses of the console for a browser.
+    package var consoleURLs: [String] {
+        (0..<self.nodeCount).compactMap(self.consolePort(of:)).map { "http://\(Self.host):\($0)" }
+    }
+
     /// The ports that a node listens on.
     package func ports(of node: Int) -> [Int] {
         [self.clientPort(of: node), self.brokerPort(of: node)]
             + (node < self.controllerCount ? [self.controllerPort(of: node)] : [])
+            + (self.consolePort(of: node).map { [$0] } ?? [])
     }
 
     /// What a client is given as `bootstrap.servers`.
@@ -62,7 +76,7 @@ package struct ClusterLayout: Equatable, Sendable {
         let internalListener = "INTERNAL://\(Self.host):\(self.brokerPort(of: node))"
         let isController = node < self.controllerCount
         let controller = isController ? ",CONTROLLER://\(Self.host):\(self.controllerPort(of: node))" : ""
-        let lines = [
+        var lines = [
             "process.roles=\(isController ? "broker,controller" : "broker")",
             "node.id=\(node)",
             "broker.rack=\(self.zone(of: node))",
@@ -79,6 +93,10 @@ package struct ClusterLayout: Equatable, Sendable {
             "transaction.state.log.replication.factor=\(replicas)",
             "transaction.state.log.min.isr=\(max(1, replicas - 1))",
         ]
+        if self.hasConsole { lines.append("apus.inspection.enable=true") }
+        if let port = self.consolePort(of: node) {
+            lines.append("apus.management.listeners=PLAINTEXT://\(Self.host):\(port)")
+        }
         return (lines + self.extraProperties).joined(separator: "\n") + "\n"
     }
 
@@ -87,7 +105,7 @@ package struct ClusterLayout: Equatable, Sendable {
     package func sharedProperties(in text: String) -> [String] {
         let own: Set<Substring> = [
             "process.roles", "node.id", "broker.id", "broker.rack", "listeners", "advertised.listeners", "log.dir",
-            "log.dirs", "metadata.log.dir", "cordoned.log.dirs", "apus.http.listener",
+            "log.dirs", "metadata.log.dir", "cordoned.log.dirs", "apus.http.listener", "apus.management.listeners",
         ]
         let written = Set(self.properties(of: 0, dataFolder: "").split(separator: "\n").map(String.init))
         var entries: [String] = []

@@ -52,7 +52,7 @@ enum ClusterCommand {
             OptionDeclaration(
                 "--port", value: "PORT",
                 "The first port of a new cluster; default: 19092. Node i uses PORT + i, PORT + 100 + i "
-                    + "and PORT + 200 + i."),
+                    + "and PORT + 200 + i. The first three serve the console on PORT + 99, 199 and 299."),
             OptionDeclaration(
                 "--config", short: "-c", value: "NAME=VALUE", repeated: true, "A broker config of the new nodes."),
             ClusterCommand.directoryOption, ClusterCommand.programOption, ClientSession.jsonOption,
@@ -153,8 +153,9 @@ enum ClusterCommand {
                 added = Array(count..<nodes)
             }
         } else {
-            let layout = ClusterLayout(
+            var layout = ClusterLayout(
                 nodeCount: nodes ?? 3, firstPort: port ?? 19092, clusterID: RandomUUID.next(), extraProperties: configs)
+            layout.hasConsole = self.canServeConsole(parsed, configs: configs)
             cluster = try LocalCluster(creating: layout, in: self.folder(parsed), program: self.program(parsed))
         }
         try cluster.startAll()
@@ -162,16 +163,32 @@ enum ClusterCommand {
         let layout = cluster.layout
         var lines = added.map { "node \($0) was added as a broker in \(layout.zone(of: $0))" }
         if !added.isEmpty {
-            lines.append("new brokers are empty until partitions move there; see 'apus reassign --help'")
+            lines.append(
+                "new brokers are empty; 'apus balancer set --mode membership' fills them, and "
+                    + "'apus balancer plan' shows how")
         }
         lines.append("\(layout.nodeCount) nodes are running; bootstrap servers: \(layout.bootstrapServers)")
+        if let line = self.consoleLine(layout.consoleURLs) { lines.append(line) }
         let json = JSONValue.object([
             "nodes": .integer(Int64(layout.nodeCount)), "added": .array(added.map { .integer(Int64($0)) }),
             "bootstrapServers": .string(layout.bootstrapServers), "clusterId": .string(layout.clusterID),
-            "directory": .string(cluster.folder),
+            "directory": .string(cluster.folder), "consoles": .array(layout.consoleURLs.map { .string($0) }),
         ])
         AdminOutput.show(json, or: lines, parsed, terminal)
         return 0
+    }
+
+    /// Whether the nodes of a new cluster get a management listener. Another program may not know that config, and
+    /// listeners that the user has chosen are left alone.
+    static func canServeConsole(_ parsed: ParsedCommand, configs: [String] = []) -> Bool {
+        let listeners = ["listeners=", "listener.security.protocol.map=", "apus.management.listeners="]
+        return !parsed.isGiven("--program") && !configs.contains { line in listeners.contains { line.hasPrefix($0) } }
+    }
+
+    /// Names the addresses of the console, or is nil if there are none. Any node can be killed, so it names all.
+    static func consoleLine(_ urls: [String]) -> String? {
+        guard let first = urls.first else { return nil }
+        return "console: \(first)" + (urls.count > 1 ? " (also on \(urls.dropFirst().joined(separator: " and ")))" : "")
     }
 
     /// What the options of `up` ask for, but cannot change in an existing cluster.

@@ -51,8 +51,9 @@ struct DemoStage {
         } else {
             let port = try self.parsed.integer("--port", least: 1024) ?? 19092
             guard port <= 65_000 else { throw self.parsed.invalid("--port", "1024 to 65000") }
-            let layout = ClusterLayout(
+            var layout = ClusterLayout(
                 nodeCount: nodeCount, firstPort: port, clusterID: RandomUUID.next(), zoneCount: zoneCount)
+            layout.hasConsole = ClusterCommand.canServeConsole(self.parsed)
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
         }
         do throws(LocalClusterError) {
@@ -64,6 +65,7 @@ struct DemoStage {
                 "\(error); stop that process, or specify other ports and a new directory with --port and --dir")
         }
         try ClusterReadiness.wait(for: cluster, started: cluster.nodes)
+        if let line = ClusterCommand.consoleLine(cluster.layout.consoleURLs) { self.terminal.line(line) }
         return cluster
     }
 
@@ -124,6 +126,10 @@ struct DemoStage {
         self.terminal.line("  \(apus) topics describe --topic \(topic) \(server)")
         self.terminal.line("  echo hello | \(apus) produce --topic \(topic) \(server)")
         self.terminal.line("  \(apus) consume --topic \(topic) --from-beginning --max-messages 3 \(server)")
+        if let url = cluster.layout.consoleURLs.first {
+            self.terminal.line("Open the console at \(url), and watch it while you kill a node:")
+            self.terminal.line("  \(apus) cluster kill \(cluster.layout.nodeCount - 1) --dir \(folder)")
+        }
         self.terminal.line("Stop it with:")
         self.terminal.line("  \(apus) cluster down --dir \(folder)")
     }

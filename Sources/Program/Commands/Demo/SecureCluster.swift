@@ -24,6 +24,17 @@ final class SecureCluster {
         let name: String
         let file: String
         let configuration: BrokerConfiguration
+
+        /// The listener for clients.
+        var clients: ListenerEndpoint? {
+            self.configuration.listeners.advertised.first { $0.name != self.configuration.listeners.interBrokerName }
+        }
+
+        /// The console has the security of the listener for clients, and the port behind the node's last one.
+        var console: (listener: String, port: Int)? {
+            let last = self.configuration.listeners.listeners.map { Int($0.port) }.max()
+            return self.clients.flatMap { clients in last.map { (clients.name, $0 + 1) } }
+        }
     }
 
     /// The directory of the certificates in the configurations, relative to the working directory.
@@ -46,23 +57,23 @@ final class SecureCluster {
             let file = "\(configs)/\(name).properties"
             return Node(name: name, file: file, configuration: try NodeConfigurationFile.load(file, terminal: terminal))
         }
-        self.bootstrapServers = self.nodes.compactMap { node in
-            let listeners = node.configuration.listeners
-            return listeners.advertised.first { $0.name != listeners.interBrokerName }
-                .map { "\($0.host):\($0.port)" }
-        }.joined(separator: ",")
+        self.bootstrapServers = self.nodes.compactMap(\.clients).map { "\($0.host):\($0.port)" }.joined(separator: ",")
     }
 
     var nodeCount: Int { self.nodes.count }
+
+    var consoleURLs: [String] { self.nodes.compactMap(\.console).map { "https://localhost:\($0.port)" } }
+
+    /// The certificate of the authority that has signed those of the nodes.
+    var authorityFile: String { "\(self.folder)/\(Self.madeIn)/ca.pem" }
 
     /// Creates certificates, users and client configurations, and starts the nodes.
     ///
     /// - Throws: `CommandFailure` if a port is in use or the preparation fails. Files of another run are not changed.
     func start(users: [String]) throws {
-        for listener in self.nodes.flatMap(\.configuration.listeners.listeners)
-        where LocalCluster.accepts(port: Int(listener.port)) {
-            throw CommandFailure(
-                "port \(listener.port) is in use, possibly by another run of this command")
+        let ports = self.nodes.flatMap(\.configuration.listeners.listeners).map { Int($0.port) }
+        for port in ports + self.nodes.compactMap(\.console?.port) where LocalCluster.accepts(port: port) {
+            throw CommandFailure("port \(port) is in use, possibly by another run of this command")
         }
         self.hasFolder = true
         try self.removeFolder()
@@ -70,8 +81,11 @@ final class SecureCluster {
         try self.prepare(users: users)
         for user in users + ["admin"] { try self.writeClientFiles(of: user) }
         for node in self.nodes {
-            self.processes.append(
-                try self.startInFolder([self.program, "server", node.file], logFile: self.logFile(of: node.name)))
+            let console = node.console.map {
+                ["--override", "apus.management.listeners=\($0.listener)://127.0.0.1:\($0.port)"]
+            }
+            let words = [self.program, "server", node.file] + (console ?? [])
+            self.processes.append(try self.startInFolder(words, logFile: self.logFile(of: node.name)))
         }
     }
 

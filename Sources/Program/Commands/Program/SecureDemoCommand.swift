@@ -144,6 +144,13 @@ struct SecureDemoCommand {
             self.terminal.write("\n\(title)\n")
             for command in commands { self.terminal.line("  \(command)") }
         }
+        if let line = ClusterCommand.consoleLine(cluster.consoleURLs) {
+            self.terminal.write("\n\(line)\n")
+            self.terminal.line(
+                "  Log in as admin, \(Self.allowed) or \(Self.denied), with the password change-me-NAME.")
+            self.terminal.line(
+                "  The browser warns of the certificate, because it does not know \(cluster.authorityFile).")
+        }
         self.terminal.write(
             """
 
