@@ -155,6 +155,8 @@ let targets: [Target] =
             target("Streaming", ["ApusCore"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
+            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones"]),
+            target("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TimeZones"]),
         ])
     + room(
         "Node",

@@ -1,0 +1,119 @@
+package import ApusCore
+import Inspection
+
+/// How one attempt to send a notification ended.
+package enum DeliveryOutcome: Hashable, Sendable {
+    case delivered
+    /// The reason has no part of the URL or of the response, which may repeat the URL.
+    case failed(reason: String, retryAfter: Interval? = nil)
+
+    /// Judges a response.
+    ///
+    /// - Parameter retryAfter: the seconds that the response asks for.
+    package init(_ format: Receiver.Format, status: Int, body: [UInt8], retryAfter: Int64?) {
+        let pause = retryAfter.flatMap { $0 > 0 ? Interval.seconds($0) : nil }
+        if (300..<400).contains(status) {
+            self = .failed(reason: "it redirects (status \(status)), and redirects are not followed", retryAfter: pause)
+        } else if !(200..<300).contains(status) {
+            self = .failed(reason: "it answered with status \(status)", retryAfter: pause)
+        } else if format == .dingtalk, case let code = JSONValue(body)?["errcode"]?.integer, code != 0 {
+            self = .failed(
+                reason: code.map { "it answered with errcode \($0)" } ?? "its answer has no errcode", retryAfter: pause)
+        } else {
+            self = .delivered
+        }
+    }
+}
+
+/// Decides when notifications are sent: one at a time for each receiver, and receivers never wait for each other.
+///
+/// A failed attempt is repeated after 1 s, then after twice the time up to 5 minutes, or when the receiver asks for it.
+/// Nothing here is stored, so a new inspector tries at once.
+package struct Courier: Sendable {
+    private struct Lane {
+        var isSending = false
+        var failures = 0
+        var notBefore = Instant(nanoseconds: .min)
+        var lastError: String?
+        /// Mail that was read before the delivery was stored still has this notification.
+        var lastDelivered: String?
+        /// When Alertmanager must hear of the firing findings again.
+        var refreshAt = Instant(nanoseconds: .min)
+    }
+
+    /// One attempt.
+    package struct Parcel: Hashable, Sendable {
+        package var receiver: Receiver
+        package var notification: Notification
+        /// Whether it only repeats firing findings, and is in no queue.
+        package var isRefresh: Bool
+    }
+
+    private var lanes: [String: Lane] = [:]
+
+    private static let delayMax = Interval.seconds(300)
+    /// A longer `Retry-After` would outlast most of the day for which a notification is kept.
+    private static let retryAfterMax = Interval.seconds(3600)
+    private static let refreshInterval = Interval.seconds(60)
+
+    package init() {}
+
+    package func lastError(of receiver: String) -> String? { self.lanes[receiver]?.lastError }
+
+    /// The attempts to begin now, and when to ask again if no attempt ends and no mail arrives before.
+    package mutating func dispatch(_ mail: Mail, to receivers: [Receiver], now: Instant, time: Timestamp) -> (
+        parcels: [Parcel], next: Instant
+    ) {
+        self.lanes = self.lanes.filter { name, lane in lane.isSending || receivers.contains { $0.name == name } }
+        var (parcels, next): ([Parcel], Instant) = ([], .distantFuture)
+        for receiver in receivers {
+            let lane = self.lanes[receiver.name] ?? Lane()
+            guard !lane.isSending else { continue }
+            let (parcel, due): (Parcel, Instant)
+            if let queued = mail.next[receiver.name] {
+                guard queued.id != lane.lastDelivered else { continue }
+                (parcel, due) = (Parcel(receiver: receiver, notification: queued, isRefresh: false), lane.notBefore)
+            } else if receiver.format == .alertmanager, let firing = mail.firing[receiver.name] {
+                let all = Notification(receiver: receiver.name, findings: firing, createdAt: time)
+                (parcel, due) = (
+                    Parcel(receiver: receiver, notification: all, isRefresh: true), max(lane.notBefore, lane.refreshAt)
+                )
+            } else {
+                continue
+            }
+            if due <= now {
+                self.lanes[receiver.name, default: lane].isSending = true
+                parcels.append(parcel)
+            } else {
+                next = min(next, due)
+            }
+        }
+        return (parcels, next)
+    }
+
+    package mutating func finished(_ parcel: Parcel, _ outcome: DeliveryOutcome, now: Instant) {
+        var lane = self.lanes[parcel.receiver.name] ?? Lane()
+        lane.isSending = false
+        switch outcome {
+        case .delivered:
+            (lane.failures, lane.lastError, lane.notBefore) = (0, nil, now + parcel.receiver.format.gap)
+            if parcel.isRefresh {
+                lane.refreshAt = now + Self.refreshInterval
+            } else {
+                lane.lastDelivered = parcel.notification.id
+            }
+        case .failed(let reason, let retryAfter):
+            let delay = min(Self.delayMax, .seconds(1 << min(lane.failures, 9)))
+            (lane.failures, lane.lastError) = (lane.failures + 1, reason)
+            lane.notBefore = now + max(delay, parcel.receiver.format.gap, min(retryAfter ?? .zero, Self.retryAfterMax))
+        }
+        self.lanes[parcel.receiver.name] = lane
+    }
+
+    /// The last delivery to a receiver could not be stored, so the notification is sent again. The same applies at once
+    /// to a receiver whose URL has changed.
+    package mutating func retry(_ receiver: String, at instant: Instant) {
+        self.lanes[receiver]?.lastDelivered = nil
+        self.lanes[receiver]?.notBefore = instant
+    }
+}

@@ -1,0 +1,88 @@
+package import ApusCore
+import Inspection
+
+extension Notification {
+    /// Alertmanager resolves an alert that is not repeated within this time.
+    private static let alertLifetime: Int64 = 240_000
+    /// Further findings get one line each, which keeps a message below the 20,000 bytes of DingTalk.
+    private static let detailedMax = 5
+
+    /// The JSON that a receiver of this format takes.
+    package func body(_ format: Receiver.Format, clusterID: String, at now: Timestamp) -> JSONValue {
+        switch format {
+        case .webhook:
+            let data = JSONValue.object([
+                "cluster_id": .string(clusterID), "findings": .array(self.findings.map(Self.event)),
+            ])
+            return .object([
+                "type": .string("apus.findings"), "id": .string(self.id),
+                "timestamp": .string(Wording.time(self.createdAt)), "data": data,
+            ])
+        case .alertmanager:
+            return .array(self.findings.map { Self.alert($0, clusterID: clusterID, at: now) })
+        case .slack:
+            let text = Wording.withoutMarkup(self.text(clusterID: clusterID))
+            return .object(["text": .string(text), "mrkdwn": .boolean(false), "unfurl_links": .boolean(false)])
+        case .dingtalk:
+            return .object([
+                "msgtype": .string("text"), "text": .object(["content": .string(self.text(clusterID: clusterID))]),
+            ])
+        }
+    }
+
+    private static func event(_ finding: Finding) -> JSONValue {
+        let seen = finding.observation
+        return .object([
+            "event_id": .string(finding.eventID), "id": .string(finding.id), "state": .string(finding.state),
+            "severity": .string(finding.severity.rawValue), "check": .string(seen.check),
+            "rule": Stored.text(seen.rule),
+            "subject": .string(seen.subject), "value": .string(seen.value), "cause": .string(seen.cause),
+            "remedy": .string(seen.remedy), "consequences": Stored.texts(seen.consequences),
+            "since": .string(Wording.time(finding.since)),
+            "resolved_at": Stored.text(finding.resolvedAt.map(Wording.time)),
+        ])
+    }
+
+    /// Labels identify an alert, so what changes is in annotations.
+    private static func alert(_ finding: Finding, clusterID: String, at now: Timestamp) -> JSONValue {
+        let seen = finding.observation
+        let name = "Apus" + seen.check.split(separator: "-").map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
+        let labels: [(String, String?)] = [
+            ("alertname", name), ("cluster", clusterID), ("check", seen.check), ("rule", seen.rule),
+            ("subject", seen.subject),
+            ("severity", (finding.announced ?? seen.severity).rawValue),
+        ]
+        let annotations = JSONValue.object([
+            "summary": .string("\(seen.subject): \(seen.value)"),
+            "description": .string(([seen.cause] + seen.consequences.map { "\($0)." }).joined(separator: " ")),
+            "remedy": .string(seen.remedy), "finding": .string(finding.id),
+        ])
+        return .object([
+            "labels": .object(
+                labels.compactMap { name, value in value.map { JSONValue.Member(name: name, value: .string($0)) } }),
+            "annotations": annotations, "startsAt": .string(Wording.time(finding.since)),
+            "endsAt": .string(Wording.time(max(finding.since, finding.resolvedAt ?? now + Self.alertLifetime))),
+        ])
+    }
+
+    private func text(clusterID: String) -> String {
+        var lines = ["Apus cluster \(clusterID)"]
+        for (index, finding) in self.findings.enumerated() {
+            let seen = finding.observation
+            let state = finding.resolvedAt == nil ? finding.severity.rawValue.uppercased() : "RESOLVED"
+            let title = "[\(state)] \(seen.subject): \(seen.value)" + (seen.rule.map { " (rule \($0))" } ?? "")
+            guard index < Self.detailedMax else {
+                lines.append(Wording.clipped(Wording.oneLine(title), to: 200))
+                continue
+            }
+            let details =
+                finding.resolvedAt.map { ["It lasted \(Wording.duration(milliseconds: $0 - finding.since))."] }
+                ?? [
+                    "Since \(Wording.time(finding.since)). \(seen.cause) "
+                        + seen.consequences.map { "\($0). " }.joined(), "What to do: \(seen.remedy)",
+                ]
+            lines += [""] + ([title] + details).map { Wording.clipped(Wording.oneLine($0.trimmed), to: 600) }
+        }
+        return lines.joined(separator: "\n")
+    }
+}

@@ -1,0 +1,152 @@
+package import ApusCore
+package import Inspection
+package import StateMachine
+
+extension ManagementMachine {
+    /// What one command of an inspection has stored.
+    package struct Step: Equatable, Sendable {
+        /// The findings that have fired, changed their severity or were resolved.
+        package var transitions: [Finding] = []
+        /// Whether the inspection has further transitions. The driver then calls `proceed`.
+        package var hasMore = false
+    }
+
+    /// What waits to be sent, and the notifications that were given up.
+    package struct Pickup: Equatable, Sendable {
+        package var mail = Mail()
+        package var dropped: [Notification] = []
+    }
+
+    /// The most findings of groups. Those of the cluster itself are always admitted.
+    package static let groupFindingsMax = 10_000
+    /// A notification is given up when it is older, or when so many newer ones wait for its receiver.
+    package static let notificationAgeMax: Int64 = 86_400_000
+    package static let queueMax = 1000
+    /// The transitions in one message, and their copies in one batch of the log.
+    private static let (transitionsMax, copiesMax) = (50, 200)
+    /// The most deletions in one command.
+    private static let deletionsMax = 1000
+
+    /// Takes the result of an inspection. A transition and its notifications are in one batch, so that neither exists
+    /// without the other.
+    package mutating func inspect(
+        _ sighting: Sighting, progress: InspectionProgress, receivers: [Receiver], _ context: MachineContext
+    ) -> Outcome<Step> {
+        var changed = Dictionary(
+            uniqueKeysWithValues: self.tracker.take(sighting, open: self.open, at: context.time).map { ($0.key, $0) })
+        for (key, stored) in self.open {
+            var finding = changed[key] ?? self.tracker.refreshed(stored)
+            if self.isOrphan(finding) { finding.resolvedAt = max(finding.since, context.time) }
+            // A silence has ended, or a receiver was added.
+            if finding.resolvedAt != nil || !self.uninformed(of: finding, receivers, at: context.time).isEmpty {
+                changed[key] = finding
+            }
+        }
+        var room = Self.groupFindingsMax - self.open.count
+        self.due =
+            changed.sorted { $0.key < $1.key }.map(\.value).filter { finding in
+                guard self.open[finding.key] == nil, finding.observation.group != nil else { return true }
+                room -= 1
+                return room >= 0 && !self.isOrphan(finding)
+            }.sorted(by: Finding.isMoreUrgent)[...]
+        var result = self.proceed(receivers: receivers, context)
+        let ended = self.silences.values.filter { $0.endsAt <= context.time }.map(\.id).sorted()
+        result.records += ended.map { Record(deleting: .silence, $0) } + [Record(.progress, "", progress)]
+        return result
+    }
+
+    /// Stores further transitions of the last inspection.
+    package mutating func proceed(receivers: [Receiver], _ context: MachineContext) -> Outcome<Step> {
+        var (records, step, copies): ([Record], Step, Int) = ([], Step(), 0)
+        var messages: [String: [Finding]] = [:]
+        for _ in 0..<Self.transitionsMax where copies < Self.copiesMax {
+            guard var finding = self.due.popFirst() else { break }
+            let stored = self.open[finding.key]
+            if finding.resolvedAt != nil || stored?.severity != finding.severity { step.transitions.append(finding) }
+            let recipients: [String]
+            if finding.resolvedAt == nil {
+                recipients = self.uninformed(of: finding, receivers, at: context.time)
+                if !recipients.isEmpty {
+                    (finding.announced, finding.announcements) = (finding.severity, finding.announcements + 1)
+                    finding.receivers = Set(finding.receivers + recipients).sorted()
+                }
+                records.append(Record(.openFinding, finding.id, finding))
+            } else {
+                recipients = finding.receivers.filter { name in receivers.contains { $0.name == name } }
+                records.append(Record(deleting: .openFinding, finding.id))
+                if self.resolved.count < Self.groupFindingsMax {
+                    records.append(Record(.resolvedFinding, finding.id, finding))
+                }
+            }
+            for recipient in recipients { messages[recipient, default: []].append(finding) }
+            copies += 1 + recipients.count
+        }
+        records += messages.sorted { $0.key < $1.key }.map { receiver, findings in
+            let notification = Notification(receiver: receiver, findings: findings, createdAt: context.time)
+            return Record(.notification, notification.storedID, notification)
+        }
+        step.hasMore = !self.due.isEmpty
+        return Outcome(records: records, response: step)
+    }
+
+    package func isSilenced(_ finding: Finding, at now: Timestamp) -> Bool {
+        self.silences.values.contains { $0.covers(finding.observation, at: now) }
+    }
+
+    /// The receivers that must hear of a firing finding, and have not heard of it with its severity.
+    private func uninformed(of finding: Finding, _ receivers: [Receiver], at now: Timestamp) -> [String] {
+        let rule = finding.observation.rule.flatMap { self.rules[$0] }
+        let usesDefaults = finding.observation.rule == nil || rule?.usesDefaultReceivers == true
+        let names = receivers.filter { usesDefaults ? $0.isDefault : rule?.receivers.contains($0.name) == true }.map(
+            \.name
+        )
+        .filter { finding.announced != finding.severity || !finding.receivers.contains($0) }
+        return names.isEmpty || self.isSilenced(finding, at: now) ? [] : names
+    }
+
+    // MARK: - Mail
+
+    /// The mail to send. The response waits until all notifications in it are committed.
+    package func pickUp(receivers: [Receiver], _ context: MachineContext) -> Outcome<Pickup> {
+        var pickup = Pickup()
+        for (receiver, queue) in self.queues.sorted(by: { $0.key < $1.key }) {
+            let exists = receivers.contains { $0.name == receiver }
+            let kept = queue.suffix(exists ? Self.queueMax : 0).drop {
+                context.time - $0.createdAt > Self.notificationAgeMax
+            }
+            pickup.dropped += queue.dropLast(kept.count)
+            pickup.mail.next[receiver] = kept.first
+        }
+        let repeating = Set(receivers.filter { $0.format == .alertmanager }.map(\.name))
+        for finding in repeating.isEmpty ? [] : self.findings where !self.isSilenced(finding, at: context.time) {
+            for receiver in finding.receivers where repeating.contains(receiver) {
+                pickup.mail.firing[receiver, default: []].append(finding)
+            }
+        }
+        return Outcome(
+            records: pickup.dropped.map { Record(deleting: .notification, $0.storedID) }, response: pickup,
+            isAtomic: false)
+    }
+
+    /// A receiver has accepted a notification. Until this is committed, another inspector sends it again.
+    package func delivered(_ notification: Notification) -> Outcome<NoResponse> {
+        Outcome(records: [Record(deleting: .notification, notification.storedID)], response: NoResponse())
+    }
+
+    // MARK: - Housekeeping
+
+    /// These resolved findings are in `__apus_history`.
+    package func archived(_ ids: [String]) -> Outcome<NoResponse> {
+        Outcome(records: ids.map { Record(deleting: .resolvedFinding, $0) }, response: NoResponse(), isAtomic: false)
+    }
+
+    /// Deletes the notes of deleted topics, and responds with their ids.
+    ///
+    /// - Parameter offset: of the metadata that `exists` consults.
+    package func forgetNotes(metadataOffset offset: Offset, exists: (TopicID) -> Bool) -> Outcome<[TopicID]> {
+        let gone = self.notes.values.filter { $0.existedAt <= offset && !exists($0.topic) }.map(\.topic).sorted()
+            .prefix(Self.deletionsMax)
+        return Outcome(
+            records: gone.map { Record(deleting: .topicNote, $0.description) }, response: Array(gone), isAtomic: false)
+    }
+}

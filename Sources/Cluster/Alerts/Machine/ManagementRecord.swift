@@ -1,0 +1,103 @@
+package import ApusCore
+package import Inspection
+package import KafkaPrimitives
+package import StateMachine
+package import TimeZones
+
+/// A record of `__apus_management`.
+///
+/// The key is version 0, the kind, and the id in UTF-8. The value is a `StoredValue`, or null to delete the entry. Records
+/// of other versions and kinds are skipped, so that an older release can load the log.
+package struct ManagementRecord: CoordinatorRecord, Hashable {
+    package enum Kind: UInt8, Sendable {
+        case progress = 1
+        case openFinding = 2
+        /// A resolved finding that is not in `__apus_history` yet.
+        case resolvedFinding = 3
+        case notification = 4
+        case rule = 5
+        case silence = 6
+        case topicNote = 7
+    }
+
+    package var kind: Kind
+    package var id: String
+    package var value: JSONValue?
+
+    init(_ kind: Kind, _ id: String, _ value: some StoredValue) {
+        (self.kind, self.id, self.value) = (kind, id, value.json)
+    }
+
+    init(deleting kind: Kind, _ id: String) { (self.kind, self.id, self.value) = (kind, id, nil) }
+
+    package var producer: TransactionalProducer? { nil }
+
+    package func encoded() -> EncodedRecord {
+        EncodedRecord(
+            key: ByteSlice([0, self.kind.rawValue] + self.id.utf8), value: self.value.map { ByteSlice($0.stored) })
+    }
+
+    package static func decode(_ record: EncodedRecord, producer: TransactionalProducer?) throws(DecodeError) -> Self? {
+        let key = record.key.array
+        guard key.count >= 2, key[0] == 0, let kind = Kind(rawValue: key[1]) else { return nil }
+        let id = String(decoding: key[2...], as: UTF8.self)
+        guard let value = record.value else { return Self(deleting: kind, id) }
+        return JSONValue(stored: value.array).map { Self(kind, id, $0) }
+    }
+
+    package static func marker(_ producer: TransactionalProducer, isCommit: Bool) -> Self? { nil }
+}
+
+/// How far the inspectors have come.
+package struct InspectionProgress: Hashable, StoredValue {
+    package var inspectedAt: Timestamp?
+    package var origins = ProbeOrigins()
+    /// The last day whose report is stored.
+    package var reportedThrough: CivilDate?
+    /// The brokers that do not take part.
+    package var notInspected: [NodeID] = []
+
+    package init() {}
+
+    package var json: JSONValue {
+        .object([
+            "inspected": Stored.time(self.inspectedAt), "origins": self.origins.json,
+            "reported": Stored.text(self.reportedThrough?.description),
+            "others": .array(self.notInspected.map(Stored.node)),
+        ])
+    }
+
+    package init?(json: JSONValue) {
+        (self.inspectedAt, self.origins) = (json.time("inspected"), json.value("origins") ?? ProbeOrigins())
+        self.reportedThrough = json.text("reported").flatMap { CivilDate($0) }
+        self.notInspected = (json["others"]?.array ?? []).compactMap { $0.integer.map { NodeID(Int32(clamping: $0)) } }
+    }
+}
+
+/// The note of a topic, with an offset of the metadata log at which the topic existed. Metadata from that offset on which
+/// lacks the topic proves that it was deleted.
+package struct StoredNote: Hashable, StoredValue {
+    package var topic: TopicID
+    package var note: TopicNote
+    package var existedAt: Offset
+
+    package init(topic: TopicID, note: TopicNote, existedAt: Offset) {
+        self.topic = topic
+        self.note = note
+        self.existedAt = existedAt
+    }
+
+    package var json: JSONValue {
+        .object([
+            "topic": .string(self.topic.description), "note": self.note.json,
+            "existed": .integer(self.existedAt.rawValue),
+        ])
+    }
+
+    package init?(json: JSONValue) {
+        guard let id = json.text("topic").flatMap({ KafkaUUID($0) }), let note: TopicNote = json.value("note"),
+            let offset = json.integer("existed")
+        else { return nil }
+        self.init(topic: TopicID(id), note: note, existedAt: Offset(offset))
+    }
+}

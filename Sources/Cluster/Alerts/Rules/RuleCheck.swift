@@ -1,0 +1,241 @@
+package import ApusCore
+package import Inspection
+
+/// When a topic deletes its records.
+package struct Retention: Hashable, Sendable {
+    /// Nil for no limit.
+    package var milliseconds: Int64?
+    package var bytes: Int64?
+
+    package init(milliseconds: Int64? = nil, bytes: Int64? = nil) {
+        self.milliseconds = milliseconds
+        self.bytes = bytes
+    }
+}
+
+/// What the evaluation of rules needs to know besides the groups.
+package protocol RuleContext {
+    func mayRead(_ owner: AlertRule.Owner, group: String) -> Bool
+    func mayDescribe(_ owner: AlertRule.Owner, topic: String) -> Bool
+    func retention(of topic: String) -> Retention
+}
+
+/// Evaluates the alert rules. It remembers the offsets of the groups that rules watch, which a failover forgets.
+package struct RuleCheck: Sendable {
+    private struct Place: Hashable {
+        var group: ExactText
+        var partition: TopicPartition
+    }
+
+    /// A committed offset over successive inspections.
+    private struct Trail {
+        var committed: Offset
+        /// Since when the group has stood here with unread records; nil if it has none.
+        var stuckSince: Timestamp?
+        /// Whether it was already stuck when this inspector first saw it, so that it may have been for longer.
+        var wasFoundStuck: Bool
+        var unread: (bytes: Int64, at: Timestamp)?
+        /// Of the unread bytes since the last inspection, per millisecond.
+        var growth = 0.0
+    }
+
+    private enum Verdict {
+        case clear
+        case unknown
+        case met(Observation)
+    }
+
+    private let pace: Pace
+    private var trails: [Place: Trail] = [:]
+
+    /// The most groups for which one rule fires, so that one prefix cannot crowd out other rules.
+    package static let groupsMax = 1000
+
+    package init(pace: Pace) { self.pace = pace }
+
+    package mutating func sighting(
+        _ rules: [AlertRule], of view: GroupsView, _ context: some RuleContext, at now: Timestamp
+    ) -> Sighting {
+        var sighting = Sighting()
+        var trails: [Place: Trail] = [:]
+        for rule in rules {
+            var count = 0
+            let matching = view.groups(withPrefix: rule.group).prefix {
+                rule.isPrefix || $0.id.utf8.count == rule.group.utf8.count
+            }
+            for var group in matching where count < Self.groupsMax && context.mayRead(rule.owner, group: group.id) {
+                group.positions.removeAll {
+                    rule.topic ?? $0.partition.topic != $0.partition.topic
+                        || !context.mayDescribe(rule.owner, topic: $0.partition.topic)
+                }
+                let verdict =
+                    switch rule.measure {
+                    case .records, .bytes, .seconds: Self.lag(rule, group)
+                    case .stalled: self.stall(rule, group, self.follow(group, into: &trails, at: now), at: now)
+                    case .expiring:
+                        Self.expiry(rule, group, self.follow(group, into: &trails, at: now), context, at: now)
+                    }
+                switch verdict {
+                case .clear: break
+                case .unknown:
+                    sighting.unknownKeys.insert(
+                        FindingKey(check: AlertRule.check, rule: rule.name, subject: "group \(group.id)"))
+                case .met(let seen):
+                    sighting.observations.append(seen)
+                    count += 1
+                }
+            }
+        }
+        // Without a coordinator, its groups are missing from the view.
+        self.trails = view.isComplete ? trails : self.trails.merging(trails) { $1 }
+        if !view.isComplete { sighting.unknownChecks = [AlertRule.check] }
+        return sighting
+    }
+
+    private static func met(
+        _ rule: AlertRule, _ group: GroupsView.Group, _ position: GroupsView.Position, value: String, cause: String
+    ) -> Observation {
+        let (reason, remedy) =
+            if group.members == 0 {
+                ("The group has no members.", "Start its consumers.")
+            } else if let first = position.unread?.openTransaction, first <= position.committed {
+                (
+                    "An open transaction holds back consumers with read_committed.",
+                    "Find it with apus transactions list."
+                )
+            } else if rule.measure == .stalled {
+                (
+                    "The member that has this partition does not commit.",
+                    "Check or restart that member; apus groups describe names it."
+                )
+            } else {
+                ("The group has \(Wording.count(group.members, "member")).", "Make the consumers faster, or add some.")
+            }
+        var seen = Observation(
+            check: AlertRule.check, subject: "group \(group.id)", severity: rule.severity, value: value,
+            cause: "\(cause) \(reason)", remedy: remedy, after: rule.duration)
+        (seen.rule, seen.group, seen.topics) = (rule.name, group.id, [position.partition.topic])
+        return seen
+    }
+
+    private static func lag(_ rule: AlertRule, _ group: GroupsView.Group) -> Verdict {
+        let isTime = rule.measure == .seconds
+        let lags = group.positions.map {
+            isTime ? $0.unread?.milliseconds : rule.measure == .bytes ? $0.unread?.bytes : $0.unread?.records
+        }
+        let total = lags.compactMap(\.self).reduce(0) { isTime ? max($0, $1) : $0.addingClamped($1) }
+        let threshold = isTime ? Interval.seconds(rule.threshold ?? 0).milliseconds : rule.threshold ?? 0
+        guard total > threshold, let worst = lags.indices.max(by: { lags[$0] ?? 0 < lags[$1] ?? 0 }) else {
+            return lags.contains(nil) ? .unknown : .clear
+        }
+        func text(_ lag: Int64) -> String {
+            isTime
+                ? Wording.duration(milliseconds: lag)
+                : rule.measure == .bytes ? Wording.bytes(lag) : Wording.count(lag, "record")
+        }
+        let position = group.positions[worst]
+        return .met(
+            Self.met(
+                rule, group, position, value: "its lag is \(text(total)), above \(text(threshold))",
+                cause: "The largest lag is \(text(lags[worst] ?? 0)) in \(Wording.partition(position.partition))."))
+    }
+
+    /// The trails of a group's positions, in their order.
+    private func follow(_ group: GroupsView.Group, into trails: inout [Place: Trail], at now: Timestamp) -> [Trail] {
+        group.positions.map { position in
+            let place = Place(group: ExactText(group.id), partition: position.partition)
+            let before = self.trails[place]
+            var trail = before ?? Trail(committed: position.committed, wasFoundStuck: true)
+            if trail.committed != position.committed {
+                (trail.committed, trail.stuckSince, trail.wasFoundStuck) = (position.committed, nil, false)
+            }
+            if let unread = position.unread {
+                trail.stuckSince = unread.records > 0 ? trail.stuckSince ?? now : nil
+                trail.wasFoundStuck = trail.wasFoundStuck && unread.records > 0
+                if let bytes = unread.bytes, let last = trail.unread, now > last.at {
+                    trail.growth = Double(bytes.subtractingClamped(last.bytes)) / Double(now - last.at)
+                }
+                trail.unread = unread.bytes.map { ($0, now) }
+            }
+            trails[place] = trail
+            return trail
+        }
+    }
+
+    private func stall(_ rule: AlertRule, _ group: GroupsView.Group, _ trails: [Trail], at now: Timestamp) -> Verdict {
+        let limit = (rule.threshold.map(Interval.seconds) ?? self.pace.minutes(5)).milliseconds
+        let stalled = zip(group.positions, trails).compactMap { position, trail in
+            trail.stuckSince.flatMap {
+                position.unread != nil && now - $0 >= limit / 20 * 19 ? (position: position, since: $0) : nil
+            }
+        }
+        guard let (position, since) = stalled.min(by: { $0.since < $1.since }) else {
+            return trails.contains(where: \.wasFoundStuck) || group.positions.contains { $0.unread == nil }
+                ? .unknown : .clear
+        }
+        return .met(
+            Self.met(
+                rule, group, position,
+                value:
+                    "no progress for \(Wording.duration(milliseconds: now - since)) in \(Wording.count(stalled.count, "partition"))",
+                cause: "It stands at offset \(position.committed) of \(Wording.partition(position.partition)), with "
+                    + "\(Wording.count(position.unread?.records ?? 0, "unread record"))."))
+    }
+
+    private static func expiry(
+        _ rule: AlertRule, _ group: GroupsView.Group, _ trails: [Trail], _ context: some RuleContext, at now: Timestamp
+    ) -> Verdict {
+        let horizon = Interval.seconds(rule.threshold ?? 3600).milliseconds
+        var soonest: (position: GroupsView.Position, left: Int64)?
+        for (position, trail) in zip(group.positions, trails) {
+            guard let unread = position.unread else { continue }
+            // A finished consumer stands before the last transaction marker, whose deletion loses nothing.
+            let lost = unread.logStart - position.committed
+            if lost > 1 {
+                var seen = Self.met(
+                    rule, group, position, value: "\(Wording.count(lost, "record")) were deleted unread",
+                    cause:
+                        "\(Wording.partition(position.partition)) begins at offset \(unread.logStart), and the group stands at \(position.committed)."
+                )
+                seen.severity = .critical
+                return .met(seen)
+            }
+            let left = Self.timeLeft(
+                unread, growth: trail.growth, context.retention(of: position.partition.topic), at: now)
+            if let left, left <= soonest?.left ?? horizon { soonest = (position, left) }
+        }
+        guard let (position, left) = soonest else {
+            return group.positions.contains { $0.unread == nil } ? .unknown : .clear
+        }
+        var seen = Self.met(
+            rule, group, position,
+            value: left > 0
+                ? "unread records expire in \(Wording.duration(milliseconds: left))"
+                : "unread records can be deleted at any moment",
+            cause:
+                "The retention of \(Wording.partition(position.partition)) is about to reach offset \(position.committed)."
+        )
+        seen.remedy += " Raise retention.ms or retention.bytes of the topic to gain time."
+        return .met(seen)
+    }
+
+    /// Until retention reaches the first unread record. Nil while the group has used less than half of the retention, so
+    /// that a group which keeps up with a short-lived topic raises no alert.
+    private static func timeLeft(_ unread: GroupsView.Unread, growth: Double, _ retention: Retention, at now: Timestamp)
+        -> Int64?
+    {
+        guard unread.records > 0 else { return nil }
+        var times: [Int64] = []
+        if let limit = retention.milliseconds, let first = unread.firstAt, now - first > limit / 2 {
+            times.append(max(0, limit - (now - first)))
+        }
+        if let limit = retention.bytes, let bytes = unread.bytes, bytes > limit / 2 {
+            if bytes >= limit {
+                times.append(0)
+            } else if growth > 0, let left = Int64(exactly: (Double(limit - bytes) / growth).rounded()) {
+                times.append(left)
+            }
+        }
+        return times.min()
+    }
+}

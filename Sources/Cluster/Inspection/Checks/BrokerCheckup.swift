@@ -1,0 +1,148 @@
+package import ApusCore
+
+/// The checks that a broker runs on its own vitals. It keeps the trends, so they survive a change of the inspector.
+package struct BrokerCheckup: Sendable {
+    private let broker: NodeID
+    private let pace: Pace
+    private var disks = DiskCheck()
+    private var start: (time: Instant, totals: BrokerVitals.Totals)?
+
+    /// The most transactions that one broker reports, the hanging ones first.
+    private static let transactionsMax = 20
+    private static let day: Int64 = 86_400_000
+
+    package init(broker: NodeID, pace: Pace) {
+        self.broker = broker
+        self.pace = pace
+    }
+
+    package mutating func examine(_ vitals: BrokerVitals, now: Instant, time: Timestamp) -> BrokerHealth {
+        self.disks.take(vitals, now: now)
+        if self.start == nil { self.start = (now, vitals.totals) }
+        var health = BrokerHealth(time: time)
+        for directory in vitals.directories {
+            let disk = self.disks.observation(of: directory, on: self.broker, vitals, now: now, pace: self.pace)
+            health.observations += [disk, self.compaction(in: directory)].compactMap(\.self)
+            guard let (total, usable) = directory.volume else { continue }
+            health.disks.append(
+                DiskForecast(
+                    broker: self.broker, path: directory.path, totalBytes: total, usableBytes: usable,
+                    millisecondsLeft: self.disks.timeLeft(of: directory, now: now)))
+        }
+        health.observations += self.limits(vitals) + self.certificates(vitals, at: time)
+        health.observations += vitals.transactions
+            .sorted { $0.isHanging != $1.isHanging ? $0.isHanging : $0.partition < $1.partition }
+            .prefix(Self.transactionsMax).map { Self.observation(of: $0, at: time) }
+        for index in health.observations.indices { health.observations[index].witness = self.broker }
+        health.advice = self.advice(vitals, now: now)
+        health.logBytes = vitals.topicBytes.values.reduce(0, +)
+        return health
+    }
+
+    private var subject: String { "broker \(self.broker)" }
+
+    private func compaction(in directory: BrokerVitals.Directory) -> Observation? {
+        guard directory.uncompactableLogs > 0 else { return nil }
+        return Observation(
+            check: "compaction", subject: "\(self.subject) directory \(directory.path)", severity: .warning,
+            value: "\(Wording.count(directory.uncompactableLogs, "log")) cannot be compacted",
+            cause: "Their last compaction failed, so they keep growing. The broker's log names them and the error.",
+            remedy: "Replace these replicas: move them to another broker with apus reassign.")
+    }
+
+    private func limits(_ vitals: BrokerVitals) -> [Observation] {
+        let clients =
+            vitals.topClients.isEmpty ? "" : " The most connections are from \(Wording.list(vitals.topClients))."
+        func observation(_ check: String, _ use: BrokerVitals.Use?, cause: String, remedy: String) -> Observation? {
+            guard let use, use.share >= 0.8 else { return nil }
+            let amounts = [use.used, use.limit].map { check == "memory" ? Wording.bytes($0) : Wording.digits($0) }
+            return Observation(
+                check: check, subject: self.subject, severity: use.share >= 0.95 ? .critical : .warning,
+                value: "\(amounts[0]) of \(amounts[1]) in use (\(Wording.percent(use.share)))", cause: cause + clients,
+                remedy: remedy)
+        }
+        let loops = Observation(
+            check: "event-loops", subject: self.subject, severity: .warning,
+            value: "an event loop is \(Wording.percent(vitals.loopShare)) busy",
+            cause: "Requests arrive almost as fast as the broker handles them, so their latency rises.",
+            remedy: "Set quotas for the busiest clients, or add processors or brokers.", after: self.pace.minutes(5))
+        return [
+            observation(
+                "descriptors", vitals.descriptors, cause: "Connections and log files each need a file descriptor.",
+                remedy: "Raise the limit of open files of the process, or close connections."),
+            observation(
+                "connections", vitals.connections, cause: "At the limit, the broker accepts no further clients.",
+                remedy: "Find clients that do not close their connections, or raise max.connections."),
+            observation(
+                "memory", vitals.memory, cause: "At the limit, the system ends the process.",
+                remedy: "Give the broker more memory, or fewer partitions and connections."),
+            vitals.loopShare >= 0.8 ? loops : nil,
+        ].compactMap(\.self)
+    }
+
+    private func certificates(_ vitals: BrokerVitals, at time: Timestamp) -> [Observation] {
+        vitals.certificates.sorted { $0.key < $1.key }.compactMap { listener, expiry in
+            let left = expiry - time
+            guard left <= 30 * Self.day else { return nil }
+            return Observation(
+                check: "certificate", subject: "\(self.subject) listener \(listener)",
+                severity: left <= 7 * Self.day ? .critical : .warning,
+                value: left > 0
+                    ? "the certificate expires in \(Wording.duration(milliseconds: left))"
+                    : "the certificate has expired",
+                cause: "Clients and brokers refuse a listener with an expired certificate.",
+                remedy: "Renew it and replace the key store. The broker needs no restart.")
+        }
+    }
+
+    private static func observation(of transaction: BrokerVitals.Transaction, at time: Timestamp) -> Observation {
+        let partition = transaction.partition
+        let abort =
+            "apus transactions abort --topic \(Wording.topic(partition.topic)) --partition \(partition.partition) "
+            + "--start-offset \(transaction.firstOffset)"
+        var seen = Observation(
+            check: "transaction", subject: "partition \(Wording.partition(partition))",
+            severity: transaction.isHanging ? .critical : .warning,
+            value: "a transaction of producer \(transaction.producer) "
+                + (transaction.isHanging ? "hangs" : "is open past its timeout"),
+            cause: "It last wrote \(Wording.duration(milliseconds: time - transaction.lastWrittenAt)) ago"
+                + (transaction.isHanging ? ", and no coordinator knows it" : "")
+                + ". Consumers with read_committed cannot pass offset \(transaction.firstOffset).",
+            remedy: transaction.isHanging ? "Run: \(abort)" : "If its coordinator does not end it, run: \(abort)")
+        seen.topics = [partition.topic]
+        return seen
+    }
+
+    /// Advice from the averages since the start.
+    private func advice(_ vitals: BrokerVitals, now: Instant) -> [Advice] {
+        var advice: [Advice] = []
+        if !vitals.oldClients.isEmpty {
+            advice.append(
+                Advice(
+                    kind: "old_clients",
+                    text: "Broker \(self.broker) serves clients that Kafka 4 no longer supports: "
+                        + "\(Wording.list(vitals.oldClients)). Upgrade them."))
+        }
+        guard let start = self.start, now - start.time >= self.pace.minutes(5) else { return advice }
+        let seconds = max(1, (now - start.time).milliseconds / 1000)
+        let (batches, bytes) = (
+            vitals.totals.batches - start.totals.batches, vitals.totals.bytesIn - start.totals.bytesIn
+        )
+        if batches / seconds >= 100, bytes / batches < 512 {
+            advice.append(
+                Advice(
+                    kind: "tiny_batches",
+                    text: "Broker \(self.broker) appends \(Wording.digits(batches / seconds)) batches a second, of "
+                        + "\(Wording.bytes(bytes / batches)) on average. Raise linger.ms of the producers."))
+        }
+        let commits = (vitals.totals.commits - start.totals.commits) / seconds
+        if commits >= 200 {
+            advice.append(
+                Advice(
+                    kind: "frequent_commits",
+                    text: "Broker \(self.broker) handles \(Wording.digits(commits)) offset commits a second. Let "
+                        + "consumers commit after some time, not after each record."))
+        }
+        return advice
+    }
+}

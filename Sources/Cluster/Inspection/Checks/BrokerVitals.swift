@@ -1,0 +1,82 @@
+package import ApusCore
+
+/// What a broker measures of itself for each inspection.
+package struct BrokerVitals: Sendable {
+    package struct Directory: Sendable {
+        package var path: String
+        /// The size of the volume and its free bytes; nil if the directory has failed or has never answered.
+        package var volume: (total: Int64, usable: Int64)?
+        package var hasFailed = false
+        /// How long the disk has not answered a flush.
+        package var silence = Interval.zero
+        package var uncompactableLogs = 0
+
+        package init(path: String, volume: (total: Int64, usable: Int64)?) {
+            self.path = path
+            self.volume = volume
+        }
+    }
+
+    /// The use of something that has a limit.
+    package struct Use: Sendable {
+        package var used: Int64
+        package var limit: Int64
+
+        package init(_ used: Int64, of limit: Int64) {
+            self.used = used
+            self.limit = limit
+        }
+
+        var share: Double { self.limit > 0 ? Double(self.used) / Double(self.limit) : 0 }
+    }
+
+    /// The oldest transaction of a partition that has been open for longer than any timeout.
+    package struct Transaction: Sendable {
+        package var partition: TopicPartition
+        package var producer: ProducerID
+        package var firstOffset: Offset
+        package var lastWrittenAt: Timestamp
+        /// Whether no coordinator will end it.
+        package var isHanging: Bool
+
+        package init(
+            partition: TopicPartition, producer: ProducerID, firstOffset: Offset, lastWrittenAt: Timestamp,
+            isHanging: Bool
+        ) {
+            self.partition = partition
+            self.producer = producer
+            self.firstOffset = firstOffset
+            self.lastWrittenAt = lastWrittenAt
+            self.isHanging = isHanging
+        }
+    }
+
+    /// Totals since the start of the process.
+    package struct Totals: Sendable {
+        package var bytesIn: Int64 = 0
+        package var bytesOut: Int64 = 0
+        package var batches: Int64 = 0
+        package var commits: Int64 = 0
+
+        package init() {}
+    }
+
+    package var directories: [Directory] = []
+    /// The size of this broker's replicas, by topic.
+    package var topicBytes: [String: Int64] = [:]
+    package var descriptors: Use?
+    package var connections: Use?
+    package var memory: Use?
+    /// The clients with the most connections, such as `User:a from 10.0.0.1 (120)`.
+    package var topClients: [String] = []
+    /// The ids of clients that use versions of requests which Kafka 4 has removed.
+    package var oldClients: [String] = []
+    /// The share of the time since the last measurement in which the busiest event loop ran.
+    package var loopShare = 0.0
+    package var transactions: [Transaction] = []
+    /// When the certificates expire, by listener.
+    package var certificates: [String: Timestamp] = [:]
+    package var totals = Totals()
+
+    package init() {}
+}

@@ -1,0 +1,195 @@
+import ApusCore
+import ClusterMetadata
+
+/// The checks of the whole cluster. What a fenced broker explains becomes a consequence of its one finding.
+package struct ClusterChecks {
+    private let view: ClusterView
+    private let pace: Pace
+    private let partitions: PartitionTally
+
+    /// A voter that keeps up fetches at least twice a second.
+    private static let voterBehindMilliseconds: Int64 = 3000
+    private static let shrinksMax = 5
+    private static let rebalancesMax = 5
+
+    package init(_ view: ClusterView, pace: Pace) {
+        self.view = view
+        self.pace = pace
+        self.partitions = PartitionTally(view.image, minInsyncReplicas: view.minInsyncReplicas)
+    }
+
+    package var sighting: Sighting {
+        let (image, healths) = (self.view.image, self.view.healths)
+        var sighting = Sighting()
+        sighting.silentBrokers = Set(image.brokers.keys).subtracting(healths.map(\.broker)).subtracting(
+            self.view.notInspected)
+        sighting.unknownChecks = Set(healths.flatMap(\.health.unknownChecks))
+        let fenced = image.brokerIDs.filter { image.brokers[$0]?.isFenced == true }
+        // A broker that was emptied may be stopped, and is then no longer a witness.
+        let retired = image.brokers(in: .decommissioned).subtracting(self.partitions.replicaHolders).intersection(
+            fenced)
+        sighting.silentBrokers.subtract(retired)
+        let down = fenced.filter { !retired.contains($0) }
+        let isBlocked = down.contains { self.partitions.damage[$0]?.isBlocking == true }
+        sighting.observations = healths.flatMap(\.health.observations).filter { seen in
+            seen.check != ProbeCheck.name
+                || !isBlocked && !fenced.contains { "\(seen.subject) ".hasPrefix("broker \($0) ") }
+        }
+        let (quorum, isExplained) = self.quorum(down: down)
+        if let quorum, !isExplained { sighting.observations.append(quorum) }
+        sighting.observations += down.map { self.fenced($0, quorum: isExplained ? quorum : nil) }
+        let hurt = Set(
+            sighting.observations.filter { $0.check == "disk" && $0.severity == .critical }.compactMap(\.witness))
+        for broker in image.brokerIDs where image.isActive(broker) {
+            sighting.observations += [
+                self.silence(of: broker), self.missingReplicas(on: broker, hasBadDisk: hurt.contains(broker)),
+                self.shrinks(of: broker),
+            ].compactMap(\.self)
+        }
+        sighting.observations += self.clocks + [self.zoneRisk].compactMap(\.self)
+        return sighting
+    }
+
+    private func fenced(_ broker: NodeID, quorum: Observation?) -> Observation {
+        let damage = self.partitions.damage[broker] ?? PartitionTally.Damage()
+        let zone = self.view.image.brokers[broker]?.rack.map { " in zone \($0)" } ?? ""
+        var seen = Observation(
+            check: "broker", subject: "broker \(broker)", severity: .critical, value: "the broker is down",
+            cause: "Broker \(broker)\(zone) is fenced: it has stopped, or cannot reach the controller.",
+            remedy: "Start it again. If it is lost for good, replace it, or run: apus brokers decommission \(broker)",
+            after: damage.isBlocking ? .zero : self.pace.minutes(1))
+        seen.since = self.view.events.fencedSince[broker]
+        seen.consequences = damage.sentences
+        if let quorum, self.view.voters?.contains(where: { $0.id == broker }) == true {
+            seen.consequences.append(quorum.value)
+        }
+        seen.topics = damage.topics
+        return seen
+    }
+
+    private func silence(of broker: NodeID) -> Observation? {
+        guard case .silent(let reason) = self.view.answers[broker] else { return nil }
+        return Observation(
+            check: "broker", subject: "broker \(broker)", severity: .warning, value: "the broker does not report",
+            cause: "It reaches the controller, but does not answer the inspector: \(reason).",
+            remedy: "Check its log and its inter-broker listener. Restart it if it hangs.", after: self.pace.minutes(2))
+    }
+
+    private func missingReplicas(on broker: NodeID, hasBadDisk: Bool) -> Observation? {
+        guard let damage = self.partitions.damage[broker] else { return nil }
+        // A partition without a leader waits for a replica that is down, not for those that run.
+        let isWaiting =
+            damage.count == damage.offline.count
+            && self.partitions.damage.contains { id, other in
+                !self.view.image.isActive(id) && other.offline.count > 0
+            }
+        guard !isWaiting, let worst = damage.sentences.first else { return nil }
+        var seen = Observation(
+            check: "partitions", subject: "broker \(broker)", severity: damage.isBlocking ? .critical : .warning,
+            value: worst,
+            cause: "Broker \(broker) runs, but \(Wording.count(damage.count, "replica")) on it "
+                + "\(damage.count == 1 ? "is" : "are") not in sync"
+                + (hasBadDisk ? ", and its disk has a finding." : "."),
+            remedy: "Check the disks and the network of broker \(broker), and any replication throttle. "
+                + "apus topics describe --under-replicated-partitions lists the partitions.",
+            after: damage.isBlocking ? .zero : self.pace.minutes(5))
+        seen.consequences = Array(damage.sentences.dropFirst())
+        seen.topics = damage.topics
+        return seen
+    }
+
+    private var zoneRisk: Observation? {
+        guard let value = self.partitions.atZoneRisk.sentence("at risk from the loss of one zone") else { return nil }
+        var seen = Observation(
+            check: "partitions", subject: "zones", severity: .warning, value: value,
+            cause: "Without one of their zones, they have fewer in-sync replicas than min.insync.replicas.",
+            remedy: "Spread their replicas over three zones with apus reassign, or add replicas.",
+            after: self.pace.minutes(5))
+        seen.topics = self.partitions.atZoneRisk.examples.map(\.topic)
+        return seen
+    }
+
+    private func shrinks(of broker: NodeID) -> Observation? {
+        let times = self.view.events.shrinks(of: broker, at: self.view.time)
+        guard times.count >= Self.shrinksMax else { return nil }
+        return Observation(
+            check: "isr", subject: "broker \(broker)", severity: .warning,
+            value: "it was removed from ISRs \(times.count) times in 10 minutes",
+            cause: "As a follower, it falls behind by more than replica.lag.time.max.ms and catches up again.",
+            remedy: "Check the disks and the network of broker \(broker).")
+    }
+
+    /// The problem of the quorum, and whether brokers that are down explain all of it.
+    private func quorum(down: [NodeID]) -> (Observation?, isExplained: Bool) {
+        guard let voters = self.view.voters else {
+            let seen = Observation(
+                check: "quorum", subject: "cluster", severity: .critical, value: "no active controller answers",
+                cause: "A majority of the voters is down or cut off. No leader can be elected and no topic changed.",
+                remedy: "Start the controllers that are down, and check the network between them.",
+                after: self.pace.minutes(1))
+            return (seen, false)
+        }
+        let behind = voters.filter { $0.behindMilliseconds ?? .max > Self.voterBehindMilliseconds }.map(\.id).sorted()
+        guard !behind.isEmpty else { return (nil, false) }
+        let names = "\(behind.count == 1 ? "voter" : "voters") \(Wording.list(behind.map(\.description)))"
+        let hasNoSpare = voters.count >= 3 && voters.count - behind.count <= voters.count / 2 + 1
+        let seen = Observation(
+            check: "quorum", subject: "cluster", severity: hasNoSpare ? .critical : .warning,
+            value: (hasNoSpare ? "the quorum has no spare voter: " : "")
+                + "\(voters.count - behind.count) of \(voters.count) voters are in sync",
+            cause: "The metadata log does not reach \(names)."
+                + (hasNoSpare ? " One more failure stops all changes of the metadata." : ""),
+            remedy: "Start or replace \(names). apus quorum describe shows how far each voter is.",
+            after: self.pace.minutes(1))
+        return (seen, behind.allSatisfy(down.contains))
+    }
+
+    /// Compares each clock with the median, so that a wrong clock of the inspector is the only one that is reported.
+    private var clocks: [Observation] {
+        let offsets = self.view.answers.sorted { $0.key < $1.key }.compactMap {
+            id, answer -> (id: NodeID, offset: Int64)? in
+            // The time of a slow answer says little.
+            guard case .health(let health, let asked, let answered) = answer, (0..<1000).contains(answered - asked)
+            else {
+                return nil
+            }
+            return (id, health.time - (asked + (answered - asked) / 2))
+        }
+        guard offsets.count > 1 else { return [] }
+        let sorted = offsets.map(\.offset).sorted()
+        let middle = [sorted[(sorted.count - 1) / 2], sorted[sorted.count / 2]]
+        let median = middle[0].magnitude <= middle[1].magnitude ? middle[0] : middle[1]
+        return offsets.compactMap { id, offset in
+            let difference = offset.subtractingClamped(median)
+            guard difference.magnitude >= 2000 else { return nil }
+            var seen = Observation(
+                check: "clock", subject: "broker \(id)",
+                severity: difference.magnitude >= 30_000 ? .critical : .warning,
+                value: "its clock is \(Wording.duration(milliseconds: Int64(clamping: difference.magnitude))) "
+                    + (difference > 0 ? "ahead of the others" : "behind the others"),
+                cause: "Retention, timestamps and the expiry of tokens depend on the wall clock.",
+                remedy: "Synchronize the clock of its host, for example with NTP.")
+            seen.witness = id
+            return seen
+        }
+    }
+
+    /// The groups that rebalance too often. The start of a group takes one rebalance for each member, which is no problem.
+    package static func sighting(of view: GroupsView) -> Sighting {
+        let restless = view.groups.filter { $0.rebalances >= Self.rebalancesMax && $0.rebalances > $0.members }
+        var sighting = Sighting(
+            restless.map { group in
+                var seen = Observation(
+                    check: "group", subject: "group \(group.id)", severity: .warning,
+                    value: "\(group.rebalances) rebalances in 10 minutes",
+                    cause: "The last one: \(group.lastRebalance ?? "its cause is unknown").",
+                    remedy:
+                        "Find out why that member restarts or stalls. Raise max.poll.interval.ms if it is slow, or set "
+                        + "group.instance.id.")
+                seen.group = group.id
+                return seen
+            })
+        if !view.isComplete { sighting.unknownChecks = ["group"] }
+        return sighting
+    }
+}

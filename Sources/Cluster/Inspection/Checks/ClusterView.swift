@@ -1,0 +1,128 @@
+package import ApusCore
+package import ClusterMetadata
+
+/// All that the inspector has gathered for one inspection.
+package struct ClusterView: Sendable {
+    /// The answer of a broker to the inspector.
+    package enum Answer: Sendable {
+        /// With the inspector's clock before the question and after the answer.
+        case health(BrokerHealth, asked: Timestamp, answered: Timestamp)
+        case silent(reason: String)
+        /// A broker of Apache Kafka, or one without inspection.
+        case notInspected
+    }
+
+    /// A voter of the metadata quorum.
+    package struct Voter: Sendable {
+        package var id: NodeID
+        /// How long it has not had the leader's whole log; nil if it never had it in this epoch.
+        package var behindMilliseconds: Int64?
+
+        package init(id: NodeID, behindMilliseconds: Int64?) {
+            self.id = id
+            self.behindMilliseconds = behindMilliseconds
+        }
+    }
+
+    package var image: MetadataImage
+    package var events: MetadataEvents
+    package var time: Timestamp
+    /// Of the brokers that are not fenced.
+    package var answers: [NodeID: Answer] = [:]
+    /// Nil if no active controller has answered.
+    package var voters: [Voter]?
+    /// `min.insync.replicas` of the inspector's file.
+    package var minInsyncReplicas: Int
+
+    package init(image: MetadataImage, events: MetadataEvents, time: Timestamp, minInsyncReplicas: Int) {
+        self.image = image
+        self.events = events
+        self.time = time
+        self.minInsyncReplicas = minInsyncReplicas
+    }
+
+    /// The brokers that have answered, by id.
+    package var healths: [(broker: NodeID, health: BrokerHealth)] {
+        self.answers.sorted { $0.key < $1.key }.compactMap { id, answer in
+            if case .health(let health, _, _) = answer { (id, health) } else { nil }
+        }
+    }
+
+    package var notInspected: [NodeID] {
+        self.answers.compactMap { id, answer in if case .notInspected = answer { id } else { nil } }.sorted()
+    }
+}
+
+/// The consumer groups of the cluster.
+package struct GroupsView: Sendable {
+    package struct Group: Sendable {
+        package var id: String
+        package var members = 0
+        /// Within the last ten minutes.
+        package var rebalances = 0
+        /// The cause of the last rebalance, with its member.
+        package var lastRebalance: String?
+        package var positions: [Position]
+
+        package init(id: String, positions: [Position] = []) {
+            self.id = id
+            self.positions = positions
+        }
+    }
+
+    /// A committed offset.
+    package struct Position: Sendable {
+        package var partition: TopicPartition
+        package var committed: Offset
+        /// Nil if the leader has not answered.
+        package var unread: Unread?
+
+        package init(partition: TopicPartition, committed: Offset, unread: Unread?) {
+            self.partition = partition
+            self.committed = committed
+            self.unread = unread
+        }
+    }
+
+    /// What follows a committed offset. The lags are zero if that is only markers and aborted batches.
+    package struct Unread: Sendable {
+        package var records: Int64
+        package var bytes: Int64?
+        package var milliseconds: Int64?
+        /// The timestamp of the first unread batch.
+        package var firstAt: Timestamp?
+        package var logStart: Offset = 0
+        /// The first offset of an open transaction, if there is one.
+        package var openTransaction: Offset?
+
+        package init(records: Int64, bytes: Int64? = nil, milliseconds: Int64? = nil) {
+            self.records = records
+            self.bytes = bytes
+            self.milliseconds = milliseconds
+        }
+    }
+
+    /// In the order of the bytes of their ids.
+    package let groups: [Group]
+    /// Whether all coordinators have answered, so that a missing group does not exist.
+    package let isComplete: Bool
+
+    package init(_ groups: [Group], isComplete: Bool) {
+        self.groups = groups.sorted { $0.id.utf8.lexicographicallyPrecedes($1.id.utf8) }
+        self.isComplete = isComplete
+    }
+
+    /// The groups whose ids begin with `prefix`.
+    package func groups(withPrefix prefix: String) -> some Sequence<Group> {
+        var (low, high) = (0, self.groups.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if self.groups[middle].id.utf8.lexicographicallyPrecedes(prefix.utf8) {
+                low = middle + 1
+            } else {
+                high = middle
+            }
+        }
+        return self.groups[low...].lazy.prefix { $0.id.utf8.starts(with: prefix.utf8) }
+    }
+}

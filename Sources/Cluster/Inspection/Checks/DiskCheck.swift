@@ -1,0 +1,90 @@
+import ApusCore
+
+/// Judges the log directories of one broker, and forecasts when they are full.
+struct DiskCheck: Sendable {
+    private struct Sample {
+        var time: Instant
+        var usable: [String: Int64]
+    }
+
+    /// One for each `spacing`, the oldest first.
+    private var samples: [Sample] = []
+    /// The sizes of the topics between one and two `shortWindow`s ago, and those that replace them.
+    private var topicSizes: [(time: Instant, bytes: [String: Int64])] = []
+
+    private static let spacing = Interval.seconds(300)
+    /// A forecast needs this much time, so that a burst or the time between two deletions of segments is no trend.
+    private static let shortWindow = Interval.seconds(1800)
+    private static let longWindow = Interval.seconds(6 * 3600)
+    private static let silenceMax = Interval.seconds(30)
+    private static let hour: Int64 = 3_600_000
+
+    mutating func take(_ vitals: BrokerVitals, now: Instant) {
+        if self.samples.last.map({ now - $0.time >= Self.spacing }) ?? true {
+            let usable = vitals.directories.compactMap { directory in
+                directory.volume.map { (directory.path, $0.usable) }
+            }
+            self.samples.append(Sample(time: now, usable: Dictionary(usable) { $1 }))
+            self.samples.removeAll { now - $0.time > Self.longWindow }
+        }
+        if self.topicSizes.last.map({ now - $0.time >= Self.shortWindow }) ?? true {
+            self.topicSizes = self.topicSizes.suffix(1) + [(now, vitals.topicBytes)]
+        }
+    }
+
+    /// The milliseconds until a directory is full, at the lower of its recent and its long-term growth; nil if it does not
+    /// grow, or was not watched for long enough.
+    func timeLeft(of directory: BrokerVitals.Directory, now: Instant) -> Int64? {
+        guard let usable = directory.volume?.usable, let oldest = self.samples.first,
+            let recent = self.samples.last(where: { now - $0.time >= Self.shortWindow })
+        else { return nil }
+        let rates = [oldest, recent].map { sample in
+            Double((sample.usable[directory.path] ?? usable).subtractingClamped(usable))
+                / Double((now - sample.time).milliseconds)
+        }
+        guard let rate = rates.min(), rate > 0 else { return nil }
+        return Int64(exactly: (Double(usable) / rate).rounded())
+    }
+
+    func observation(
+        of directory: BrokerVitals.Directory, on broker: NodeID, _ vitals: BrokerVitals, now: Instant, pace: Pace
+    ) -> Observation? {
+        let subject = "broker \(broker) directory \(directory.path)"
+        if directory.hasFailed {
+            return Observation(
+                check: "disk", subject: subject, severity: .critical, value: "the log directory has failed",
+                cause: "A read or write failed, so its replicas are offline. The broker's log has the error.",
+                remedy: "Repair or replace the disk, then restart broker \(broker).")
+        }
+        if directory.silence >= min(Self.silenceMax, pace.minutes(5)) {
+            return Observation(
+                check: "disk", subject: subject, severity: .critical,
+                value:
+                    "the disk has not answered for \(Wording.duration(milliseconds: directory.silence.milliseconds))",
+                cause: "A flush does not return, so the replicas on this disk fall behind.",
+                remedy: "Check the device and the kernel's log. Stop broker \(broker) if the disk does not recover.")
+        }
+        guard let (total, usable) = directory.volume, total > 0 else { return nil }
+        let (share, left) = (1 - Double(usable) / Double(total), self.timeLeft(of: directory, now: now) ?? .max)
+        guard share >= 0.8 || left <= 24 * Self.hour else { return nil }
+        let before = self.topicSizes.first?.bytes ?? [:]
+        let growing = Self.largest(vitals.topicBytes.map { ($0.key, $0.value - (before[$0.key] ?? 0)) })
+        let named = growing.isEmpty ? Self.largest(vitals.topicBytes.map { ($0.key, $0.value) }) : growing
+        let topics = Wording.list(
+            named.map { "\(Wording.topic($0.topic)) (\(growing.isEmpty ? "" : "+")\(Wording.bytes($0.bytes)))" })
+        var seen = Observation(
+            check: "disk", subject: subject, severity: share >= 0.9 || left <= 2 * Self.hour ? .critical : .warning,
+            value: "\(Wording.percent(share)) used, \(Wording.bytes(usable)) free"
+                + (left <= 24 * Self.hour ? ", full in \(Wording.duration(milliseconds: left))" : ""),
+            cause: named.isEmpty
+                ? "Other files fill the volume."
+                : "The \(growing.isEmpty ? "largest" : "growing") topics are \(topics).",
+            remedy: "Lower the retention of these topics, move replicas to other disks, or enlarge the volume.")
+        seen.topics = named.map(\.topic)
+        return seen
+    }
+
+    private static func largest(_ sizes: [(topic: String, bytes: Int64)]) -> [(topic: String, bytes: Int64)] {
+        Array(sizes.filter { $0.bytes > 0 }.sorted { ($1.bytes, $0.topic) < ($0.bytes, $1.topic) }.prefix(3))
+    }
+}

@@ -1,0 +1,79 @@
+package import ApusCore
+
+/// A problem that has lasted long enough to be reported.
+package struct Finding: Hashable, Sendable {
+    /// What was last seen of it.
+    package var observation: Observation
+    package var since: Timestamp
+    /// The first inspection that no longer saw it; nil while it is firing.
+    package var resolvedAt: Timestamp?
+    /// The highest severity that it has had.
+    package var peak: Severity
+    /// The severity that its receivers last heard of; nil if they have heard nothing.
+    package var announced: Severity?
+    /// The receivers that were told of it, and will be told of its end.
+    package var receivers: [String] = []
+    /// How often its receivers were told that it fires.
+    package var announcements = 0
+
+    package init(_ observation: Observation, since: Timestamp) {
+        self.observation = observation
+        self.since = since
+        self.peak = observation.severity
+    }
+
+    package var key: FindingKey { self.observation.key }
+    package var severity: Severity { self.resolvedAt == nil ? self.observation.severity : self.peak }
+    package var state: String { self.resolvedAt == nil ? "firing" : "resolved" }
+
+    /// The same on every inspector, from the start of the problem to its end.
+    package var id: String {
+        let seen = self.observation
+        return Wording.digest([seen.check, seen.rule ?? "", seen.subject, "\(self.since)"])
+    }
+
+    /// The id of the notification about the current state.
+    package var eventID: String { self.id + (self.resolvedAt == nil ? "-firing-\(self.announcements)" : "-resolved") }
+
+    package func duration(at now: Timestamp) -> Int64 { max(0, (self.resolvedAt ?? now) - self.since) }
+
+    /// Firing before resolved, critical before warning, then the newest first.
+    package static func isMoreUrgent(_ first: Finding, than second: Finding) -> Bool {
+        if (first.resolvedAt == nil) != (second.resolvedAt == nil) { return first.resolvedAt == nil }
+        if first.resolvedAt == nil, first.severity != second.severity { return first.severity > second.severity }
+        return first.since != second.since ? first.since > second.since : first.key < second.key
+    }
+}
+
+extension Finding: StoredValue {
+    package var json: JSONValue {
+        .object([
+            "observation": self.observation.json, "since": Stored.time(self.since),
+            "resolved": Stored.time(self.resolvedAt), "peak": .string(self.peak.rawValue),
+            "announced": Stored.text(self.announced?.rawValue), "announcements": Stored.count(self.announcements),
+            "receivers": Stored.texts(self.receivers),
+        ])
+    }
+
+    package init?(json: JSONValue) {
+        guard let observation: Observation = json.value("observation"), let since = json.time("since") else {
+            return nil
+        }
+        self.init(observation, since: since)
+        self.resolvedAt = json.time("resolved")
+        self.peak = json.text("peak").flatMap(Severity.init) ?? observation.severity
+        self.announced = json.text("announced").flatMap(Severity.init)
+        self.receivers = json.texts("receivers")
+        self.announcements = json.count("announcements") ?? 0
+    }
+}
+
+extension Finding {
+    /// The finding without the topics that a reader may not describe; nil if it is about such a group.
+    package func redacted(mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool) -> Finding? {
+        guard self.observation.group.map(mayDescribeGroup) ?? true else { return nil }
+        var shown = self
+        shown.observation = self.observation.hidingTopics(unless: mayDescribeTopic)
+        return shown
+    }
+}

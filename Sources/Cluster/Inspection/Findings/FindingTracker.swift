@@ -1,0 +1,84 @@
+package import ApusCore
+
+/// Decides from successive inspections when findings fire, change their severity and are resolved.
+///
+/// Transitions:
+/// - absent -> pending: a check observes the problem.
+/// - pending -> absent: an inspection with data does not observe it.
+/// - pending -> firing: it has lasted for the time that the observation demands. The same raises a warning to critical.
+/// - firing -> resolved: three inspections with data in a row do not observe it. The same lowers the severity.
+///
+/// An inspection without data changes nothing. The tracker is not stored: after a failover, pending problems and the count
+/// of clean inspections start again.
+package struct FindingTracker: Sendable {
+    private struct Trace {
+        /// Nil after an inspection that did not observe the problem.
+        var seen: Observation?
+        var since: Timestamp
+        var criticalSince: Timestamp?
+        /// Inspections in a row that saw less than the finding says, and the time of the first of them.
+        var milder = 0
+        var milderSince = Timestamp.none
+    }
+
+    private var traces: [FindingKey: Trace] = [:]
+
+    package static let cleanInspections = 3
+
+    package init() {}
+
+    /// The finding with the latest texts, which are not stored.
+    package func refreshed(_ finding: Finding) -> Finding {
+        guard let seen = self.traces[finding.key]?.seen, seen.severity == finding.severity else { return finding }
+        var refreshed = finding
+        refreshed.observation = seen
+        return refreshed
+    }
+
+    /// Takes an inspection, and returns the findings that are new, have another severity or are resolved, by key.
+    ///
+    /// - Parameter open: the stored findings. A transition that was not stored is returned again by the next inspection.
+    package mutating func take(_ sighting: Sighting, open: [FindingKey: Finding], at now: Timestamp) -> [Finding] {
+        let observed = Dictionary(sighting.observations.map { ($0.key, $0.clipped) }) {
+            $1.severity > $0.severity ? $1 : $0
+        }
+        self.traces = self.traces.filter { key, trace in
+            observed[key] != nil || open[key] != nil || trace.seen.map(sighting.isBlind) == true
+        }
+        var changed: [Finding] = []
+        for (key, seen) in observed {
+            if let finding = self.observe(seen, key, open[key], at: now) { changed.append(finding) }
+        }
+        for (key, finding) in open where observed[key] == nil && !sighting.isBlind(to: finding.observation) {
+            var trace = self.traces[key] ?? Trace(since: finding.since)
+            if trace.seen != nil { trace.milder = 0 }
+            if trace.milder == 0 { trace.milderSince = now }
+            (trace.seen, trace.criticalSince, trace.milder) = (nil, nil, trace.milder + 1)
+            self.traces[key] = trace
+            guard trace.milder >= Self.cleanInspections else { continue }
+            var resolved = finding
+            resolved.resolvedAt = max(finding.since, trace.milderSince)
+            changed.append(resolved)
+        }
+        return changed.sorted { $0.key < $1.key }
+    }
+
+    private mutating func observe(_ seen: Observation, _ key: FindingKey, _ open: Finding?, at now: Timestamp)
+        -> Finding?
+    {
+        let earlier = self.traces[key].flatMap { $0.seen == nil ? nil : $0 }
+        var trace = earlier ?? Trace(since: now)
+        trace.seen = seen
+        trace.since = min(trace.since, seen.since ?? now)
+        trace.criticalSince = seen.severity == .critical ? min(trace.criticalSince ?? now, seen.since ?? now) : nil
+        trace.milder = open.map { seen.severity < $0.severity } == true ? trace.milder + 1 : 0
+        self.traces[key] = trace
+        // Inspections are not exactly one interval apart, which must not cost a whole interval.
+        let isDue = now - (trace.criticalSince ?? trace.since) >= seen.after.milliseconds / 20 * 19
+        guard var finding = open else { return isDue ? Finding(seen, since: trace.since) : nil }
+        guard seen.severity > finding.severity ? isDue : trace.milder >= Self.cleanInspections else { return nil }
+        finding.observation = seen
+        finding.peak = max(finding.peak, seen.severity)
+        return finding
+    }
+}

@@ -1,0 +1,150 @@
+package import ApusCore
+package import TimeZones
+
+/// The report of one day.
+package struct DailyReport: Hashable, Sendable {
+    /// The figures of a quarter of an hour.
+    package struct Point: Hashable, Sendable {
+        package var time: Timestamp
+        package var availability = Availability()
+        /// The mean and the maximum time of the probes that completed.
+        package var probeMilliseconds: Double?
+        package var probeMillisecondsMax: Int?
+        /// Bytes per second; nil before inspection began, and in the future.
+        package var bytesIn: Double?
+        package var bytesOut: Double?
+
+        package static let milliseconds: Int64 = 900_000
+    }
+
+    /// The availability as the prober of one zone has measured it.
+    package struct Zone: Hashable, Sendable {
+        package var name: String
+        package var availability: Availability
+    }
+
+    package var date: CivilDate
+    package var timeZone: String
+    package var clusterID: String
+    package var start: Timestamp
+    /// The end of the day, or the time of the report if the day is not over.
+    package var end: Timestamp
+    package var isComplete: Bool
+    package var target: AvailabilityTarget?
+    package var availability = Availability()
+    package var zones: [Zone] = []
+    /// For the whole day.
+    package var points: [Point] = []
+    package var traffic = TrafficSample(bytesIn: 0, bytesOut: 0)
+    /// The most important of the findings that were open at some time of the day, as they were at its end.
+    package var findings: [Finding] = []
+    package var omittedFindings = 0
+    package var outlook = Outlook()
+
+    static let findingsMax = 100
+
+    /// The report without the groups and topics that a reader may not describe.
+    package func redacted(mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool) -> DailyReport {
+        var shown = self
+        shown.findings = self.findings.compactMap {
+            $0.redacted(mayDescribeGroup: mayDescribeGroup, mayDescribeTopic: mayDescribeTopic)
+        }
+        shown.outlook.lags.removeAll { !mayDescribeGroup($0.group) }
+        shown.outlook.advice = self.outlook.advice.map { advice in
+            Advice(
+                kind: advice.kind,
+                text: Wording.hiding(Set(advice.topics.filter { !mayDescribeTopic($0) }), in: advice.text))
+        }
+        return shown
+    }
+}
+
+extension DailyReport: StoredValue {
+    package var json: JSONValue {
+        .object([
+            "date": .string(self.date.description), "zone": .string(self.timeZone), "cluster": .string(self.clusterID),
+            "start": Stored.time(self.start), "end": Stored.time(self.end), "complete": .boolean(self.isComplete),
+            "target": self.target?.json ?? .null, "availability": self.availability.json, "zones": self.zones.json,
+            "points": self.points.json, "traffic": self.traffic.json, "findings": self.findings.json,
+            "omitted": Stored.count(self.omittedFindings), "outlook": self.outlook.json,
+        ])
+    }
+
+    package init?(json: JSONValue) {
+        guard let date = json.text("date").flatMap({ CivilDate($0) }), let start = json.time("start"),
+            let end = json.time("end")
+        else {
+            return nil
+        }
+        self.init(
+            date: date, timeZone: json.text("zone") ?? "UTC", clusterID: json.text("cluster") ?? "", start: start,
+            end: end,
+            isComplete: json.flag("complete"), target: json.value("target"))
+        self.availability = json.value("availability") ?? self.availability
+        (self.zones, self.points, self.findings) = (
+            json.values("zones"), json.values("points"), json.values("findings")
+        )
+        self.traffic = json.value("traffic") ?? self.traffic
+        self.omittedFindings = json.count("omitted") ?? 0
+        self.outlook = json.value("outlook") ?? self.outlook
+    }
+}
+
+extension DailyReport.Zone: StoredValue {
+    package var json: JSONValue { .object(["name": .string(self.name), "availability": self.availability.json]) }
+
+    package init?(json: JSONValue) {
+        guard let name = json.text("name"), let availability: Availability = json.value("availability") else {
+            return nil
+        }
+        self.init(name: name, availability: availability)
+    }
+}
+
+extension DailyReport.Point: StoredValue {
+    package var json: JSONValue {
+        func number(_ value: Double?) -> JSONValue { value.map { .double(($0 * 10).rounded() / 10) } ?? .null }
+        return .object([
+            "time": Stored.time(self.time), "availability": self.availability.json,
+            "ms": number(self.probeMilliseconds),
+            "max": Stored.count(self.probeMillisecondsMax), "in": number(self.bytesIn), "out": number(self.bytesOut),
+        ])
+    }
+
+    package init?(json: JSONValue) {
+        guard let time = json.time("time"), let availability: Availability = json.value("availability") else {
+            return nil
+        }
+        self.init(
+            time: time, availability: availability, probeMilliseconds: json["ms"]?.number,
+            probeMillisecondsMax: json.count("max"), bytesIn: json["in"]?.number, bytesOut: json["out"]?.number)
+    }
+}
+
+/// The availability of a month, from the reports of its days.
+package struct MonthlyAvailability: Sendable {
+    package let days: [DailyReport]
+    package let target: AvailabilityTarget?
+    package private(set) var total = Availability()
+    package private(set) var zones: [DailyReport.Zone] = []
+    private let milliseconds: Int64
+
+    /// - Parameter milliseconds: the length of the whole month.
+    package init(days: [DailyReport], target: AvailabilityTarget?, milliseconds: Int64) {
+        self.days = days
+        self.target = target
+        self.milliseconds = milliseconds
+        var zones: [String: Availability] = [:]
+        for day in days {
+            self.total += day.availability
+            for zone in day.zones { zones[zone.name, default: Availability()] += zone.availability }
+        }
+        self.zones = zones.sorted { $0.key < $1.key }.map { DailyReport.Zone(name: $0.key, availability: $0.value) }
+    }
+
+    /// The downtime that the target still allows in the month; negative if it is missed.
+    package var allowedDowntimeMilliseconds: Int64? {
+        self.target?.allowedDowntime(inMilliseconds: self.milliseconds).subtractingClamped(
+            self.total.downtimeMilliseconds)
+    }
+}
