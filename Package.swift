@@ -455,7 +455,12 @@ let targets: [Target] =
                     "Networking", "SASL",
                 ])
         ])
-    + room("Service", [tests("Scaling", ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient"])])
+    + room(
+        "Service",
+        [
+            tests("Scaling", ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient"]),
+            tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
+        ])
     + room(
         "Proof",
         [

@@ -15,6 +15,7 @@ package struct InputReader: Sendable {
         InputReader(name: "access", read: AccessReader.read),
         InputReader(name: "configurations", read: ConfigurationReader.read),
         InputReader(name: "files", read: DirectoryFileReader.read),
+        InputReader(name: "http", read: HTTPReader.read),
         InputReader(name: "keystores", read: KeyStoreReader.read),
         InputReader(name: "logins", read: LoginReader.read),
         InputReader(name: "logs", read: LogReader.read),

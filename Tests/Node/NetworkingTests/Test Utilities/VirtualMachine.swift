@@ -118,6 +118,12 @@ final class FarEnd: VirtualStream, @unchecked Sendable {
         self.changed()
     }
 
+    /// The stream receives text without a frame.
+    func type(_ text: String) {
+        self.incoming += text.utf8
+        self.changed()
+    }
+
     func finish() {
         self.hasFinished = true
         self.changed()
