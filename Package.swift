@@ -282,11 +282,18 @@ let targets: [Target] =
                 "ManagementServer",
                 ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),
             target(
+                "RecordsAPI",
+                [
+                    "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "EventLoop", "KafkaClient",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "ManagementAPI", "Networking",
+                    "RegularExpressions", "Reporting", "RequestChannels", "SASL", "Serving",
+                ]),
+            target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
-                    "Networking",
+                    "Networking", "RecordsAPI",
                 ]),
         ])
     + room(

@@ -6,6 +6,7 @@ import Logins
 import ManagementAPI
 import ManagementServer
 package import NodeAssembly
+import RecordsAPI
 import ServiceContext
 package import Serving
 import Telemetry
@@ -47,6 +48,7 @@ package struct ServiceAssembly {
         guard self.host.configuration.management.isEnabled else { return }
         var routes: [Route] = []
         routes += SessionRoutes.all
+        routes += RecordsRoutes(reports: self.host.reports).all
         try self.addManagementServer(routes)
     }
 

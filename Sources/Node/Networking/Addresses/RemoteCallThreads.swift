@@ -1,4 +1,4 @@
-import EventLoop
+package import EventLoop
 import Synchronization
 
 /// Threads for calls that wait for other machines, such as name servers and KDCs. They are created for the first call.
@@ -15,7 +15,7 @@ package final class RemoteCallThreads: Sendable {
     private static let capacity = 4096
 
     /// - Parameter pool: runs the calls in virtual time; nil in a real process.
-    init(name: String, virtual pool: BlockingPool? = nil) {
+    package init(name: String, virtual pool: BlockingPool? = nil) {
         self.name = name
         self.pool = Mutex(pool)
     }

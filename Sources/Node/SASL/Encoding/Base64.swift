@@ -27,7 +27,7 @@ package enum Base64 {
     }
 
     /// Encodes Base64url without padding (RFC 7515).
-    static func encode(url bytes: [UInt8]) -> [UInt8] {
+    package static func encode(url bytes: [UInt8]) -> [UInt8] {
         self.encode(bytes).filter { $0 != self.padding }.map { letter in
             switch letter {
             case UInt8(ascii: "+"): UInt8(ascii: "-")
@@ -46,8 +46,33 @@ package enum Base64 {
         return self.decode(unpadded: letters)
     }
 
+    /// Like `decode`, and several times faster for long texts.
+    package static func decode(long text: [UInt8]) -> [UInt8]? {
+        // The last group may have padding.
+        let groups = max(0, text.count / 4 - 1)
+        guard let last = self.decode(text[(4 * groups)...]) else { return nil }
+        var seen: UInt8 = 0
+        var bytes = [UInt8](unsafeUninitializedCapacity: 3 * groups + 3) { bytes, count in
+            text.withUnsafeBufferPointer { text in
+                self.values.withUnsafeBufferPointer { values in
+                    for group in 0..<groups {
+                        let (first, second) = (values[Int(text[4 &* group])], values[Int(text[4 &* group &+ 1])])
+                        let (third, fourth) = (values[Int(text[4 &* group &+ 2])], values[Int(text[4 &* group &+ 3])])
+                        seen |= first | second | third | fourth
+                        bytes[3 &* group] = first &<< 2 | second &>> 4
+                        bytes[3 &* group &+ 1] = second &<< 4 | third &>> 2
+                        bytes[3 &* group &+ 2] = third &<< 6 | fourth
+                    }
+                }
+            }
+            count = 3 * groups
+        }
+        bytes += last
+        return seen == 0xFF ? nil : bytes
+    }
+
     /// Decodes Base64url without padding (RFC 7515).
-    static func decode(url text: some Collection<UInt8>) -> [UInt8]? {
+    package static func decode(url text: some Collection<UInt8>) -> [UInt8]? {
         guard text.allSatisfy({ $0 != UInt8(ascii: "+") && $0 != UInt8(ascii: "/") }) else { return nil }
         return self.decode(
             unpadded: text.map { letter in

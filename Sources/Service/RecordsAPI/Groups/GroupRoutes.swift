@@ -1,0 +1,185 @@
+import ApusCore
+import Authorization
+import BrokerReports
+import ClusterMetadata
+import EventLoop
+import KafkaClient
+import Lag
+import ManagementAPI
+import Reporting
+import Serving
+
+/// Lists, describes and deletes groups. Ids are in the query, because browsers remove `..` from paths.
+struct GroupRoutes: Sendable {
+    let reports: ReportKeeper
+
+    var all: [Route] { [self.list, self.show, self.delete] }
+
+    /// A list names this many topics of a group.
+    private static let topicsMax = 20
+
+    private struct Listing: Sendable {
+        var page: Page<GroupSummary>
+        var age: Int64
+        var missingBrokers: [NodeID]
+    }
+
+    private struct Details: Sendable {
+        var group: DescribedGroup
+        var offsets: [Position]
+        var rebalances: [Rebalance]?
+    }
+
+    private struct Position: Sendable {
+        var partition: TopicPartition
+        var committed: Offset?
+        var measured: MeasuredLag?
+        var member: String?
+    }
+
+    private var list: Route {
+        Route(.get, "/apus/v1/groups", id: "listGroupSummaries", tag: "Groups", "List groups with their lag.") { r in
+            let search = r.query("search", .text(0...255), default: "", "Only ids that contain this text, in any case.")
+            let topic = r.query("topic", optional: .topic, "Only groups with offsets in this topic, and only that lag.")
+            let sort = r.query("sort", Input<GroupQuery.Order>.cases(), default: .id)
+            let isDescending = r.query("order", .oneOf(["asc": false, "desc": true]), default: false)
+            let paging = r.paging()
+            return r.returns(Self.listing) { call in
+                var query = GroupQuery()
+                (query.search, query.order, query.isDescending) = (call[search], call[sort], call[isDescending])
+                if let name = call[topic] { query.topic = try call.topic(named: name).name }
+                let viewer = Viewer(principal: call.caller.principal, address: call.caller.address) {
+                    call.allows(.describe, on: $0, $1)
+                }
+                let (groups, figures) = await self.reports.groups(query, for: viewer)
+                return Listing(
+                    page: paging.page(of: groups, call), age: max(0, call.admin.cluster.loop.clock.wall - figures.time),
+                    missingBrokers: figures.survey.missingBrokers)
+            }
+        }
+    }
+
+    private var show: Route {
+        Route(.get, "/apus/v1/group", id: "describeGroup", tag: "Groups", "Show members, lag and rebalances.") { r in
+            let id = r.groupID()
+            return r.returns(Self.details) { try await self.describe(group: $0[id], $0) }
+        }
+    }
+
+    private var delete: Route {
+        Route(.delete, "/apus/v1/group", id: "deleteGroup", tag: "Groups", "Delete a group without members.") { r in
+            let id = r.groupID()
+            return r.returnsNothing { call in
+                try await call.admin.deleteGroup(call[id])
+                self.reports.invalidate()
+            }
+        }
+    }
+
+    private func describe(group id: String, _ call: Call) async throws -> Details {
+        guard var group = try await call.admin.describeGroup(id) else {
+            throw APIError(.groupIDNotFound, "group '\(id.excerpt)' does not exist")
+        }
+        // The assignments of classic groups are bytes that the coordinator does not filter.
+        let image = call.node.image
+        let topics = Set(group.members.flatMap { $0.partitions.map(\.topic) })
+        let visible = topics.filter { image.topicIDs[$0] != nil && call.allows(.describe, on: .topic, $0) }
+        var owners: [TopicPartition: String] = [:]
+        for index in group.members.indices {
+            group.members[index].partitions.removeAll { !visible.contains($0.topic) || image.partition($0) == nil }
+            for partition in group.members[index].partitions { owners[partition] = group.members[index].id }
+        }
+        let offsets = try await call.admin.committedOffsets(of: id)
+            .merging(owners.mapValues { _ in .unknown }) { committed, _ in committed }
+        let coordinator = group.coordinator
+        async let rebalances = self.reports.rebalances(of: id, coordinator: coordinator)
+        let lags = await self.reports.lags(of: offsets, group: id)
+        let positions = offsets.sorted { $0.key < $1.key }.map {
+            Position(partition: $0, committed: $1 >= 0 ? $1 : nil, measured: lags[$0], member: owners[$0])
+        }
+        return Details(group: group, offsets: positions, rebalances: await rebalances?.reversed())
+    }
+}
+
+// MARK: - JSON
+
+extension GroupRoutes {
+    private static let lag = Output<PartitionLag>.object("GroupLag") { o in
+        o.field("records", Output.int64.orNull, "Null if it is unknown.") { $0.records }
+        o.field("bytes", Output.int64.orNull) { $0.bytes }
+        o.field("seconds", Output.double.orNull, "The age of the first unread record.") {
+            $0.milliseconds.map { Double($0) / 1000 }
+        }
+    }
+
+    private static let summary = Output<GroupSummary>.object("GroupSummary") { o in
+        o.field("id", .string) { $0.id }
+        o.field("type", .string) { $0.type }
+        o.field("state", .string) { $0.state }
+        o.field("protocol_type", .string) { $0.protocolType }
+        o.field("coordinator", .node) { $0.coordinator }
+        o.field("members", .int) { $0.members }
+        o.field("topics", Output.string.list, "The first 20.") { Array($0.topics.prefix(Self.topicsMax)) }
+        o.field("topic_count", .int) { $0.topics.count }
+        o.field("lag", Self.lag) { $0.lag }
+        o.field("rebalances", .int, "In the last ten minutes.") { $0.rebalances }
+    }
+
+    private static let listing = Output<Listing>.object("GroupSummaryPage") { o in
+        o.include(Self.summary.page("GroupSummaries")) { $0.page }
+        o.field("age_ms", .int, "The age of the brokers' reports.") { Int($0.age) }
+        o.field("missing_brokers", Output.node.list, "Brokers that have not reported.") { $0.missingBrokers }
+    }
+
+    private static let member = Output<DescribedGroup.Member>.object("GroupMember") { o in
+        o.field("id", .string) { $0.id }
+        o.field("instance_id", Output.string.orNull) { $0.instanceID }
+        o.field("client_id", .string) { $0.clientID }
+        o.field("host", .string) { $0.host }
+        o.field("assignment", Output.groupPartition.list) { $0.partitions }
+    }
+
+    private static let position = Output<Position>.object("GroupOffset") { o in
+        o.include(.groupPartition) { $0.partition }
+        o.field("committed", Output.offset.orNull) { $0.committed }
+        o.field("start", Output.offset.orNull) { $0.measured?.log?.start }
+        o.field("end", Output.offset.orNull) { $0.measured?.log?.end }
+        o.field("lag", Self.lag) { $0.measured?.lag ?? .unknown }
+        o.field("member", Output.string.orNull, "The id of the member that reads the partition.") { $0.member }
+    }
+
+    private static let rebalance = Output<Rebalance>.object("GroupRebalance") { o in
+        o.field("time", .time) { $0.time }
+        o.field("epoch", .int32) { $0.epoch }
+        o.field("cause", .string) { $0.cause }
+        o.field("reason", .string) { $0.reason }
+        o.field("duration_ms", Output.int.orNull) { $0.duration.map { Int($0) } }
+    }
+
+    private static let details = Output<Details>.object("GroupDetails") { o in
+        o.field("id", .string) { $0.group.id }
+        o.field("state", .string) { $0.group.state }
+        o.field("protocol_type", .string) { $0.group.protocolType }
+        o.field("assignor", .string) { $0.group.protocolName }
+        o.field("coordinator", .node) { $0.group.coordinator }
+        o.field("lag", Self.lag, "Of the partitions with a committed offset.") {
+            PartitionLag(total: $0.offsets.filter { $0.committed != nil }.map { $0.measured?.lag ?? .unknown })
+        }
+        o.field("members", Self.member.list) { $0.group.members }
+        o.field("offsets", Self.position.list) { $0.offsets }
+        o.field("rebalances", Self.rebalance.list.orNull, "The last 20, the newest first.") { $0.rebalances }
+    }
+}
+
+extension Output where Value == TopicPartition {
+    static var groupPartition: Self {
+        .object("GroupPartition") { o in
+            o.field("topic", .string) { $0.topic }
+            o.field("partition", .partition) { $0.partition }
+        }
+    }
+}
+
+extension RouteDeclaration {
+    mutating func groupID() -> Parameter<String> { self.query("id", .string, "The id of the group.") }
+}

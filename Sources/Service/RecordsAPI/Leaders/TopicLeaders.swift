@@ -1,0 +1,106 @@
+import ApusCore
+import ClusterMetadata
+import EventLoop
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import ManagementAPI
+import RequestChannels
+
+/// Sends requests to the leaders of one topic, as the caller. The leaders are those in this node's metadata.
+struct TopicLeaders: Sendable {
+    let name: String
+    let id: TopicID
+    private let node: APINode
+    private let cluster: ClusterClient
+
+    /// Why a request has no response.
+    struct Failure: Error {
+        var error: APIError
+        /// Whether the broker may have executed the request.
+        var wasSent: Bool
+    }
+
+    /// How long a request waits for its connection.
+    private static let connectMax = Interval.seconds(3)
+    /// A throttled caller gets its response after at most this time.
+    private static let throttleMax = Interval.seconds(30)
+
+    init(_ topic: TopicImage, _ call: Call) {
+        self.name = topic.name
+        self.id = topic.id
+        self.node = call.node
+        self.cluster = call.admin.cluster
+    }
+
+    var now: Instant { self.cluster.loop.clock.monotonic }
+
+    var time: Timestamp { self.cluster.loop.clock.wall }
+
+    /// - Throws: 404 if the topic was deleted meanwhile.
+    func topic() throws(APIError) -> TopicImage {
+        guard let topic = self.node.image.topic(id: self.id) else {
+            throw APIError(.unknownTopicOrPartition, "topic '\(self.name)' was deleted")
+        }
+        return topic
+    }
+
+    /// Sends each broker its request once, all at the same time.
+    func send<Message: KafkaRequest>(
+        _ requests: [NodeID: Message], timeout: Interval
+    ) async -> [NodeID: Result<Message.Response, Failure>] {
+        await withTaskGroup(of: (NodeID, Result<Message.Response, Failure>).self) { tasks in
+            for (broker, request) in requests {
+                tasks.addTask { (broker, await self.send(request, to: broker, timeout: timeout)) }
+            }
+            return await tasks.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        }
+    }
+
+    /// Waits for the throttle time of a response, during which the broker reads no further request.
+    func obey(throttleMs: Int32) async throws {
+        if throttleMs > 0 { try await Self.pause(min(.milliseconds(Int64(throttleMs)), Self.throttleMax)) }
+    }
+
+    /// - Throws: `CancellationError` if the client has left.
+    static func pause(_ interval: Interval) async throws {
+        try await Task.sleep(for: .nanoseconds(interval.nanoseconds))
+    }
+
+    private func send<Message: KafkaRequest>(
+        _ message: Message, to broker: NodeID, timeout: Interval
+    ) async -> Result<Message.Response, Failure> {
+        guard broker != .none else {
+            return .failure(
+                Failure(error: APIError(.leaderNotAvailable, "the partition has no leader"), wasSent: false))
+        }
+        let deadline = self.now + Self.connectMax
+        return await withCheckedContinuation { continuation in
+            let isAccepted = self.cluster.loop.execute {
+                self.connect(to: broker, until: deadline) { channel in
+                    guard let channel else { return continuation.resume(returning: .failure(Self.unreachable(broker))) }
+                    channel.send(message, timeout: timeout) { result in
+                        continuation.resume(
+                            returning: result.mapError {
+                                Failure(error: .unavailable("broker \(broker): \($0)"), wasSent: true)
+                            })
+                    }
+                }
+            }
+            if !isAccepted { continuation.resume(returning: .failure(Self.unreachable(broker))) }
+        }
+    }
+
+    /// Runs on the client's loop.
+    private func connect(to broker: NodeID, until deadline: Instant, then use: @escaping (RequestChannel?) -> Void) {
+        if let channel = self.cluster.channel(to: broker) { return use(channel) }
+        let isUp = self.node.image.brokers[broker]?.isFenced == false
+        guard isUp, !self.cluster.isClosed, self.now < deadline else { return use(nil) }
+        if self.cluster.metadata.brokers[broker] == nil { self.cluster.requestRefresh() }
+        _ = self.cluster.loop.schedule(after: .milliseconds(2)) { self.connect(to: broker, until: deadline, then: use) }
+    }
+
+    private static func unreachable(_ broker: NodeID) -> Failure {
+        Failure(error: APIError(.brokerNotAvailable, "broker \(broker) cannot be reached"), wasSent: false)
+    }
+}

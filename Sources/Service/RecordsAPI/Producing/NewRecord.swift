@@ -1,0 +1,160 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaRecords
+package import ManagementAPI
+import SASL
+
+/// A record in a produce request of REST v3.
+///
+/// It is read without the declarations of `Input.object`, which box every member.
+package struct NewRecord: Sendable {
+    /// The name that a batch gives its entry; empty in a stream.
+    var id = ""
+    var partition: PartitionIndex?
+    var key: Payload?
+    var value: Payload?
+    var headers: [RecordHeader] = []
+    var timestamp: Timestamp?
+
+    /// A key or a value that is not null.
+    struct Payload: Sendable {
+        var format: Format
+        var bytes: [UInt8]
+    }
+
+    enum Format: String, CaseIterable, Sendable {
+        case binary = "BINARY"
+        case string = "STRING"
+        case json = "JSON"
+    }
+
+    /// At least the size in a batch.
+    var size: Int {
+        let headers = self.headers.reduce(0) { $0 + 10 + $1.key.count + ($1.value?.count ?? 0) }
+        return 40 + (self.key?.bytes.count ?? 0) + (self.value?.bytes.count ?? 0) + headers
+    }
+
+    func append(to builder: inout RecordBatchBuilder, now: Timestamp) {
+        let timestamp = self.timestamp ?? now
+        guard self.headers.isEmpty else {
+            return builder.append(
+                timestamp: timestamp, key: self.key.map { ByteSlice($0.bytes) },
+                value: self.value.map { ByteSlice($0.bytes) }, headers: self.headers)
+        }
+        (self.key?.bytes ?? []).withUnsafeBytes { key in
+            (self.value?.bytes ?? []).withUnsafeBytes { value in
+                builder.append(
+                    timestamp: timestamp, key: self.key == nil ? nil : key, value: self.value == nil ? nil : value)
+            }
+        }
+    }
+}
+
+// MARK: - JSON
+
+extension NewRecord {
+    package static let input = Input(schema: .object(name: "ProduceRequest", Self.properties, isClosed: true)) {
+        reader throws(APIError) in try NewRecord(from: &reader, hasID: false)
+    }
+
+    static let entry = Input(
+        schema: .object(name: "ProduceBatchEntry", [.init("id", Self.entryID.schema)] + Self.properties, isClosed: true)
+    ) { reader throws(APIError) in try NewRecord(from: &reader, hasID: true) }
+
+    private static let entryID = Input.text(1...80)
+    private static let partitionID = Input<PartitionIndex>.partition.orNull
+    private static let time = Input<Timestamp>.time.orNull
+    private static let format = Input<Format>.cases().orNull
+    private static let headerList = Self.header.list(0...1000).orNull
+
+    private static let base64 = Input(schema: .type("string", ["format": .string("byte")])) {
+        reader throws(APIError) in try Self.decoded(try reader.stringBytes())
+    }
+
+    private static let header = Input<RecordHeader>.object("ProduceHeader") { o in
+        let name = o.field("name", .string)
+        let value = o.field("value", optional: Self.base64, "In Base64.")
+        return { RecordHeader(key: ByteSlice(Array($0[name].utf8)), value: $0[value].map { ByteSlice($0) }) }
+    }
+
+    private static var properties: [Schema.Property] {
+        let payload = Schema.object(
+            name: "ProduceData",
+            [
+                .init("type", Self.format.schema, isRequired: false, summary: "Default: BINARY."),
+                .init("data", .anything, isRequired: false, summary: "Base64, a string, or any JSON; or null."),
+            ], isClosed: true)
+        return [
+            .init("partition_id", Self.partitionID.schema, isRequired: false, summary: "Default: by the key."),
+            .init("key", .nullable(payload), isRequired: false), .init("value", .nullable(payload), isRequired: false),
+            .init("headers", Self.headerList.schema, isRequired: false),
+            .init("timestamp", Self.time.schema, isRequired: false, summary: "Default: now."),
+        ]
+    }
+
+    private init(from reader: inout JSONReader, hasID: Bool) throws(APIError) {
+        var (record, seen) = (NewRecord(), SeenMembers())
+        try reader.members { name, reader throws(APIError) in
+            switch name {
+            case "value": record.value = try seen.once(0, try Self.payload(&reader))
+            case "key": record.key = try seen.once(1, try Self.payload(&reader))
+            case "partition_id": record.partition = try seen.once(2, try Self.partitionID.read(&reader))
+            case "headers": record.headers = try seen.once(3, try Self.headerList.read(&reader)) ?? []
+            case "timestamp": record.timestamp = try seen.once(4, try Self.time.read(&reader))
+            case "id" where hasID: record.id = try seen.once(5, try Self.entryID.read(&reader))
+            default:
+                throw .invalid("is not a known field; the fields are partition_id, key, value, headers, timestamp")
+            }
+        }
+        guard !hasID || !record.id.isEmpty else { throw .invalid("is required", field: "id") }
+        self = record
+    }
+
+    private static func payload(_ reader: inout JSONReader) throws(APIError) -> Payload? {
+        guard try !reader.takeNull() else { return nil }
+        var (format, payload, early, seen) = (Format?.none, Payload?.none, [UInt8]?.none, SeenMembers())
+        try reader.members { name, reader throws(APIError) in
+            switch name {
+            case "type": format = try seen.once(0, try Self.format.read(&reader))
+            case "data":
+                try seen.once(1, ())
+                // Data before its type is kept as it is written.
+                if let format { payload = try Self.data(&reader, format) } else { early = try reader.raw() }
+            case "subject", "subject_name_strategy", "schema", "schema_id", "schema_version":
+                guard try reader.takeNull() else {
+                    throw .invalid(
+                        "needs a schema registry, which Apus does not use; send the encoded record as BINARY")
+                }
+            default: throw .invalid("is not a known field; the fields are type, data")
+            }
+        }
+        guard let early else { return payload }
+        var again = JSONReader(early)
+        do { return try Self.data(&again, format ?? .binary) } catch { throw error.inside("data") }
+    }
+
+    private static func data(_ reader: inout JSONReader, _ format: Format) throws(APIError) -> Payload? {
+        guard try !reader.takeNull() else { return nil }
+        switch format {
+        case .binary: return Payload(format: format, bytes: try Self.decoded(try reader.stringBytes()))
+        case .string: return Payload(format: format, bytes: try reader.stringBytes())
+        case .json: return Payload(format: format, bytes: try reader.raw())
+        }
+    }
+
+    private static func decoded(_ text: [UInt8]) throws(APIError) -> [UInt8] {
+        guard let bytes = Base64.decode(long: text) else { throw .invalid("must be Base64 with padding") }
+        return bytes
+    }
+}
+
+/// The members of an object that were read.
+private struct SeenMembers {
+    private var bits: UInt8 = 0
+
+    mutating func once<Value>(_ member: UInt8, _ value: Value) throws(APIError) -> Value {
+        guard self.bits & (1 << member) == 0 else { throw .invalid("occurs twice") }
+        self.bits |= 1 << member
+        return value
+    }
+}

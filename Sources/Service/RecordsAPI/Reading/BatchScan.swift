@@ -1,0 +1,106 @@
+import ApusCore
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import ManagementAPI
+
+/// Looks for records in the batches of one read, and keeps account of the work.
+package struct BatchScan: Sendable {
+    let filter: RecordFilter
+    let form: FoundRecord.Form
+    let isBackward: Bool
+    let readsCommitted: Bool
+    /// The most records that the read returns.
+    let limit: Int
+    /// Decompressed bytes and records that were looked at.
+    private(set) var bytes = 0
+    private(set) var records = 0
+    /// Whether a position has moved. Until then, the limits do not end the read.
+    var hasProgressed = false
+    /// Whether the read has to end because of the time, or because its client has left.
+    var isLate: @Sendable () -> Bool = { false }
+
+    /// The limit of a read, and of one batch when it is decompressed.
+    static let bytesMax = 64 << 20
+
+    /// A batch that was fetched. Markers and aborted batches only move the position.
+    struct Batch {
+        var view: RecordBatchView
+        var isDelivered: Bool
+    }
+
+    package init(
+        filter: RecordFilter, form: FoundRecord.Form = .init(), isBackward: Bool, readsCommitted: Bool, limit: Int
+    ) {
+        self.filter = filter
+        self.form = form
+        self.isBackward = isBackward
+        self.readsCommitted = readsCommitted
+        self.limit = limit
+    }
+
+    var isSpent: Bool { self.hasProgressed && (self.bytes >= Self.bytesMax || self.isLate()) }
+
+    /// The complete batches of a response.
+    func batches(in answer: FetchResponse.PartitionData, _ scratch: CompressionScratch) throws(RecordError) -> [Batch] {
+        guard case .bytes(let bytes) = answer.records else { return [] }
+        let aborted = self.readsCommitted ? answer.abortedTransactions ?? [] : []
+        var transactions = AbortedTransactionFilter(
+            aborted.map { .init(producerID: $0.producerId, firstOffset: $0.firstOffset) })
+        var (scanner, batches) = (LogEntryScanner(bytes), [Batch]())
+        while let entry = try scanner.next() {
+            let view = try entry.asBatch(scratch: scratch)
+            var control: ControlRecordType?
+            if view.header.isControl {
+                var records = try RecordIterator(view, scratch: scratch, limit: Self.bytesMax)
+                control = try records.next()?.key.flatMap { ControlRecordType(key: $0) }
+            }
+            let isDelivered = transactions.accepts(view.header, control: control) && view.header.recordCount > 0
+            batches.append(Batch(view: view, isDelivered: isDelivered))
+        }
+        return batches
+    }
+
+    /// Passes the matching records of a batch that are in `range` to `take`, until it returns false.
+    ///
+    /// - Parameter mayStop: whether the scan may end within the batch when the time is up.
+    /// - Returns: the offset after what was scanned.
+    mutating func scan(
+        _ batch: Batch, _ range: Range<Offset>, mayStop: Bool, _ scratch: CompressionScratch,
+        take: (Record) -> Bool
+    ) throws(APIError) -> Offset {
+        let header = batch.view.header
+        let end = min(header.nextOffset, range.upperBound)
+        guard batch.isDelivered, header.baseOffset < end, end > range.lowerBound else {
+            self.bytes += batch.view.sizeInBytes
+            return end
+        }
+        do throws(RecordError) {
+            guard batch.view.hasValidChecksum, let codec = header.compression else {
+                throw RecordError(.corruptBatch, "its checksum or its compression is wrong")
+            }
+            let bytes = try scratch.decompress(batch.view.records, codec: codec, limit: Self.bytesMax)
+            self.bytes += RecordBatchHeader.size + bytes.count
+            if header.baseOffset >= range.lowerBound, end == header.nextOffset, !self.filter.mayMatch(records: bytes) {
+                self.records += Int(header.recordCount)
+                return end
+            }
+            var records = RecordIterator(header: header, uncompressedRecords: bytes)
+            let watchesTime = mayStop && self.filter.mayBeSlow
+            while let record = try records.next(), record.offset < end {
+                guard record.offset >= range.lowerBound else { continue }
+                self.records += 1
+                if self.filter.matches(record), !take(record) { return record.offset + 1 }
+                if watchesTime, self.isLate() { return record.offset + 1 }
+            }
+            return end
+        } catch {
+            let cause = error.code == .decompressedTooLarge ? "expands to over 64 MiB" : "is damaged: \(error.message)"
+            throw APIError(
+                status: 422,
+                "the batch of offsets \(header.baseOffset) to \(header.lastOffset) \(cause); "
+                    + "skip it with offset or until_offset")
+        }
+    }
+}

@@ -1,0 +1,122 @@
+package import ApusCore
+import KafkaPrimitives
+import KafkaRecords
+import ManagementAPI
+import SASL
+
+/// A record that a read returns.
+package struct FoundRecord: Sendable {
+    var partition: PartitionIndex
+    package var offset: Offset
+    var timestamp: Timestamp
+    /// The leader epoch of its batch.
+    var epoch: LeaderEpoch
+    var key: Bytes?
+    var value: Bytes?
+    var headers: [(name: Bytes, value: Bytes?)]
+    /// The number of headers beyond `headersMax`.
+    var omittedHeaders: Int
+
+    /// How keys, values and headers are returned.
+    package struct Form: Sendable {
+        /// Longer ones are cut.
+        var bytesMax = Int.max
+        var isBase64 = false
+
+        package init() {}
+    }
+
+    /// A key, a value or a part of a header.
+    struct Bytes: Sendable {
+        var shown: ByteSlice
+        var size: Int
+        var isBase64: Bool
+    }
+
+    /// A read ends when its records have this size.
+    static let responseBytesMax = 8 << 20
+    /// An empty header takes two bytes in a batch and a hundred here.
+    private static let headersMax = 10_000
+
+    /// - Parameter copies: whether the bytes are copied, so that a rare match does not keep its whole response alive.
+    init(_ record: Record, partition: PartitionIndex, epoch: LeaderEpoch, form: Form, copies: Bool) {
+        func bytes(_ slice: ByteSlice) -> Bytes {
+            let shown = slice[0..<min(slice.count, form.bytesMax)]
+            return Bytes(
+                shown: copies ? shown.withUnsafeBytes { ByteSlice(copying: $0) } : shown, size: slice.count,
+                isBase64: form.isBase64)
+        }
+        (self.partition, self.offset, self.timestamp, self.epoch) = (partition, record.offset, record.timestamp, epoch)
+        (self.key, self.value) = (record.key.map(bytes), record.value.map(bytes))
+        self.headers = record.headers.prefix(Self.headersMax).map { (bytes($0.key), $0.value.map(bytes)) }
+        self.omittedHeaders = record.headers.count - self.headers.count
+    }
+
+    /// The approximate size in memory and in a response.
+    var size: Int {
+        let headers = self.headers.reduce(0) { $0 + 100 + $1.name.shown.count + ($1.value?.shown.count ?? 0) }
+        return 200 + (self.key?.shown.count ?? 0) + (self.value?.shown.count ?? 0) + headers
+    }
+
+    static let output = Output<FoundRecord>.object("Record") { o in
+        let header = Output<(name: Bytes, value: Bytes?)>.object("RecordHeader") { o in
+            o.field("name", Bytes.output) { $0.name }
+            o.field("value", Bytes.output.orNull) { $0.value }
+        }
+        o.field("partition", .partition) { $0.partition }
+        o.field("offset", .offset) { $0.offset }
+        o.field("timestamp", Output.time.orNull) { $0.timestamp >= 0 ? $0.timestamp : nil }
+        o.field("timestamp_ms", .int64) { $0.timestamp.rawValue }
+        o.field("key", Bytes.output.orNull) { $0.key }
+        o.field("value", Bytes.output.orNull) { $0.value }
+        o.field("headers", header.list) { $0.headers }
+        o.optional("omitted_headers", .int, "Headers beyond the first 10,000.") {
+            $0.omittedHeaders > 0 ? $0.omittedHeaders : nil
+        }
+    }
+}
+
+extension FoundRecord.Bytes {
+    static let output = Output<Self>(
+        schema: .object(
+            name: "RecordBytes",
+            [
+                .init("type", Output.oneOf(["STRING", "BINARY"]).schema, summary: "BINARY data is in Base64."),
+                .init("data", Output.string.schema),
+                .init("size", Output.int.schema, summary: "In bytes, before truncation."),
+                .init("truncated", Output.bool.schema, isRequired: false),
+            ], isClosed: false)
+    ) { bytes, writer in
+        let text = bytes.text
+        writer.beginObject()
+        writer.key("type")
+        writer.string(text == nil ? "BINARY" : "STRING")
+        writer.key("data")
+        if let text {
+            writer.string(text)
+        } else {
+            Base64.encode(bytes.shown.array).withUnsafeBytes { writer.string(utf8: $0) }
+        }
+        writer.key("size")
+        writer.integer(Int64(bytes.size))
+        if bytes.shown.count < bytes.size {
+            writer.key("truncated")
+            writer.boolean(true)
+        }
+        writer.endObject()
+    }
+
+    /// Nil unless the bytes are UTF-8. A character that the truncation has cut is left out.
+    private var text: String? {
+        guard !self.isBase64 else { return nil }
+        return self.shown.withUnsafeBytes { bytes in
+            var end = bytes.count
+            if bytes.count < self.size, let last = bytes.indices.suffix(3).last(where: { bytes[$0] & 0xC0 != 0x80 }),
+                (~bytes[last]).leadingZeroBitCount > end - last
+            {
+                end = last
+            }
+            return String(validating: UnsafeRawBufferPointer(rebasing: bytes[..<end]), as: UTF8.self)
+        }
+    }
+}

@@ -1,0 +1,164 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import KafkaClient
+import ManagementAPI
+import Networking
+
+/// `GET /apus/v1/records`: reads, tails and searches.
+struct ReadRoute: Sendable {
+    private let topic: Parameter<String>
+    private let partitions: Parameter<[PartitionIndex]?>
+    private let cursor: Parameter<ReadCursor?>
+    private let isBackward: Parameter<Bool?>
+    private let start: Parameter<ReadBounds.Start>
+    private let offset, untilOffset: Parameter<Offset?>
+    private let time, until: Parameter<Timestamp?>
+    private let group, text, regex: Parameter<String?>
+    private let parts: Parameter<[RecordFilter.Part]>
+    private let ignoresCase, readsCommitted, isBase64: Parameter<Bool>
+    private let limit, waitMs, truncation: Parameter<Int>
+
+    private struct Outcome: Sendable {
+        var records: [FoundRecord]
+        var cursor: ReadCursor
+        var stop: TopicRead.Stop
+        var scan: BatchScan
+        var readers: [PartitionReader]
+    }
+
+    static func route(threads: RemoteCallThreads) -> Route {
+        Route(.get, "/apus/v1/records", id: "readRecords", tag: "Records", "Read, tail or search records.") { r in
+            r.discussion = """
+                To continue, repeat the request with the cursor of its response. A call scans at most about 64 MiB or \
+                2 seconds, so it may return no record although done is false.
+                """
+            let route = ReadRoute(&r)
+            return r.returns(Self.output) { try await route.read($0, threads) }
+        }
+    }
+
+    private init(_ r: inout RouteDeclaration) {
+        self.topic = r.query("topic", .topic)
+        self.partitions = r.query(
+            "partition", optional: Input.partition.list(1...ReadCursor.partitionsMax), "Default: all partitions.")
+        self.cursor = r.query("cursor", optional: ReadCursor.input, "Sets the partitions, the order and the start.")
+        self.isBackward = r.query("order", optional: .oneOf(["oldest": false, "newest": true]), "Default: oldest.")
+        self.start = r.query("from", .cases(), default: .earliest, "The start of oldest first; default: earliest.")
+        self.offset = r.query("offset", optional: .offset, "The first offset in each partition.")
+        self.time = r.query("time", optional: .time, "Only records from this time on.")
+        self.untilOffset = r.query("until_offset", optional: .offset, "Only records before this offset.")
+        self.until = r.query("until", optional: .time, "Only records before this time.")
+        self.group = r.query("group", optional: .string, "Start at the committed offsets of this group.")
+        self.text = r.query("text", optional: .text(1...1000), "Only records that contain this text.")
+        self.regex = r.query("regex", optional: .text(1...1000), "Only records in which this RE2 expression matches.")
+        self.parts = r.query(
+            "in", Input.cases().list(1...3), default: RecordFilter.Part.allCases, "Where to search; default: all.")
+        self.ignoresCase = r.query("ignore_case", .bool, default: false)
+        self.readsCommitted = r.query(
+            "isolation", .oneOf(["read_committed": true, "read_uncommitted": false]), default: true,
+            "Default: read_committed.")
+        self.isBase64 = r.query(
+            "encoding", .oneOf(["auto": false, "base64": true]), default: false, "auto returns UTF-8 as text.")
+        self.limit = r.query("limit", .int(1...10_000), default: 100, "The most records; default: 100.")
+        self.waitMs = r.query("wait_ms", .int(0...30_000), default: 0, "How long to wait if there is no record.")
+        self.truncation = r.query(
+            "truncate", .int(0...Int(Int32.max)), default: .max, "The most bytes of a key, a value or a header.")
+    }
+
+    private func read(_ call: Call, _ threads: RemoteCallThreads) async throws -> Outcome {
+        let topic = try call.topic(named: call[self.topic])
+        // A read that ends before its first fetch must be refused too.
+        try call.require(.read, on: .topic, topic.name)
+        var cursor = try await self.cursor(topic, call)
+        var filter = try RecordFilter(
+            text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
+        )
+        (filter.since, filter.until) = (call[self.time], call[self.until])
+        var form = FoundRecord.Form()
+        (form.bytesMax, form.isBase64) = (call[self.truncation], call[self.isBase64])
+        let scan = BatchScan(
+            filter: filter, form: form, isBackward: cursor.isBackward, readsCommitted: call[self.readsCommitted],
+            limit: call[self.limit])
+        let wanted = filter.hasPattern ? PartitionReader.fetchBytesMax : min(scan.limit << 10, 4 << 20)
+        let fetchBytes = max(32 << 10, wanted / max(1, cursor.positions.count))
+        var read = TopicRead(
+            leaders: TopicLeaders(topic, call), threads: threads, scan: scan,
+            readers: cursor.positions.map { PartitionReader($0, isBackward: scan.isBackward, fetchBytes: fetchBytes) })
+        try await read.seek(
+            ReadBounds(
+                start: call[self.start], offset: call[self.offset], time: call[self.time],
+                untilOffset: call[self.untilOffset], until: call[self.until]))
+        let stop = try await read.run(waiting: .milliseconds(Int64(call[self.waitMs])))
+        let failures = read.readers.compactMap(\.failure)
+        if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }
+        cursor.positions = read.readers.map(\.cursor)
+        return Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
+    }
+
+    /// The given cursor with the partitions that were added since, or a new one.
+    private func cursor(_ topic: TopicImage, _ call: Call) async throws -> ReadCursor {
+        func position(_ partition: PartitionIndex, _ offset: Offset) -> ReadCursor.Position {
+            ReadCursor.Position(partition: partition, offset: offset, epoch: .unknown)
+        }
+        if var cursor = call[self.cursor] {
+            guard cursor.topic == topic.id else { throw ReadCursor.outlived }
+            guard call[self.isBackward] ?? cursor.isBackward == cursor.isBackward else {
+                throw APIError.invalid("differs from that of the cursor", field: "order")
+            }
+            guard let last = cursor.positions.last?.partition, topic[last] != nil else {
+                throw APIError.invalid("has a partition that the topic does not have", field: "cursor")
+            }
+            if cursor.isWholeTopic, !cursor.isBackward {
+                cursor.positions += topic.partitionIndexes.filter { $0 > last }.map { position($0, 0) }
+            }
+            try Self.check(count: cursor.positions.count)
+            return cursor
+        }
+        let partitions = call[self.partitions].map { Set($0).sorted() } ?? Array(topic.partitionIndexes)
+        if let last = partitions.last, topic[last] == nil {
+            throw APIError.notFound("must be below \(topic.partitions.count)", field: "partition")
+        }
+        try Self.check(count: partitions.count)
+        let isBackward = call[self.isBackward] ?? false
+        var committed: [TopicPartition: Offset] = [:]
+        if let group = call[self.group] {
+            guard !isBackward else { throw APIError.invalid("cannot be combined with order=newest", field: "group") }
+            committed = try await call.admin.committedOffsets(of: group)
+        }
+        return ReadCursor(
+            topic: topic.id, isBackward: isBackward, isWholeTopic: call[self.partitions] == nil,
+            positions: partitions.map {
+                position($0, max(committed[TopicPartition(topic: topic.name, partition: $0)] ?? .unknown, .unknown))
+            })
+    }
+
+    private static func check(count: Int) throws(APIError) {
+        guard count > ReadCursor.partitionsMax else { return }
+        throw .invalid("is required, because one read has at most 1000 partitions", field: "partition")
+    }
+
+    private static let output = Output<Outcome>.object("RecordPage") { o in
+        let progress = Output<PartitionReader>.object("ReadProgress") { o in
+            o.field("partition", .partition) { $0.partition }
+            o.field("position", Output.offset.orNull, "How far the read has come.") {
+                $0.position < 0 ? nil : $0.cursor.offset
+            }
+            o.field("start", Output.offset.orNull) { $0.start }
+            o.field("end", Output.offset.orNull) { $0.end }
+            o.field("error", Output.string.orNull, "Why the partition was not read.") { $0.failure?.message }
+        }
+        let scanned = Output<BatchScan>.object("Scanned") { o in
+            o.field("records", .int64) { Int64($0.records) }
+            o.field("bytes", .int64) { Int64($0.bytes) }
+        }
+        o.field("records", FoundRecord.output.list, "In the order of their partition, and merged by time.") {
+            $0.records
+        }
+        o.field("cursor", .string) { $0.cursor.text }
+        o.field("done", .bool, "Whether the partitions without an error have no more records now.") { $0.stop == .end }
+        o.field("stopped", .cases()) { $0.stop }
+        o.field("scanned", scanned) { $0.scan }
+        o.field("partitions", progress.list) { $0.readers }
+    }
+}

@@ -1,0 +1,195 @@
+import ApusCore
+import ClusterMetadata
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import ManagementAPI
+import Networking
+
+/// One read of a topic. It fetches for the partitions that have no match at hand, and merges their matches by time.
+struct TopicRead {
+    enum Stop: String, CaseIterable, Sendable {
+        /// There are no more records now.
+        case end
+        case limit, bytes, time
+    }
+
+    let leaders: TopicLeaders
+    /// Run the scans that may take long.
+    let threads: RemoteCallThreads
+    var scan: BatchScan
+    var readers: [PartitionReader]
+    private(set) var records: [FoundRecord] = []
+    private var recordBytes = 0
+    private var isThrottled = false
+
+    static let scanTimeMax = Interval.seconds(2)
+    /// A leader that takes longer counts as failed. It also ends a read that makes no progress.
+    static let timeout = Interval.seconds(5)
+    /// How long errors are retried that a change of the leader causes.
+    static let retryMax = Interval.seconds(1)
+    static let retryPause = Interval.milliseconds(20)
+    /// The limit of the responses of one round together.
+    private static let roundBytesMax = 16 << 20
+
+    init(leaders: TopicLeaders, threads: RemoteCallThreads, scan: BatchScan, readers: [PartitionReader]) {
+        self.leaders = leaders
+        self.threads = threads
+        self.scan = scan
+        self.readers = readers
+    }
+
+    /// Reads until a limit is reached. If there is no record, it waits for one.
+    ///
+    /// - Throws: if the caller may not read, the topic was deleted, or the client has left.
+    mutating func run(waiting wait: Interval) async throws -> Stop {
+        let waitEnd = self.leaders.now + wait
+        var stop = try await self.read(waiting: .zero)
+        while stop == .end, self.records.isEmpty, self.leaders.now < waitEnd, !self.awaited.isEmpty {
+            // A waiting fetch cannot be withdrawn, so with several leaders they wait only briefly.
+            let topic = try self.leaders.topic()
+            let isAlone = Set(self.awaited.map { topic[self.readers[$0].partition]?.leader }).count == 1
+            stop = try await self.read(waiting: min(waitEnd - self.leaders.now, .milliseconds(isAlone ? 1000 : 100)))
+            // The next read tries the partition again.
+            if self.readers.contains(where: { $0.failure != nil }) { break }
+        }
+        return stop
+    }
+
+    /// The readers that can get further records.
+    private var awaited: [Int] {
+        self.readers.indices.filter { self.readers[$0].failure == nil && !self.readers[$0].isFinished }
+    }
+
+    /// The readers whose next match is unknown.
+    private var hungry: [Int] {
+        self.awaited.filter { self.readers[$0].queue.isEmpty && !self.readers[$0].isExhausted }
+    }
+
+    private mutating func read(waiting wait: Interval) async throws -> Stop {
+        if wait > .zero { try await self.fetch(self.awaited, wait: wait, mayRetry: true) }
+        let began = self.leaders.now
+        self.scan.isLate = { [leaders] in leaders.now - began >= Self.scanTimeMax }
+        defer { self.scan.isLate = { false } }
+        while true {
+            try Task.checkCancellation()
+            if let stop = self.merge(isFinal: false) { return stop }
+            let (hungry, elapsed) = (self.hungry, self.leaders.now - began)
+            guard !hungry.isEmpty else { return .end }
+            guard !self.scan.isSpent, !self.isThrottled, elapsed < Self.timeout else {
+                return self.merge(isFinal: true) ?? (self.scan.bytes >= BatchScan.bytesMax ? .bytes : .time)
+            }
+            let before = hungry.map { self.readers[$0].fetch.fetchOffset }
+            try await self.fetch(hungry, wait: .zero, mayRetry: elapsed < Self.retryMax)
+            if self.hungry == hungry, before == hungry.map({ self.readers[$0].fetch.fetchOffset }) {
+                try await TopicLeaders.pause(Self.retryPause)
+            }
+        }
+    }
+
+    /// Moves matches to the result, as long as it is certain which is next, or all of them at the end of the read.
+    ///
+    /// - Returns: the limit that was reached.
+    private mutating func merge(isFinal: Bool) -> Stop? {
+        var isBlocked = !isFinal && !self.hungry.isEmpty
+        var filled = self.readers.indices.filter { !self.readers[$0].queue.isEmpty }
+        while !isBlocked, let place = self.next(among: filled) {
+            guard self.records.count < self.scan.limit else { return .limit }
+            guard self.recordBytes < FoundRecord.responseBytesMax else { return .bytes }
+            let index = filled[place]
+            let record = self.readers[index].queue.removeFirst()
+            self.records.append(record)
+            self.recordBytes += record.size
+            guard self.readers[index].queue.isEmpty else { continue }
+            filled.remove(at: place)
+            isBlocked = !isFinal && self.readers[index].failure == nil && !self.readers[index].isExhausted
+        }
+        guard isBlocked || isFinal else { return nil }
+        if self.records.count >= self.scan.limit { return .limit }
+        return self.recordBytes >= FoundRecord.responseBytesMax ? .bytes : nil
+    }
+
+    /// The place in `filled` of the reader with the oldest match, or with the newest if the read goes backward.
+    private func next(among filled: [Int]) -> Int? {
+        var best: (place: Int, time: Timestamp)?
+        for (place, index) in filled.enumerated() {
+            guard let time = self.readers[index].queue.first?.timestamp else { continue }
+            if best.map({ self.scan.isBackward ? time > $0.time : time < $0.time }) ?? true { best = (place, time) }
+        }
+        return best?.place
+    }
+
+    // MARK: - Fetching
+
+    private mutating func fetch(_ indexes: [Int], wait: Interval, mayRetry: Bool) async throws {
+        let topic = try self.leaders.topic()
+        // A leader fills its response in this order, and returns a batch of any size only for the first partition.
+        let ordered = indexes.filter { self.readers[$0].isStarved } + indexes.filter { !self.readers[$0].isStarved }
+        let byLeader = Dictionary(grouping: ordered) { topic[self.readers[$0].partition]?.leader ?? .none }
+        let requests = byLeader.mapValues { self.request($0, wait: wait, bytes: Self.roundBytesMax / byLeader.count) }
+        var (answers, throttleMs) = ([(index: Int, answer: FetchResponse.PartitionData)](), Int32(0))
+        for (leader, result) in await self.leaders.send(requests, timeout: wait + Self.timeout) {
+            let asked = byLeader[leader] ?? []
+            switch result {
+            case .failure(let failure):
+                if failure.wasSent || leader != .none || !mayRetry || wait > .zero {
+                    for index in asked { self.readers[index].failure = failure.error }
+                }
+            case .success(let response):
+                throttleMs = max(throttleMs, response.throttleTimeMs)
+                let found = Dictionary(response.responses.flatMap(\.partitions).map { ($0.partitionIndex, $0) }) { $1 }
+                for index in asked {
+                    guard let answer = found[self.readers[index].partition] else { continue }
+                    if answer.errorCode == .noError || answer.errorCode == .offsetOutOfRange {
+                        answers.append((index, answer))
+                    } else {
+                        try self.failed(index, with: answer.errorCode, mayRetry: mayRetry && wait == .zero)
+                    }
+                }
+            }
+        }
+        try await self.take(answers)
+        self.isThrottled = throttleMs > 0
+        try await self.leaders.obey(throttleMs: throttleMs)
+    }
+
+    /// Notes the error of a partition, unless the request is worth repeating.
+    mutating func failed(_ index: Int, with code: ErrorCode, mayRetry: Bool) throws(APIError) {
+        guard code != .topicAuthorizationFailed else {
+            throw APIError(code, "the user needs Read on topic '\(self.leaders.name)'")
+        }
+        guard !mayRetry || !code.isRetriable else { return }
+        let reason = "the leader answered \(code)"
+        self.readers[index].failure =
+            code.isRetriable ? APIError(status: 503, code: 50301, reason, kafkaError: code) : APIError(code, reason)
+    }
+
+    private func request(_ indexes: [Int], wait: Interval, bytes: Int) -> FetchRequest {
+        var topic = FetchRequest.FetchTopic()
+        (topic.topic, topic.topicId) = (self.leaders.name, self.leaders.id)
+        topic.partitions = indexes.map { self.readers[$0].fetch }
+        var request = FetchRequest()
+        request.maxWaitMs = Int32(clamping: wait > .zero ? wait.milliseconds + 1 : 0)
+        request.minBytes = 1
+        request.maxBytes = Int32(bytes)
+        request.isolationLevel = self.scan.readsCommitted ? 1 : 0
+        request.topics = [topic]
+        return request
+    }
+
+    private mutating func take(_ answers: [(index: Int, answer: FetchResponse.PartitionData)]) async throws {
+        let work: @Sendable () -> (BatchScan, [PartitionReader]) = { [scan, readers] in
+            var (scan, readers, scratch) = (scan, readers, CompressionScratch())
+            for (index, answer) in answers { readers[index].take(answer, &scan, scratch) }
+            return (scan, readers)
+        }
+        guard self.scan.filter.mayBeSlow else {
+            (self.scan, self.readers) = work()
+            return
+        }
+        (self.scan, self.readers) = try await withCheckedThrowingContinuation { [threads] continuation in
+            guard !threads.submit({ continuation.resume(returning: work()) }) else { return }
+            continuation.resume(throwing: APIError(status: 429, "too many searches are running; try again later"))
+        }
+    }
+}

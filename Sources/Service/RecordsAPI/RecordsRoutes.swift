@@ -1,0 +1,16 @@
+package import ManagementAPI
+import Networking
+package import Reporting
+
+/// The routes for records, groups and connected clients.
+package struct RecordsRoutes {
+    private let reports: ReportKeeper
+
+    package init(reports: ReportKeeper) { self.reports = reports }
+
+    package var all: [Route] {
+        ProduceRoutes.all + [ReadRoute.route(threads: RemoteCallThreads(name: "search"))]
+            + GroupRoutes(reports: self.reports).all + OffsetRoutes(reports: self.reports).all
+            + [ClientsRoute.route(reports: self.reports)]
+    }
+}
