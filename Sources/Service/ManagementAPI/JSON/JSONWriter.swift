@@ -87,6 +87,18 @@ package struct JSONWriter: Sendable {
         self.bytes.append(contentsOf: json)
     }
 
+    /// Fills in a template. The result must be one valid value.
+    package mutating func raw(_ parts: [[UInt8]], joinedBy text: String) {
+        var text = text
+        self.raw(parts.first ?? [])
+        text.withUTF8 { text in
+            for part in parts.dropFirst() {
+                self.bytes.append(contentsOf: text)
+                self.bytes.append(contentsOf: part)
+            }
+        }
+    }
+
     private mutating func separate() {
         if self.needsComma { self.bytes.append(UInt8(ascii: ",")) }
         self.needsComma = true

@@ -91,15 +91,14 @@ package final class Call: Sendable {
     package func allows(
         _ operation: AccessOperation, on type: ResourceType, _ name: String = ResourceType.clusterName
     ) -> Bool {
-        self.node.authorizer?.operations(allowedTo: self.subject, on: type, name, in: self.node.image.accessControl)
-            .allows(operation) ?? true
+        self.caller.allows(operation, on: type, name, audit: .probe)
     }
 
-    /// - Throws: 403 unless the ACLs allow the operation.
+    /// - Throws: 403 unless the ACLs allow the operation. The denial is logged.
     package func require(
         _ operation: AccessOperation, on type: ResourceType, _ name: String = ResourceType.clusterName
     ) throws(APIError) {
-        guard !self.allows(operation, on: type, name) else { return }
+        guard !self.caller.allows(operation, on: type, name) else { return }
         let code: ErrorCode =
             switch type {
             case .topic: .topicAuthorizationFailed

@@ -103,6 +103,7 @@ struct OpenAPIDescription {
         case .nullable(let inner):
             let json = self.json(inner)
             return .object(["anyOf": .array((json["anyOf"]?.array ?? [json]) + [.object(["type": .string("null")])])])
+        case .either(let one, let other): return .object(["anyOf": .array([self.json(one), self.json(other)])])
         case .list(let item, let count):
             let list = JSONValue.object(["type": .string("array"), "items": self.json(item)])
             guard let count else { return list }

@@ -38,7 +38,7 @@ extension RouteDeclaration {
 
     /// The parameter `search`.
     package mutating func search() -> Parameter<SearchText> {
-        let input = Input.text(0...255).map { SearchText($0) }
+        let input = Input<String>.text(0...255).map { SearchText($0) }
         return self.query("search", input, default: SearchText(""), "Only names that contain this text, in any case.")
     }
 }

@@ -57,7 +57,8 @@ package struct RouteDeclaration: Sendable {
     private(set) var members = Members()
     private(set) var body: Body?
     private(set) var responses: [Response] = []
-    private(set) var blamed: [ErrorCode: String] = [:]
+    private var blamed: [ErrorCode: String] = [:]
+    private var blamedForArguments: String?
     /// Whether the route is served without a login.
     package var isPublic = false
     /// Further text for the description.
@@ -170,6 +171,14 @@ package struct RouteDeclaration: Sendable {
         for code in codes { self.blamed[code] = field }
     }
 
+    /// Names the field that is at fault if the client refuses an argument before it sends a request.
+    package mutating func blameArguments(on field: String) { self.blamedForArguments = field }
+
+    /// The field that `error` is about, if it does not name one itself.
+    func field(blamedFor error: APIError) -> String? {
+        error.kafkaError.map { self.blamed[$0] } ?? (error.status == 400 ? self.blamedForArguments : nil)
+    }
+
     // MARK: Responses
 
     package mutating func response<Value>(_ output: Output<Value>, status: Int = 200) -> Reply<Value> {
@@ -183,10 +192,10 @@ package struct RouteDeclaration: Sendable {
         return Reply(status: status, type: type) { $0 }
     }
 
-    /// 204 No Content.
-    package mutating func emptyResponse() -> Reply<Void> {
-        self.responses.append(Response(status: 204, content: nil))
-        return Reply(status: 204, type: "") { [] }
+    /// A response without a body.
+    package mutating func emptyResponse(status: Int = 204) -> Reply<Void> {
+        self.responses.append(Response(status: status, content: nil))
+        return Reply(status: status, type: "") { [] }
     }
 
     /// A handler that sends one of the declared responses itself.

@@ -63,7 +63,7 @@ package struct Router: Sendable {
             call.finish(nil)
         } catch {
             var error = APIError(error)
-            error.field = error.field ?? error.kafkaError.flatMap { route.declaration.blamed[$0] }
+            error.field = error.field ?? route.declaration.field(blamedFor: error)
             call.finish(error)
         }
     }
@@ -128,7 +128,7 @@ package struct Router: Sendable {
 
 extension String {
     /// Nil unless the text is valid UTF-8 that is safe to compare. A plus in a query is a space.
-    fileprivate init?(percentEncoded encoded: some Collection<UInt8>, isQuery: Bool) {
+    package init?(percentEncoded encoded: some Collection<UInt8>, isQuery: Bool) {
         var (bytes, rest) = ([UInt8](), encoded[...])
         while let byte = rest.popFirst() {
             if byte == UInt8(ascii: "%") {

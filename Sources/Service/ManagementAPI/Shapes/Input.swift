@@ -115,15 +115,16 @@ extension JSONReader {
     }
 }
 
-extension Input where Value == String {
+// These name their types and have no constraint, so that a chain such as `.string.orNull` compiles.
+extension Input {
     /// Any string that fits into a Kafka request.
-    package static var string: Self { .text(0...Int(Int16.max)) }
+    package static var string: Input<String> { .text(0...Int(Int16.max)) }
 
     /// - Parameter size: in bytes.
-    package static func text(_ size: ClosedRange<Int>) -> Self {
+    package static func text(_ size: ClosedRange<Int>) -> Input<String> {
         let schema = Schema.type(
             "string", ["minLength": .integer(Int64(size.lowerBound)), "maxLength": .integer(Int64(size.upperBound))])
-        return Self(schema: schema, text: JSONReader.string) { text throws(APIError) in
+        return Input<String>(schema: schema, text: JSONReader.string) { text throws(APIError) in
             guard size.contains(text.utf8.count) else {
                 throw .invalid("must have \(size.lowerBound) to \(size.upperBound) bytes")
             }
@@ -131,9 +132,9 @@ extension Input where Value == String {
         }
     }
 
-    package static var topic: Self {
+    package static var topic: Input<String> {
         let schema = Schema.type("string", ["pattern": .string("^[a-zA-Z0-9._-]{1,249}$")])
-        return Self(schema: schema, text: JSONReader.string) { name throws(APIError) in
+        return Input<String>(schema: schema, text: JSONReader.string) { name throws(APIError) in
             let isLegal = name.utf8.allSatisfy {
                 ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || "._-".utf8.contains($0)
             }
@@ -145,101 +146,51 @@ extension Input where Value == String {
             return name
         }
     }
-}
 
-extension Input {
-    /// One of some names, each of which stands for a value.
-    package static func oneOf(_ choices: KeyValuePairs<String, Value>) -> Self { .among(Array(choices)) }
-
-    package static func among(_ choices: [(key: String, value: Value)]) -> Self {
-        let names = choices.map(\.key)
-        return Self(schema: .oneOf(names), text: JSONReader.string) { text throws(APIError) in
-            guard let index = names.firstIndex(where: { $0.utf8.elementsEqual(text.utf8) }) else {
-                throw .invalid("must be one of \(names.joined(separator: ", "))")
-            }
-            return choices[index].value
-        }
-    }
-}
-
-extension Input where Value: CaseIterable & RawRepresentable<String> {
-    package static func cases() -> Self { .among(Value.allCases.map { ($0.rawValue, $0) }) }
-}
-
-extension Input where Value == Bool {
-    package static var bool: Self {
-        Self(schema: .type("boolean")) { reader throws(APIError) in
+    package static var bool: Input<Bool> {
+        Input<Bool>(schema: .type("boolean")) { reader throws(APIError) in
             try reader.boolean().description
         } convert: { text throws(APIError) in
             guard let value = Bool(text.lowercased()) else { throw .invalid("must be true or false") }
             return value
         }
     }
-}
 
-extension Input where Value: FixedWidthInteger {
-    private static func integer(
-        _ range: ClosedRange<Value>, or other: Schema? = nil,
-        text: @escaping @Sendable (inout JSONReader) throws(APIError) -> String = JSONReader.number
-    ) -> Self {
-        var json = JSONValue.object([
-            "type": .string("integer"), "minimum": .integer(Int64(range.lowerBound)),
-            "maximum": .integer(Int64(range.upperBound)),
-        ])
-        if case .plain(let other) = other { json = .object(["anyOf": .array([other, json])]) }
-        return Self(schema: .plain(json), text: text) { text throws(APIError) in
-            guard let value = Value(text), text.utf8.first != UInt8(ascii: "+"), range.contains(value) else {
-                throw .invalid("must be an integer from \(range.lowerBound) to \(range.upperBound)")
-            }
-            return value
-        }
-    }
+    package static func int(_ range: ClosedRange<Int>) -> Input<Int> { .integer(range) }
 
-    package static func int(_ range: ClosedRange<Int>) -> Self where Value == Int { .integer(range) }
-
-    package static func int32(_ range: ClosedRange<Int32>) -> Self where Value == Int32 { .integer(range) }
+    package static func int32(_ range: ClosedRange<Int32>) -> Input<Int32> { .integer(range) }
 
     /// A string of digits, or a number.
-    package static func int64(_ range: ClosedRange<Int64>) -> Self where Value == Int64 {
+    package static func int64(_ range: ClosedRange<Int64>) -> Input<Int64> {
         .integer(range, or: .quotedInteger, text: JSONReader.numberOrString)
     }
-}
 
-extension Input where Value == Double {
-    package static func double(_ range: ClosedRange<Double>) -> Self {
+    package static func double(_ range: ClosedRange<Double>) -> Input<Double> {
         let schema = Schema.type(
             "number", ["minimum": .double(range.lowerBound), "maximum": .double(range.upperBound)])
-        return Self(schema: schema, text: JSONReader.number) { text throws(APIError) in
+        return Input<Double>(schema: schema, text: JSONReader.number) { text throws(APIError) in
             guard let value = Double(text), range.contains(value) else {
                 throw .invalid("must be a number from \(range.lowerBound) to \(range.upperBound)")
             }
             return value
         }
     }
-}
 
-extension Input where Value == NodeID {
     package static var node: Input<NodeID> { Input<Int32>.int32(0...Int32.max).map { NodeID($0) } }
-}
 
-extension Input where Value == PartitionIndex {
     package static var partition: Input<PartitionIndex> { Input<Int32>.int32(0...Int32.max).map { PartitionIndex($0) } }
-}
 
-extension Input where Value == Offset {
     package static var offset: Input<Offset> { Input<Int64>.int64(0...Int64.max).map { Offset($0) } }
-}
 
-extension Input where Value == Timestamp {
     /// A time from 1970 on, as in RFC 3339 or in milliseconds.
-    package static var time: Self {
+    package static var time: Input<Timestamp> {
         let forms: [JSONValue] = [
             .object(["type": .string("string"), "examples": .array([.string("2026-11-21T10:00:00Z")])]),
             .object(["type": .string("integer"), "minimum": .integer(0)]),
         ]
-        return Self(schema: .plain(.object(["anyOf": .array(forms)])), text: JSONReader.numberOrString) {
+        return Input<Timestamp>(schema: .plain(.object(["anyOf": .array(forms)])), text: JSONReader.numberOrString) {
             text throws(APIError) in
-            guard let milliseconds = Int64(text) ?? Self.milliseconds(of: Array(text.utf8)), milliseconds >= 0 else {
+            guard let milliseconds = Int64(text) ?? Input<Timestamp>.milliseconds(of: Array(text.utf8)), milliseconds >= 0 else {
                 throw .invalid("must be a time such as 2026-11-21T10:00:00Z, or milliseconds since 1970")
             }
             return Timestamp(milliseconds)
@@ -269,13 +220,49 @@ extension Input where Value == Timestamp {
         guard let offset, let thousandths = Int(digits: (fraction + "000".utf8).prefix(3)) else { return nil }
         return (date.seconds + Int64(clock - offset)) * 1000 + Int64(thousandths)
     }
-}
 
-extension Input where Value == JSONValue {
-    package static var json: Self { Self(schema: .anything) { reader throws(APIError) in try reader.value() } }
-}
+    package static var json: Input<JSONValue> { Input<JSONValue>(schema: .anything) { reader throws(APIError) in try reader.value() } }
 
-extension Input where Value == [UInt8] {
     /// Any value, as it is written.
-    package static var rawJSON: Self { Self(schema: .anything) { reader throws(APIError) in try reader.raw() } }
+    package static var rawJSON: Input<[UInt8]> { Input<[UInt8]>(schema: .anything) { reader throws(APIError) in try reader.raw() } }
+}
+
+extension Input {
+    /// One of some names, each of which stands for a value.
+    package static func oneOf(_ choices: KeyValuePairs<String, Value>) -> Self { .among(Array(choices)) }
+
+    /// - Parameter ignoresCase: the names must be in upper case then.
+    package static func among(_ choices: [(key: String, value: Value)], ignoresCase: Bool = false) -> Self {
+        let names = choices.map(\.key)
+        return Self(schema: .oneOf(names), text: JSONReader.string) { text throws(APIError) in
+            let text = ignoresCase ? text.uppercased() : text
+            guard let index = names.firstIndex(where: { $0.utf8.elementsEqual(text.utf8) }) else {
+                throw .invalid("must be one of \(names.joined(separator: ", "))")
+            }
+            return choices[index].value
+        }
+    }
+}
+
+extension Input where Value: CaseIterable & RawRepresentable<String> {
+    package static func cases() -> Self { .among(Value.allCases.map { ($0.rawValue, $0) }) }
+}
+
+extension Input where Value: FixedWidthInteger {
+    fileprivate static func integer(
+        _ range: ClosedRange<Value>, or other: Schema? = nil,
+        text: @escaping @Sendable (inout JSONReader) throws(APIError) -> String = JSONReader.number
+    ) -> Self {
+        var json = JSONValue.object([
+            "type": .string("integer"), "minimum": .integer(Int64(range.lowerBound)),
+            "maximum": .integer(Int64(range.upperBound)),
+        ])
+        if case .plain(let other) = other { json = .object(["anyOf": .array([other, json])]) }
+        return Self(schema: .plain(json), text: text) { text throws(APIError) in
+            guard let value = Value(text), text.utf8.first != UInt8(ascii: "+"), range.contains(value) else {
+                throw .invalid("must be an integer from \(range.lowerBound) to \(range.upperBound)")
+            }
+            return value
+        }
+    }
 }

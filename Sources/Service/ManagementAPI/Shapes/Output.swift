@@ -125,74 +125,53 @@ package struct Output<Value>: Sendable {
     }
 }
 
-extension Output where Value == String {
-    package static var string: Self { Self(schema: .type("string")) { $1.string($0) } }
+// These name their types and have no constraint, so that a chain such as `.string.orNull` compiles.
+extension Output {
+    package static var string: Output<String> { Output<String>(schema: .type("string")) { $1.string($0) } }
 
-    package static func oneOf(_ names: [String]) -> Self { Self(schema: .oneOf(names)) { $1.string($0) } }
+    package static func oneOf(_ names: [String]) -> Output<String> { Output<String>(schema: .oneOf(names)) { $1.string($0) } }
+
+    package static var bool: Output<Bool> { Output<Bool>(schema: .type("boolean")) { $1.boolean($0) } }
+
+    /// For counts. Use `int64` for what can exceed 2^53.
+    package static var int: Output<Int> { Output<Int>(schema: .type("integer")) { $1.integer(Int64($0)) } }
+
+    package static var int32: Output<Int32> {
+        Output<Int32>(schema: .type("integer", ["format": .string("int32")])) { $1.integer(Int64($0)) }
+    }
+
+    /// A string of digits.
+    package static var int64: Output<Int64> { Output<Int64>(schema: .quotedInteger) { $1.quotedInteger($0) } }
+
+    /// A number, as in REST v3.
+    package static var number64: Output<Int64> {
+        Output<Int64>(schema: .type("integer", ["format": .string("int64")])) { $1.integer($0) }
+    }
+
+    package static var double: Output<Double> { Output<Double>(schema: .type("number")) { $1.double($0) } }
+
+    package static var node: Output<NodeID> { Output<Int32>.int32.from { $0.rawValue } }
+
+    package static var partition: Output<PartitionIndex> { Output<Int32>.int32.from { $0.rawValue } }
+
+    /// A string of digits.
+    package static var offset: Output<Offset> { Output<Int64>.int64.from { $0.rawValue } }
+
+    /// ISO 8601 in UTC, limited to the years 1970 to 9999.
+    package static var time: Output<Timestamp> {
+        Output<Timestamp>(schema: .time) { $1.string(UTCTime(Swift.min(Swift.max($0, 0), 253_402_300_799_999)).description) }
+    }
+
+    /// Seconds, with three decimals.
+    package static var duration: Output<Interval> { Output<Double>.double.from { Double($0.milliseconds) / 1000 } }
+
+    package static var json: Output<JSONValue> { Output<JSONValue>(schema: .anything) { $1.value($0) } }
 }
 
 extension Output where Value: CaseIterable & RawRepresentable<String> & SendableMetatype {
     package static func cases() -> Self {
         Self(schema: .oneOf(Value.allCases.map(\.rawValue))) { $1.string($0.rawValue) }
     }
-}
-
-extension Output where Value == Bool {
-    package static var bool: Self { Self(schema: .type("boolean")) { $1.boolean($0) } }
-}
-
-extension Output where Value == Int {
-    /// For counts. Use `int64` for what can exceed 2^53.
-    package static var int: Self { Self(schema: .type("integer")) { $1.integer(Int64($0)) } }
-}
-
-extension Output where Value == Int32 {
-    package static var int32: Self {
-        Self(schema: .type("integer", ["format": .string("int32")])) { $1.integer(Int64($0)) }
-    }
-}
-
-extension Output where Value == Int64 {
-    /// A string of digits.
-    package static var int64: Self { Self(schema: .quotedInteger) { $1.quotedInteger($0) } }
-
-    /// A number, as in REST v3.
-    package static var number64: Self {
-        Self(schema: .type("integer", ["format": .string("int64")])) { $1.integer($0) }
-    }
-}
-
-extension Output where Value == Double {
-    package static var double: Self { Self(schema: .type("number")) { $1.double($0) } }
-}
-
-extension Output where Value == NodeID {
-    package static var node: Output<NodeID> { Output<Int32>.int32.from { $0.rawValue } }
-}
-
-extension Output where Value == PartitionIndex {
-    package static var partition: Output<PartitionIndex> { Output<Int32>.int32.from { $0.rawValue } }
-}
-
-extension Output where Value == Offset {
-    /// A string of digits.
-    package static var offset: Output<Offset> { Output<Int64>.int64.from { $0.rawValue } }
-}
-
-extension Output where Value == Timestamp {
-    /// ISO 8601 in UTC, limited to the years 1970 to 9999.
-    package static var time: Self {
-        Self(schema: .time) { $1.string(UTCTime(Swift.min(Swift.max($0, 0), 253_402_300_799_999)).description) }
-    }
-}
-
-extension Output where Value == Interval {
-    /// Seconds, with three decimals.
-    package static var duration: Self { Output<Double>.double.from { Double($0.milliseconds) / 1000 } }
-}
-
-extension Output where Value == JSONValue {
-    package static var json: Self { Self(schema: .anything) { $1.value($0) } }
 }
 
 extension Output where Value == APIError {

@@ -5,6 +5,7 @@ package indirect enum Schema: Hashable, Sendable {
     /// A schema that is written out.
     case plain(JSONValue)
     case nullable(Schema)
+    case either(Schema, Schema)
     case list(Schema, count: ClosedRange<Int>? = nil)
     case dictionary(Schema, countMax: Int? = nil)
     /// An object that becomes a component of the description. A closed one has no other members.
