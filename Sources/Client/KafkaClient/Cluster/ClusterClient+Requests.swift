@@ -66,7 +66,8 @@ extension ClusterClient {
             if self.metadata.brokers[node] == nil { self.requestRefresh() }
             return again()
         }
-        channel.send(message, newest: newest, timeout: self.configuration.requestTimeout) { result in
+        let timeout = min(self.configuration.requestTimeout, deadline - self.loop.now)
+        channel.send(message, newest: newest, timeout: timeout) { result in
             switch result {
             case .success(let response): completion(.success(response))
             case .failure(.disconnected): again()

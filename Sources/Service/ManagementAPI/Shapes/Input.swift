@@ -190,7 +190,9 @@ extension Input {
         ]
         return Input<Timestamp>(schema: .plain(.object(["anyOf": .array(forms)])), text: JSONReader.numberOrString) {
             text throws(APIError) in
-            guard let milliseconds = Int64(text) ?? Input<Timestamp>.milliseconds(of: Array(text.utf8)), milliseconds >= 0 else {
+            guard let milliseconds = Int64(text) ?? Input<Timestamp>.milliseconds(of: Array(text.utf8)),
+                milliseconds >= 0
+            else {
                 throw .invalid("must be a time such as 2026-11-21T10:00:00Z, or milliseconds since 1970")
             }
             return Timestamp(milliseconds)
@@ -221,10 +223,14 @@ extension Input {
         return (date.seconds + Int64(clock - offset)) * 1000 + Int64(thousandths)
     }
 
-    package static var json: Input<JSONValue> { Input<JSONValue>(schema: .anything) { reader throws(APIError) in try reader.value() } }
+    package static var json: Input<JSONValue> {
+        Input<JSONValue>(schema: .anything) { reader throws(APIError) in try reader.value() }
+    }
 
     /// Any value, as it is written.
-    package static var rawJSON: Input<[UInt8]> { Input<[UInt8]>(schema: .anything) { reader throws(APIError) in try reader.raw() } }
+    package static var rawJSON: Input<[UInt8]> {
+        Input<[UInt8]>(schema: .anything) { reader throws(APIError) in try reader.raw() }
+    }
 }
 
 extension Input {

@@ -129,7 +129,9 @@ package struct Output<Value>: Sendable {
 extension Output {
     package static var string: Output<String> { Output<String>(schema: .type("string")) { $1.string($0) } }
 
-    package static func oneOf(_ names: [String]) -> Output<String> { Output<String>(schema: .oneOf(names)) { $1.string($0) } }
+    package static func oneOf(_ names: [String]) -> Output<String> {
+        Output<String>(schema: .oneOf(names)) { $1.string($0) }
+    }
 
     package static var bool: Output<Bool> { Output<Bool>(schema: .type("boolean")) { $1.boolean($0) } }
 
@@ -159,7 +161,9 @@ extension Output {
 
     /// ISO 8601 in UTC, limited to the years 1970 to 9999.
     package static var time: Output<Timestamp> {
-        Output<Timestamp>(schema: .time) { $1.string(UTCTime(Swift.min(Swift.max($0, 0), 253_402_300_799_999)).description) }
+        Output<Timestamp>(schema: .time) {
+            $1.string(UTCTime(Swift.min(Swift.max($0, 0), 253_402_300_799_999)).description)
+        }
     }
 
     /// Seconds, with three decimals.
