@@ -78,9 +78,9 @@ enum ClientsRoute {
         o.field("principal", .string) { $0.client.principal }
         o.field("address", .string) { $0.client.address }
         o.field("port", .int) { $0.client.port }
-        o.field("client_id", Output.string.orNull) { $0.client.clientID }
-        o.field("software_name", Output.string.orNull) { $0.client.softwareName }
-        o.field("software_version", Output.string.orNull) { $0.client.softwareVersion }
+        o.field("client_id", .string.orNull) { $0.client.clientID }
+        o.field("software_name", .string.orNull) { $0.client.softwareName }
+        o.field("software_version", .string.orNull) { $0.client.softwareVersion }
         o.field("connected_at", .time) { $0.client.connectedAt }
         o.field("bytes_in", .int64) { $0.client.bytesIn }
         o.field("bytes_out", .int64) { $0.client.bytesOut }
@@ -89,13 +89,13 @@ enum ClientsRoute {
 
     private static let output = Output<Listing>.object("ConnectedClientPage") { o in
         let software = Output<(key: Software, value: Int)>.object("ClientSoftware") { o in
-            o.field("name", Output.string.orNull) { $0.key.name }
-            o.field("version", Output.string.orNull) { $0.key.version }
+            o.field("name", .string.orNull) { $0.key.name }
+            o.field("version", .string.orNull) { $0.key.version }
             o.field("connections", .int) { $0.value }
         }
         o.include(Self.row.page("ConnectedClients")) { $0.page }
         o.field("software", software.list) { $0.software }
-        o.field("missing_brokers", Output.node.list) { $0.missingBrokers }
+        o.field("missing_brokers", .node.list) { $0.missingBrokers }
         o.field("truncated", .bool, "Whether a broker has more than the 20,000 that it reports.") { $0.isTruncated }
     }
 }

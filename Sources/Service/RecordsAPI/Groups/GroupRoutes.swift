@@ -105,9 +105,9 @@ struct GroupRoutes: Sendable {
 
 extension GroupRoutes {
     private static let lag = Output<PartitionLag>.object("GroupLag") { o in
-        o.field("records", Output.int64.orNull, "Null if it is unknown.") { $0.records }
-        o.field("bytes", Output.int64.orNull) { $0.bytes }
-        o.field("seconds", Output.double.orNull, "The age of the first unread record.") {
+        o.field("records", .int64.orNull, "Null if it is unknown.") { $0.records }
+        o.field("bytes", .int64.orNull) { $0.bytes }
+        o.field("seconds", .double.orNull, "The age of the first unread record.") {
             $0.milliseconds.map { Double($0) / 1000 }
         }
     }
@@ -119,7 +119,7 @@ extension GroupRoutes {
         o.field("protocol_type", .string) { $0.protocolType }
         o.field("coordinator", .node) { $0.coordinator }
         o.field("members", .int) { $0.members }
-        o.field("topics", Output.string.list, "The first 20.") { Array($0.topics.prefix(Self.topicsMax)) }
+        o.field("topics", .string.list, "The first 20.") { Array($0.topics.prefix(Self.topicsMax)) }
         o.field("topic_count", .int) { $0.topics.count }
         o.field("lag", Self.lag) { $0.lag }
         o.field("rebalances", .int, "In the last ten minutes.") { $0.rebalances }
@@ -128,12 +128,12 @@ extension GroupRoutes {
     private static let listing = Output<Listing>.object("GroupSummaryPage") { o in
         o.include(Self.summary.page("GroupSummaries")) { $0.page }
         o.field("age_ms", .int, "The age of the brokers' reports.") { Int($0.age) }
-        o.field("missing_brokers", Output.node.list, "Brokers that have not reported.") { $0.missingBrokers }
+        o.field("missing_brokers", .node.list, "Brokers that have not reported.") { $0.missingBrokers }
     }
 
     private static let member = Output<DescribedGroup.Member>.object("GroupMember") { o in
         o.field("id", .string) { $0.id }
-        o.field("instance_id", Output.string.orNull) { $0.instanceID }
+        o.field("instance_id", .string.orNull) { $0.instanceID }
         o.field("client_id", .string) { $0.clientID }
         o.field("host", .string) { $0.host }
         o.field("assignment", Output.groupPartition.list) { $0.partitions }
@@ -141,11 +141,11 @@ extension GroupRoutes {
 
     private static let position = Output<Position>.object("GroupOffset") { o in
         o.include(.groupPartition) { $0.partition }
-        o.field("committed", Output.offset.orNull) { $0.committed }
-        o.field("start", Output.offset.orNull) { $0.measured?.log?.start }
-        o.field("end", Output.offset.orNull) { $0.measured?.log?.end }
+        o.field("committed", .offset.orNull) { $0.committed }
+        o.field("start", .offset.orNull) { $0.measured?.log?.start }
+        o.field("end", .offset.orNull) { $0.measured?.log?.end }
         o.field("lag", Self.lag) { $0.measured?.lag ?? .unknown }
-        o.field("member", Output.string.orNull, "The id of the member that reads the partition.") { $0.member }
+        o.field("member", .string.orNull, "The id of the member that reads the partition.") { $0.member }
     }
 
     private static let rebalance = Output<Rebalance>.object("GroupRebalance") { o in
@@ -153,7 +153,7 @@ extension GroupRoutes {
         o.field("epoch", .int32) { $0.epoch }
         o.field("cause", .string) { $0.cause }
         o.field("reason", .string) { $0.reason }
-        o.field("duration_ms", Output.int.orNull) { $0.duration.map { Int($0) } }
+        o.field("duration_ms", .int.orNull) { $0.duration.map { Int($0) } }
     }
 
     private static let details = Output<Details>.object("GroupDetails") { o in

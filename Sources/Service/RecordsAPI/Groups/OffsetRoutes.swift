@@ -63,7 +63,7 @@ struct OffsetRoutes: Sendable {
             let goal = r.field("to", Input<Goal>.cases(), "offset, shift and time need the field of that name.")
             let offset = r.field("offset", optional: .offset, "This offset, or the nearest one that exists.")
             let shift = r.field(
-                "shift", optional: Input.int64(Int64.min...Int64.max), "Records forward, or back if negative.")
+                "shift", optional: .int64(Int64.min...Int64.max), "Records forward, or back if negative.")
             let time = r.field("time", optional: .time, "The first record from this time on.")
             let choices = r.field("topics", optional: Self.choice.list(1...1000), "Default: those with offsets.")
             let executes = r.field("execute", .bool, default: false, "Otherwise nothing is changed.")
@@ -84,7 +84,7 @@ struct OffsetRoutes: Sendable {
         Route(.delete, "/apus/v1/group/offsets", id: "deleteOffsets", tag: "Groups", "Delete a topic's offsets.") { r in
             let id = r.groupID()
             let topic = r.query("topic", .topic, "No member may subscribe to it.")
-            let partitions = r.query("partition", optional: Input.partition.list(1...1000), "Default: all partitions.")
+            let partitions = r.query("partition", optional: .partition.list(1...1000), "Default: all partitions.")
             return r.returnsNothing { call in
                 let choice = Choice(topic: call[topic], partitions: call[partitions])
                 try await call.admin.deleteOffsets(try choice.resolved(call, field: "partition"), of: call[id])
@@ -156,14 +156,14 @@ struct OffsetRoutes: Sendable {
 
     private static let choice = Input<Choice>.object("ResetTopic") { o in
         let topic = o.field("topic", .topic)
-        let partitions = o.field("partitions", optional: Input.partition.list(1...Self.partitionsMax), "Default: all.")
+        let partitions = o.field("partitions", optional: .partition.list(1...Self.partitionsMax), "Default: all.")
         return { Choice(topic: $0[topic], partitions: $0[partitions]) }
     }
 
     private static let plan = Output<(isExecuted: Bool, offsets: [PlannedOffset])>.object("OffsetReset") { o in
         let offset = Output<PlannedOffset>.object("ResetOffset") { o in
             o.include(.groupPartition) { $0.partition }
-            o.field("committed", Output.offset.orNull) { $0.committed }
+            o.field("committed", .offset.orNull) { $0.committed }
             o.field("new", .offset) { $0.new }
             o.field("lag", .int64, "The records after the new offset.") { $0.end - $0.new }
         }

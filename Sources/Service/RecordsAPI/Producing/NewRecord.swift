@@ -61,7 +61,7 @@ extension NewRecord {
         schema: .object(name: "ProduceBatchEntry", [.init("id", Self.entryID.schema)] + Self.properties, isClosed: true)
     ) { reader throws(APIError) in try NewRecord(from: &reader, hasID: true) }
 
-    private static let entryID = Input.text(1...80)
+    private static let entryID = Input<String>.text(1...80)
     private static let partitionID = Input<PartitionIndex>.partition.orNull
     private static let time = Input<Timestamp>.time.orNull
     private static let format = Input<Format>.cases().orNull

@@ -103,7 +103,9 @@ enum ProduceRoutes {
             defer { next += 1 }
             var receipt = Receipt(id: record.id, outcome: outcomes[next])
             guard case .success(let stored) = receipt.outcome else { return receipt }
-            if stored.timestamp != time { (time, timeJSON) = (stored.timestamp, Output.time.bytes(stored.timestamp)) }
+            if stored.timestamp != time {
+                (time, timeJSON) = (stored.timestamp, Output<Timestamp>.time.bytes(stored.timestamp))
+            }
             receipt.details = Receipt.Details(
                 cluster: call.node.clusterID, topic: leaders.name, stored: stored, time: timeJSON,
                 key: record.key.map(Receipt.Size.init), value: record.value.map(Receipt.Size.init))
@@ -150,7 +152,9 @@ private struct Receipt: Sendable {
         o.optional("topic_name", .string) { $0.details?.topic }
         o.optional("partition_id", .partition) { $0.details?.stored.partition }
         o.optional("offset", .number64) { $0.details?.stored.offset.rawValue }
-        o.optional("timestamp", Output<[UInt8]>(schema: Output.time.schema) { $1.raw($0) }) { $0.details?.time }
+        o.optional("timestamp", Output<[UInt8]>(schema: Output<Timestamp>.time.schema) { $1.raw($0) }) {
+            $0.details?.time
+        }
         o.optional("key", Self.size) { $0.details?.key }
         o.optional("value", Self.size) { $0.details?.value }
     }

@@ -65,7 +65,7 @@ package struct FoundRecord: Sendable {
         }
         o.field("partition", .partition) { $0.partition }
         o.field("offset", .offset) { $0.offset }
-        o.field("timestamp", Output.time.orNull) { $0.timestamp >= 0 ? $0.timestamp : nil }
+        o.field("timestamp", .time.orNull) { $0.timestamp >= 0 ? $0.timestamp : nil }
         o.field("timestamp_ms", .int64) { $0.timestamp.rawValue }
         o.field("key", Bytes.output.orNull) { $0.key }
         o.field("value", Bytes.output.orNull) { $0.value }
@@ -81,10 +81,10 @@ extension FoundRecord.Bytes {
         schema: .object(
             name: "RecordBytes",
             [
-                .init("type", Output.oneOf(["STRING", "BINARY"]).schema, summary: "BINARY data is in Base64."),
-                .init("data", Output.string.schema),
-                .init("size", Output.int.schema, summary: "In bytes, before truncation."),
-                .init("truncated", Output.bool.schema, isRequired: false),
+                .init("type", Output<String>.oneOf(["STRING", "BINARY"]).schema, summary: "BINARY data is in Base64."),
+                .init("data", Output<String>.string.schema),
+                .init("size", Output<Int>.int.schema, summary: "In bytes, before truncation."),
+                .init("truncated", Output<Bool>.bool.schema, isRequired: false),
             ], isClosed: false)
     ) { bytes, writer in
         let text = bytes.text

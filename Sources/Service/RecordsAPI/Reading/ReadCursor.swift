@@ -38,7 +38,7 @@ package struct ReadCursor: Hashable, Sendable {
         self.positions = positions
     }
 
-    package static let input = Input.text(1...16384).map { text throws(APIError) in
+    package static let input = Input<String>.text(1...16384).map { text throws(APIError) in
         let invalid = APIError.invalid("is not a cursor that a read has returned")
         guard let bytes = Base64.decode(url: Array(text.utf8)) else { throw invalid }
         do { return try ReadCursor(ByteSlice(bytes)) } catch { throw invalid }

@@ -41,7 +41,7 @@ struct ReadRoute: Sendable {
     private init(_ r: inout RouteDeclaration) {
         self.topic = r.query("topic", .topic)
         self.partitions = r.query(
-            "partition", optional: Input.partition.list(1...ReadCursor.partitionsMax), "Default: all partitions.")
+            "partition", optional: .partition.list(1...ReadCursor.partitionsMax), "Default: all partitions.")
         self.cursor = r.query("cursor", optional: ReadCursor.input, "Sets the partitions, the order and the start.")
         self.isBackward = r.query("order", optional: .oneOf(["oldest": false, "newest": true]), "Default: oldest.")
         self.start = r.query("from", .cases(), default: .earliest, "The start of oldest first; default: earliest.")
@@ -141,12 +141,12 @@ struct ReadRoute: Sendable {
     private static let output = Output<Outcome>.object("RecordPage") { o in
         let progress = Output<PartitionReader>.object("ReadProgress") { o in
             o.field("partition", .partition) { $0.partition }
-            o.field("position", Output.offset.orNull, "How far the read has come.") {
+            o.field("position", .offset.orNull, "How far the read has come.") {
                 $0.position < 0 ? nil : $0.cursor.offset
             }
-            o.field("start", Output.offset.orNull) { $0.start }
-            o.field("end", Output.offset.orNull) { $0.end }
-            o.field("error", Output.string.orNull, "Why the partition was not read.") { $0.failure?.message }
+            o.field("start", .offset.orNull) { $0.start }
+            o.field("end", .offset.orNull) { $0.end }
+            o.field("error", .string.orNull, "Why the partition was not read.") { $0.failure?.message }
         }
         let scanned = Output<BatchScan>.object("Scanned") { o in
             o.field("records", .int64) { Int64($0.records) }
