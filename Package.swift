@@ -326,6 +326,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
                     "Networking", "SASL", "SimulatedStorage", "StateMachine", "StorageFormat", "Transactions",
+                    "StoredObjects",
                 ]),
             program("apus-fuzz-inputs", ["InputReaders", "KafkaPrimitives"]),
             target(
@@ -381,6 +382,7 @@ let targets: [Target] =
             tests("Configuration", ["ApusCore"], resources: [.copy("Fixtures")]),
             tests("KafkaRecords", ["ApusCore", "KafkaPrimitives"], resources: [.copy("Golden")]),
             tests("TimeZones"),
+            tests("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])
     + room(
         "Storage",
@@ -422,6 +424,7 @@ let targets: [Target] =
             tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine"]),
             tests("Metering", ["ApusCore"]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
+            tests("Streaming", ["ApusCore"]),
         ])
     + room(
         "Node",

@@ -19,6 +19,7 @@ package struct InputReader: Sendable {
         InputReader(name: "keystores", read: KeyStoreReader.read),
         InputReader(name: "logins", read: LoginReader.read),
         InputReader(name: "logs", read: LogReader.read),
+        InputReader(name: "objects", read: StoredObjectReader.read),
         InputReader(name: "records", read: RecordsReader.read),
         InputReader(name: "requests", read: MessageReader.readRequest),
         InputReader(name: "responses", read: MessageReader.readResponse),

@@ -25,7 +25,8 @@ extension StreamWriter {
     }
 
     @discardableResult
-    fileprivate mutating func append(_ term: LeaderTerm, upTo end: Offset, bytes: Int = 100, now: Int64 = 0) -> Effects {
+    fileprivate mutating func append(_ term: LeaderTerm, upTo end: Offset, bytes: Int = 100, now: Int64 = 0) -> Effects
+    {
         self.appended([Append(endOffset: end, byteCount: bytes)], in: term)
         return self.advance(now: at(now))
     }
@@ -61,7 +62,9 @@ struct StreamWriterTests {
     func fullObjects() {
         var writer = StreamWriter(lingerMs: 10) { $0.objectBytes = 200 }
         writer.appended((1...4).map { .init(endOffset: Offset($0), byteCount: 100) }, in: a)
-        let expected: Effects = [put(0, (a, 0..<2, 200)), put(1, (b, 0..<1, 100), (a, 2..<3, 100)), .startTimer(at(10))]
+        let expected: Effects = [
+            put(0, (a, 0..<2, 200)), put(1, (b, 0..<1, 100), (a, 2..<3, 100)), .startTimer(at(10)),
+        ]
         #expect(writer.append(b, upTo: 1) == expected)
     }
 
@@ -70,7 +73,9 @@ struct StreamWriterTests {
         var writer = StreamWriter { $0.overlap = 2 }
         writer.append(a, upTo: 1)
         writer.append(a, upTo: 2)
-        let results = [writer.append(a, upTo: 3), writer.stored(1), writer.stored(0), writer.looked(through: 1, now: at(0))]
+        let results = [
+            writer.append(a, upTo: 3), writer.stored(1), writer.stored(0), writer.looked(through: 1, now: at(0)),
+        ]
         #expect(results == [[], [], [.look(through: 1)], [.confirm(a, upTo: 2), put(2, (a, 2..<3, 100))]])
         #expect(writer.pendingByteCount == 100)
     }
@@ -109,7 +114,8 @@ struct StreamWriterTests {
         #expect(results == [[], [.delete([0])], [.delete([1])]])
     }
 
-    @Test("A long stream uploads large tails and carries small ones, whose old chunks stay until the carry is confirmed")
+    @Test(
+        "A long stream uploads large tails and carries small ones, whose old chunks stay until the carry is confirmed")
     func bound() {
         var writer = StreamWriter(streamBytes: 1000)
         writer.append(a, upTo: 1)
@@ -144,7 +150,8 @@ struct StreamWriterTests {
         let results = [
             writer.append(a, upTo: 2), writer.confirm(0), writer.manifestConfirmed(a, endOffset: 1, now: at(0)),
         ]
-        #expect(results == [[], [.confirm(a, upTo: 1), .upload(a, upTo: 1)], [.delete([0]), put(1, (a, 1..<2, 100))]])
+        #expect(
+            results == [[], [.confirm(a, upTo: 1), .upload(a, upTo: 1)], [.delete([0]), put(1, (a, 1..<2, 100))]])
     }
 
     @Test("With responses in any order, the stream stays bounded, has every confirmed record, and comes to rest")

@@ -8,7 +8,9 @@ struct WriteAheadTests {
     private let id = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 7, low: 8)), partition: 2)
 
     /// A chunk with one batch of two records for each base offset.
-    private func chunk(_ bases: [Int64], epoch: LeaderEpoch = 3, offsets: Range<Offset>? = nil) throws -> WriteAheadChunk {
+    private func chunk(_ bases: [Int64], epoch: LeaderEpoch = 3, offsets: Range<Offset>? = nil) throws
+        -> WriteAheadChunk
+    {
         var bytes: [UInt8] = []
         for base in bases {
             var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
@@ -19,7 +21,8 @@ struct WriteAheadTests {
             bytes += batch
         }
         return WriteAheadChunk(
-            partition: self.id, leaderEpoch: epoch, offsets: offsets ?? Offset(bases[0])..<Offset(bases[bases.count - 1] + 2),
+            partition: self.id, leaderEpoch: epoch,
+            offsets: offsets ?? Offset(bases[0])..<Offset(bases[bases.count - 1] + 2),
             batches: ByteSlice(bytes))
     }
 
@@ -41,7 +44,8 @@ struct WriteAheadTests {
         for chunks in [[], [try self.chunk([0, 2]), try self.chunk([10], epoch: 4)]] {
             let bytes = self.bytes(chunks)
             #expect(bytes.prefix(2) == [1, 5])
-            #expect(try WriteAheadObject(ByteSlice(bytes), key: "") == WriteAheadObject(metadataOffset: 9, chunks: chunks))
+            #expect(
+                try WriteAheadObject(ByteSlice(bytes), key: "") == WriteAheadObject(metadataOffset: 9, chunks: chunks))
         }
     }
 

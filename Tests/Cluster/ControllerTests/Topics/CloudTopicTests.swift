@@ -8,7 +8,8 @@ import Testing
 
 extension TestController {
     /// Registers and unfences brokers with an object store.
-    fileprivate mutating func startWithStore(_ brokers: [NodeID], racks: [String] = [], incarnation: UInt64 = 1) throws {
+    fileprivate mutating func startWithStore(_ brokers: [NodeID], racks: [String] = [], incarnation: UInt64 = 1) throws
+    {
         for (index, broker) in brokers.enumerated() {
             var request = Self.registration(broker, incarnation: incarnation, rack: racks.isEmpty ? nil : racks[index])
             var feature = BrokerRegistrationRequest.Feature()
@@ -97,7 +98,8 @@ struct CloudTopicTests {
         let errors = [
             try test.refusal(toCreate: "__consumer_offsets", "apus.storage", "cloud"),
             try test.refusal(toCreate: "u", "remote.storage.enable", "true"),
-            try test.refusal(toSet: "apus.storage", "local", of: "t"), try test.refusal(toSet: "apus.storage", nil, of: "t"),
+            try test.refusal(toSet: "apus.storage", "local", of: "t"),
+            try test.refusal(toSet: "apus.storage", nil, of: "t"),
             try test.refusal(toSet: "apus.storage", "cloud", of: "local"),
             try test.refusal(toSet: "remote.storage.enable", "true", of: "local"),
             try test.refusal(toMove: "t", to: [0]), try test.refusal(toMove: "tiered", to: [2, 0]),
@@ -118,7 +120,8 @@ struct CloudTopicTests {
         (resource.resourceType, resource.resourceName) = (2, "t")
         var request = AlterConfigsRequest()
         request.resources = [resource]
-        #expect(try test.run { $0.alterConfigs(request, context: $1) }.response.responses.map(\.errorCode) == [.noError])
+        #expect(
+            try test.run { $0.alterConfigs(request, context: $1) }.response.responses.map(\.errorCode) == [.noError])
         #expect(test.image.isCloudTopic("t"))
     }
 

@@ -1,0 +1,197 @@
+"""Cloud topics with real clients: brokers die, lose their disks, join and leave, and no record is lost or reordered."""
+
+import shutil
+import subprocess
+import threading
+
+import pytest
+from cluster import PATIENCE, Cluster, create_topic, free_port, paused, wait_until
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
+from test_scaling import Operator, add_broker
+
+PARTITIONS = 12
+
+
+@pytest.fixture
+def cloud(apus, tmp_path):
+    """Three nodes with a directory as their store. New topics are cloud topics, and the metadata has its own disk."""
+    store, folder = tmp_path / "store", tmp_path / "cluster"
+    store.mkdir()
+    cluster = Cluster(apus, folder, free_port(), extra=lambda node: [
+        f"apus.cloud.store={store}", "apus.log.storage=cloud", f"metadata.log.dir={folder}/{node}/metadata",
+        "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1", "broker.session.timeout.ms=4000",
+        "broker.heartbeat.interval.ms=500"])
+    cluster.store = store
+    try:
+        cluster.start()
+        create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic("orders", PARTITIONS, 3))
+        yield cluster
+    finally:
+        codes = cluster.stop()
+    assert set(codes.values()) <= {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
+
+
+def replicas(cluster, topic="orders"):
+    found = AdminClient({"bootstrap.servers": cluster.plain}).list_topics(timeout=20).topics[topic].partitions
+    return [found[index].replicas for index in sorted(found)]
+
+
+def await_shares(cluster, *brokers):
+    expected = sorted([broker] for broker in brokers for _ in range(PARTITIONS // len(brokers)))
+    wait_until(lambda: sorted(replicas(cluster)) == expected, 10, f"brokers {brokers} have equal shares", pause=0.1)
+
+
+def wipe(cluster, node):
+    """Gives a stopped node an empty disk for its partitions."""
+    folder = cluster.folder / str(node)
+    [identifier] = [line[11:] for line in (folder / "data/meta.properties").read_text().split() if line.startswith("cluster.id=")]
+    shutil.rmtree(folder / "data")
+    subprocess.run([cluster.program, "storage", "format", "-t", identifier, "-c", folder / "server.properties",
+                    "--ignore-formatted"], check=True, capture_output=True)
+
+
+def read(cluster):
+    """The committed values of each partition."""
+    consumer = Consumer({"bootstrap.servers": cluster.plain, "group.id": "reader", "enable.auto.commit": False,
+                         "enable.partition.eof": True, "isolation.level": "read_committed", "fetch.wait.max.ms": 50})
+    consumer.assign([TopicPartition("orders", index, 0) for index in range(PARTITIONS)])
+    values, ended = [[] for _ in range(PARTITIONS)], set()
+
+    def poll():
+        for message in consumer.consume(1000, 0.1):
+            if not message.error():
+                values[message.partition()].append(message.value().decode())
+            elif message.error().code() == KafkaError._PARTITION_EOF:
+                ended.add(message.partition())
+        return len(ended) == PARTITIONS
+
+    wait_until(poll, 20, "all partitions are read", pause=0)
+    consumer.close()
+    return values
+
+
+class Writer(threading.Thread):
+    """An idempotent producer that writes ascending numbers to all partitions until it is finished."""
+
+    def __init__(self, cluster):
+        super().__init__(daemon=True)
+        self.producer = Producer({"bootstrap.servers": cluster.plain, "enable.idempotence": True,
+                                  "retry.backoff.max.ms": 100, "reconnect.backoff.max.ms": 200})
+        self.acknowledged, self.errors = [[] for _ in range(PARTITIONS)], []
+        self.finishing = threading.Event()
+        self.start()
+
+    def run(self):
+        number = 0
+        while not self.finishing.wait(0.01):
+            for index in range(PARTITIONS if len(self.producer) < 1000 else 0):
+                number += 1
+                self.producer.produce("orders", str(number), partition=index, on_delivery=self.delivered)
+            self.producer.poll(0)
+
+    def delivered(self, error, message):
+        if error:
+            self.errors.append(error)
+        else:
+            self.acknowledged[message.partition()].append(message.value().decode())
+
+    def await_progress(self):
+        """Waits until every partition has acknowledged a record that was not sent yet."""
+        wanted = [len(values) + len(self.producer) // PARTITIONS + 3 for values in self.acknowledged]
+        wait_until(lambda: all(len(values) >= count for values, count in zip(self.acknowledged, wanted, strict=True)),
+                   20, "all partitions acknowledge records")
+
+    def finish(self):
+        self.finishing.set()
+        self.join()
+        assert (self.producer.flush(20 * PATIENCE), self.errors) == (0, [])
+        return self.acknowledged
+
+
+def test_records_survive_kills_and_the_loss_of_all_disks(cloud):
+    await_shares(cloud, 0, 1, 2)
+    writer = Writer(cloud)
+    writer.await_progress()
+    cloud.kill(2)
+    writer.await_progress()
+    await_shares(cloud, 0, 1)
+    for node in (0, 1):
+        cloud.kill(node)
+    for node in range(3):
+        wipe(cloud, node)
+    cloud.start()
+    writer.await_progress()
+    add_broker(cloud)
+    await_shares(cloud, 0, 1, 2, 3)
+    writer.await_progress()
+    assert writer.finish() == read(cloud)
+
+
+@pytest.mark.long
+def test_a_transaction_continues_at_the_next_owners(cloud):
+    producer = Producer({"bootstrap.servers": cloud.plain, "transactional.id": "t", "retry.backoff.max.ms": 100})
+    producer.init_transactions(20 * PATIENCE)
+
+    def write(value):
+        for index in range(PARTITIONS):
+            producer.produce("orders", value, partition=index)
+        assert producer.flush(20 * PATIENCE) == 0
+
+    producer.begin_transaction()
+    write("aborted")
+    producer.abort_transaction(20 * PATIENCE)
+    producer.begin_transaction()
+    write("before")
+    cloud.kill(1)
+    write("after")
+    assert read(cloud) == [[]] * PARTITIONS
+    producer.commit_transaction(20 * PATIENCE)
+    wait_until(lambda: read(cloud) == [["before", "after"]] * PARTITIONS, 20, "the transaction is visible")
+    assert sorted(*replicas(cloud, "__transaction_state")) == [0, 1, 2]
+
+
+@pytest.mark.long
+def test_a_paused_owner_and_a_decommissioned_one_lose_nothing(cloud):
+    add_broker(cloud)
+    await_shares(cloud, 0, 1, 2, 3)
+    writer = Writer(cloud)
+    writer.await_progress()
+    with paused(cloud.processes[3]):
+        await_shares(cloud, 0, 1, 2)
+    await_shares(cloud, 0, 1, 2, 3)
+    writer.await_progress()
+    done = Operator(cloud).run("brokers decommission 3")
+    assert done.returncode == 0, done.stderr
+    await_shares(cloud, 0, 1, 2)
+    writer.await_progress()
+    assert writer.finish() == read(cloud)
+
+
+@pytest.mark.long
+def test_writes_wait_while_the_store_is_gone_and_local_topics_work(cloud):
+    settings = {"bootstrap.servers": cloud.plain}
+    create_topic(AdminClient(settings), NewTopic("local", 1, 3, config={"apus.storage": "local"}))
+    writer = Writer(cloud)
+    writer.await_progress()
+    away = cloud.store.rename(cloud.store.with_name("away"))
+    producer, outcomes = Producer({**settings, "acks": 1, "retries": 0, "request.timeout.ms": 1000}), {}
+    for topic in ("orders", "local"):
+        producer.produce(topic, "probe", partition=0,
+                         on_delivery=lambda error, message: outcomes.update({message.topic(): error and error.code()}))
+    producer.flush(20 * PATIENCE)
+    assert outcomes["local"] is None and outcomes["orders"] is not None
+    away.rename(cloud.store)
+    writer.await_progress()
+    assert writer.finish() == [[value for value in values if value != "probe"] for values in read(cloud)]
+
+
+@pytest.mark.long
+def test_the_kind_of_a_topic_is_fixed(cloud):
+    admin = AdminClient({"bootstrap.servers": cloud.plain})
+    [described] = admin.describe_configs([ConfigResource("topic", "orders")]).values()
+    assert described.result(20)["apus.storage"].value == "cloud"
+    change = ConfigEntry("apus.storage", "local", incremental_operation=AlterConfigOpType.SET)
+    [changed] = admin.incremental_alter_configs([ConfigResource("topic", "orders", incremental_configs=[change])]).values()
+    with pytest.raises(KafkaException, match="fixed when a topic is created"):
+        changed.result(20)
