@@ -27,7 +27,8 @@ extension CoordinatorLoadError {
         switch error.code {
         case .storage where error.cause?.isForWantOfDescriptors == true: self = .interrupted
         case .corruptBatch, .corruptFile, .storage: self = .damaged
-        case .offsetOutOfRange, .offsetsOutOfOrder, .batchTooLarge, .locked, .unavailable: self = .interrupted
+        case .offsetOutOfRange, .offsetMoved, .offsetsOutOfOrder, .batchTooLarge, .locked, .unavailable:
+            self = .interrupted
         }
     }
 }
