@@ -289,11 +289,18 @@ let targets: [Target] =
                     "RegularExpressions", "Reporting", "RequestChannels", "SASL", "Serving",
                 ]),
             target(
+                "AdministrationAPI",
+                [
+                    "ApusCore", "Authorization", "Balancing", "BrokerReports", "ClusterMetadata", "Configuration",
+                    "EventLoop", "Inspection", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Reporting", "SASL",
+                    "Scaling", "Serving", "StorageFormat",
+                ]),
+            target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
-                    "Networking", "RecordsAPI",
+                    "Networking", "RecordsAPI", "AdministrationAPI",
                 ]),
         ])
     + room(

@@ -1,3 +1,4 @@
+import AdministrationAPI
 import Broker
 import Configuration
 import Elasticity
@@ -46,7 +47,7 @@ package struct ServiceAssembly {
                 metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
                 metrics: self.host.metrics))
         guard self.host.configuration.management.isEnabled else { return }
-        var routes: [Route] = []
+        var routes = AdministrationRoutes.all(reports: self.host.reports, notes: nil)
         routes += SessionRoutes.all
         routes += RecordsRoutes(reports: self.host.reports).all
         try self.addManagementServer(routes)
