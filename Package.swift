@@ -149,7 +149,7 @@ let targets: [Target] =
                     "ClusterMetadata",
                 ]),
             target("Transactions", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
-            target("Tiering", ["ApusCore", "StoredObjects"]),
+            target("Tiering", ["ApusCore", "StoredObjects", "KafkaPrimitives"]),
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("Streaming", ["ApusCore"]),
@@ -180,6 +180,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
                     "StateMachine", "Replication", "Transactions", "RequestChannels", "ObjectStore", "Lag",
+                    "StoredObjects", "Tiering",
                 ]),
             target(
                 "Serving",

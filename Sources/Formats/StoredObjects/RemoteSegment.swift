@@ -120,7 +120,7 @@ extension ObjectID {
         writer.writeInt64(self.number)
     }
 
-    var isValid: Bool { self.epoch >= 0 && self.number >= 0 }
+    var isValid: Bool { self.epoch >= 0 && (0..<1 << 62).contains(self.number) }
 }
 
 extension ByteReader {

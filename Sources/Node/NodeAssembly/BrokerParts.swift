@@ -45,7 +45,7 @@ package struct BrokerParts: Sendable {
             configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
             delayedRequests: loops, storageWork: storageWork, objectStore: platform.objectStore,
             log: logs.logger("replica"), clock: platform.clock,
-            seed: random.next())
+            clusterID: node.clusterID, seed: random.next())
         let producerIDs = ProducerIDBlocks(
             controller: channel, brokerID: configuration.nodeID, brokerEpoch: replication.brokerEpoch)
         // A second connection to the controller, for the requests of clients.

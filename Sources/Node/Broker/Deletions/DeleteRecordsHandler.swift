@@ -34,6 +34,7 @@ struct DeleteRecordsHandler: Sendable {
                     waiting.add(name.partition, ofTopic: index, nil, DeletionReply(error: error))
                 case .here(let partition):
                     let reply = partition.deleteRecords(before: offset)
+                    self.services.replication.tier?.logStartAdvanced(of: partition.id)
                     waiting.add(name.partition, ofTopic: index, partition, reply)
                 }
             }

@@ -332,6 +332,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     /// no log recovery.
     package func stop(completion: @escaping @Sendable () -> Void) {
         self.fetchers.stop()
+        self.services.replication.tier?.stop()
         self.storage.execute {
             self.housekeeping.stop()
             self.assigner.mover.stop()

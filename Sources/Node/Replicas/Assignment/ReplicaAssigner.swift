@@ -68,6 +68,7 @@ package final class ReplicaAssigner: Sendable {
         self.applyBrokers(delta.changedBrokers.sorted(), round)
         self.mover.applied(image)
         self.tellPlacements(round)
+        self.services.tier?.replicasUpdated(publication)
         if !self.retired.isEmpty {
             // The replica of an existing topic may return, even to another log directory. Its old log must not.
             self.store.synchronize(self.retired.filter { image.topic(id: $0.topicID) != nil })

@@ -93,7 +93,29 @@ final class TopicPolicies: Sendable {
         log.fileDeleteDelay = .milliseconds(values.fileDeleteDelayMs)
         log.uncleanLeaderElection = values.uncleanLeaderElectionEnable
         log.inSyncReplicasMin = values.minInsyncReplicas
+        Self.setStorage(of: &log, values)
         return log
+    }
+
+    /// How long the disk caches the records of a cloud topic by default.
+    private static let cloudCacheMilliseconds: Int64 = 3_600_000
+
+    private static func setStorage(of log: inout LogStorage.LogConfiguration, _ values: TopicConfiguration) {
+        var (bytes, milliseconds) = (values.retentionBytes, values.retentionMs)
+        switch values.storage {
+        case .local:
+            return
+        case .tiered:
+            log.storage = .tiered
+            log.isUploadDisabled = values.remoteLogCopyDisable
+        case .cloud:
+            log.storage = .cloud
+            bytes = min(bytes < 0 ? .max : bytes, Int64(values.segmentBytes))
+            milliseconds = min(milliseconds < 0 ? .max : milliseconds, Self.cloudCacheMilliseconds)
+        }
+        let total = TopicConfiguration.totalRetention
+        log.localRetentionBytes = values.localRetentionBytes == total ? bytes : values.localRetentionBytes
+        log.localRetentionMilliseconds = values.localRetentionMs == total ? milliseconds : values.localRetentionMs
     }
 
     private static func rules(_ values: TopicConfiguration) -> TopicRecordRules {

@@ -27,6 +27,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     private var throttled: Set<TopicIDPartition> = []
     /// Replicas that are being added to this broker and wait for their turn to copy more.
     private var turns: [TopicIDPartition: CopyPace.Turn] = [:]
+    /// Tiered replicas without records that have had no response yet.
+    private var empty: Set<TopicIDPartition> = []
     private var request = FollowerFetchRequest()
     private var wakeUp: TimerID?
     private var isStopped = false
@@ -66,6 +68,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         self.loop.execute {
             let progress = partition.progress
             self.partitions[partition.id] = partition
+            if progress.latestEpoch == nil, partition.storage == .tiered { self.empty.insert(partition.id) }
             let truncation = self.state.add(
                 partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch,
                 highWatermark: progress.highWatermark)
@@ -85,6 +88,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             self.state.remove(partition)
             self.partitions[partition] = nil
             self.throttled.remove(partition)
+            self.empty.remove(partition)
             self.turns[partition] = nil
         }
     }
@@ -193,6 +197,11 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                 ? EpochEndOffset(leaderEpoch: data.divergingEpoch.epoch, endOffset: data.divergingEpoch.endOffset) : nil
         )
         switch self.state.answered(answer, now: self.loop.now) {
+        case .backOff where data.errorCode == .offsetMovedToTieredStorage:
+            self.restartFromStore(partition)
+        case .append(let offset, _)
+        where !self.empty.isEmpty && self.empty.remove(id) != nil && data.highWatermark > offset:
+            self.restartFromStore(partition)
         case .ignore, .backOff:
             break
         case .remove:
@@ -375,6 +384,46 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                     ["partition": LogValue(partition.topicPartition), "error": LogValue(failure.message)])
             }
             self.fetchNext()
+        }
+    }
+
+    /// The longest time for which a partition is not fetched while it reads the object store.
+    private static let restartWaitMax = Interval.seconds(30)
+
+    /// Lets a replica skip the records that the object store has. If that fails, it fetches from its log end offset again.
+    private func restartFromStore(_ partition: Partition) {
+        guard let tier = self.services.tier, let epoch = self.state.partition(partition.id)?.position.leaderEpoch else {
+            return
+        }
+        self.empty.remove(partition.id)
+        self.state.hold(partition.id, until: self.loop.now + Self.restartWaitMax)
+        let restart: @Sendable () -> FollowerProgress = {
+            let (name, end) = (LogValue(partition.topicPartition), partition.progress.log.endOffset)
+            do throws(LogError) {
+                guard try partition.restartFromStore(leaderEpoch: epoch, time: self.loop.clock.wall) else {
+                    return partition.progress
+                }
+                self.log.info(
+                    "skipped the records that the object store has",
+                    [
+                        "partition": name, "old_end": LogValue(end),
+                        "new_end": LogValue(partition.progress.log.endOffset),
+                    ])
+            } catch {
+                self.log.error(
+                    "cannot start a log from the object store", ["partition": name, "error": LogValue(error)])
+            }
+            return partition.progress
+        }
+        tier.refresh(partition) {
+            self.loop.execute {
+                self.performOffLoop(restart) { progress in
+                    self.state.appendFailed(
+                        partition.id, leaderEpoch: epoch, log: progress.log, latestEpoch: progress.latestEpoch,
+                        now: self.loop.now)
+                    self.fetchNext()
+                }
+            }
         }
     }
 

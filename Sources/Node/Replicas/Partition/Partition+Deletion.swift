@@ -25,7 +25,8 @@ extension Partition {
     /// Advances the log start offset to `offset` on the leader. Retention deletes the segments below it.
     ///
     /// The new log start offset survives a crash once the checkpoint of the log directory has been written, which takes
-    /// some seconds. A clean shutdown writes it immediately. Kafka does the same.
+    /// some seconds. A clean shutdown writes it immediately. Kafka does the same. In a cloud partition, the deletion is
+    /// complete when a confirmed manifest has it.
     package func deleteRecords(before offset: Offset) -> DeletionReply {
         self.change { state, effects in
             var reply = DeletionReply()
@@ -47,7 +48,7 @@ extension Partition {
                 }
                 reply.requiredOffset = start
                 // The log of a follower that has not fetched yet starts at 0 or later. Its first fetch is not a change.
-                reply.lowWatermark = max(state.replica.lowWatermark ?? 0, 0)
+                reply.lowWatermark = max(state.lowWatermark ?? 0, 0)
             } catch {
                 reply.error = state.fail(error, effects: &effects)
             }
@@ -60,7 +61,7 @@ extension Partition {
         self.withState { state in
             var reply = deletion
             reply.error = state.replica.refusal(currentLeaderEpoch: nil, leaderOnly: true)
-            reply.lowWatermark = state.replica.lowWatermark ?? .unknown
+            reply.lowWatermark = state.lowWatermark ?? .unknown
             return reply
         }
     }

@@ -7,38 +7,37 @@ extension Partition {
     /// Applies the state of the partition in the metadata.
     ///
     /// When this returns `newEpoch` for a leader, the start offset of the epoch is in the leader-epoch cache.
-    /// No records of that epoch are appended before. Waits for a truncation that is in progress.
+    /// No records of that epoch are appended before. Waits for a truncation that is in progress. A leader that must
+    /// read the object store first is held back (`heldEpoch`).
     package func apply(
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant
     ) -> AssignmentOutcome {
         self.changeBetweenTruncations { state, effects in
-            let outcome = state.replica.partitionChanged(
-                assignment, brokers: brokers, log: state.bounds, now: now, effects: &effects)
-            // Only a leader receives all transaction markers in time.
-            if !state.replica.isLeader { state.guards.removeAll() }
-            if let start = effects.epochStart {
-                effects.epochStart = nil
-                do throws(LogError) {
-                    try state.log.assignEpochAtEnd(start.leaderEpoch)
-                } catch {
-                    _ = state.fail(error, effects: &effects)
-                }
-            }
-            return outcome
+            state.holdBack(assignment, brokers: brokers, effects: &effects)
+                ?? state.take(assignment, brokers: brokers, now: now, effects: &effects)
         }
     }
 
-    var isLeader: Bool { self.withState { $0.replica.isLeader } }
+    /// Whether this replica is the leader, or is held back as the leader.
+    var isLeader: Bool { self.withState { $0.replica.isLeader || $0.hold != nil } }
 
     func brokerChanged(_ status: BrokerStatus, now: Instant) {
-        self.change { state, effects in state.replica.brokerChanged(status, now: now, effects: &effects) }
+        self.change { state, effects in
+            if let index = state.hold?.brokers.firstIndex(where: { $0.id == status.id }) {
+                state.hold?.brokers[index] = status
+            }
+            state.replica.brokerChanged(status, now: now, effects: &effects)
+        }
     }
 
+    /// Waits for a truncation that is in progress if the topic is switched between local and tiered.
     func policyChanged(_ policy: TopicPolicy, now: Instant) {
-        self.change { state, effects in
-            state.policy = policy
-            state.log.configuration = policy.log
-            state.replica.policyChanged(policy.replica, now: now, effects: &effects)
+        guard policy.log.storage != self.storage else {
+            return self.change { state, effects in state.take(policy, now: now, effects: &effects) }
+        }
+        self.changeBetweenTruncations { state, effects in
+            state.take(policy, now: now, effects: &effects)
+            if policy.log.storage == .local { state.becameLocal(now: now, effects: &effects) }
         }
     }
 
@@ -54,6 +53,37 @@ extension Partition {
     }
 
     package func stop(refusal: ErrorCode) {
-        self.change { state, effects in state.replica.stopped(refusal: refusal, effects: &effects) }
+        self.change { state, effects in
+            state.hold = nil
+            state.replica.stopped(refusal: refusal, effects: &effects)
+        }
+    }
+}
+
+extension Partition.State {
+    fileprivate mutating func take(_ policy: TopicPolicy, now: Instant, effects: inout ReplicaEffects) {
+        self.policy = policy
+        self.log.configuration = policy.log
+        self.replica.policyChanged(policy.replica, now: now, effects: &effects)
+    }
+
+    /// Gives the replica the role in the assignment.
+    mutating func take(
+        _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant, effects: inout ReplicaEffects
+    ) -> AssignmentOutcome {
+        if assignment.leader != .none { self.hasHadLeader = true }
+        let outcome = self.replica.partitionChanged(
+            assignment, brokers: brokers, log: self.bounds, now: now, effects: &effects)
+        // Only a leader receives all transaction markers in time.
+        if !self.replica.isLeader { self.guards.removeAll() }
+        if let start = effects.epochStart {
+            effects.epochStart = nil
+            do throws(LogError) {
+                try self.log.assignEpochAtEnd(start.leaderEpoch)
+            } catch {
+                _ = self.fail(error, effects: &effects)
+            }
+        }
+        return outcome
     }
 }

@@ -56,16 +56,15 @@ extension Partition {
     /// it is too old.
     ///
     /// - Returns: the number of deleted segments, and the work to be done without the lock.
-    func retain(now: Instant, time: Timestamp) throws(LogError) -> RetentionResult {
+    func retain(now: Instant, time: Timestamp, mayRoll: Bool = true) throws(LogError) -> RetentionResult {
         try self.changeBetweenTruncations { (state, effects) throws(LogError) in
             var result = RetentionResult()
-            result.hasRolled = try state.log.rollIfAged(now: time)
-            result.deletedSegments = state.log.expiredSegmentCount(
-                now: time, highWatermark: state.replica.highWatermark)
-            if result.deletedSegments > 0 {
-                try state.log.deleteSegments(result.deletedSegments, now: time)
-                state.replica.logStartAdvanced(to: state.log.logStartOffset, effects: &effects)
+            if mayRoll {
+                result.hasRolled = try state.log.rollIfAged(now: time)
+                if try state.log.rollIfPastLocalRetention(now: time) { result.hasRolled = true }
             }
+            result.deletedSegments = try state.dropSegments(time: time)
+            state.replica.logStartAdvanced(to: state.log.logStartOffset, effects: &effects)
             result.removable = state.log.takeRemovableFiles(now: now)
             return result
         }

@@ -3,6 +3,7 @@ import ClusterMetadata
 package import LogStorage
 import Quotas
 package import Replication
+import StoredObjects
 import Synchronization
 import Transactions
 
@@ -52,6 +53,11 @@ package final class Partition: Sendable {
         /// Whether a flush required by `flush.messages` is in progress.
         var isFlushInProgress = false
         var writeOut = WriteOut()
+        /// The latest manifest that this replica has confirmed or trusts.
+        var remote: Manifest?
+        var hold: LeaderHold?
+        /// Whether this replica has led or followed since its log was opened.
+        var hasHadLeader = false
         /// Whether the files of the log are being deleted.
         var isRetired = false
         /// The first I/O error of the log.

@@ -11,7 +11,9 @@ extension PartitionLog {
     /// Rolls the active segment if its records are past the local retention, so that it can be uploaded and deleted. Returns
     /// whether it did; flush the log then.
     package func rollIfPastLocalRetention(now: Timestamp) throws(LogError) -> Bool {
-        guard self.active.size > 0, self.segmentCountPastLocalRetention(now: now) == self.segments.count else {
+        guard self.configuration.storage != .local, !self.configuration.isUploadDisabled, self.active.size > 0,
+            self.segmentCountPastLocalRetention(now: now) == self.segments.count
+        else {
             return false
         }
         try self.changing { () throws(LogError) in try self.roll(at: self.logEndOffset, now: now) }

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 package import Configuration
 package import EventLoop
 package import ObjectStore
@@ -24,6 +24,8 @@ package final class ReplicaServices: Sendable {
     package let storageWork: StorageWork
     /// The store of tiered and cloud topics; nil without `apus.cloud.store`.
     package let objectStore: ObjectStore?
+    /// The work with that store.
+    package let tier: RemoteTier?
     package let log: Logger
     package let clock: NodeClock
     /// Creates seeds for components with their own random number generator.
@@ -53,7 +55,7 @@ package final class ReplicaServices: Sendable {
     package init(
         configuration: BrokerConfiguration, controller: ControllerChannel, dataLoops: [EventLoop],
         delayedRequests: any DelayedRequests, storageWork: StorageWork, objectStore: ObjectStore?, log: Logger,
-        clock: NodeClock, seed: UInt64
+        clock: NodeClock, clusterID: String, seed: UInt64
     ) {
         self.configuration = configuration
         self.controller = controller
@@ -74,23 +76,19 @@ package final class ReplicaServices: Sendable {
             proposals: ISRProposalSender(
                 controller: controller, localID: configuration.nodeID, brokerEpoch: self.brokerEpoch),
             failures: storageWork.failures)
+        let parts = RemoteTier.Parts(
+            configuration: configuration, registry: self.replicas, controller: controller, storageWork: storageWork,
+            recordDeletions: self.recordDeletions, compaction: self.compaction, seeds: self.seeds, log: log)
+        self.tier = objectStore.map {
+            RemoteTier(store: $0, loop: dataLoops[dataLoops.count - 1], clusterID: clusterID, parts: parts)
+        }
     }
 
     /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
+        self.tier?.abandon()
         self.recordDeletions.abandon()
         self.effects.proposals.abandon()
-    }
-}
-
-/// The epoch of this broker's registration. Thread-safe.
-package final class CurrentBrokerEpoch: Sendable {
-    private let epoch = Atomic<Int64>(BrokerEpoch.unknown.rawValue)
-
-    /// -1 before the broker is registered.
-    package var value: BrokerEpoch {
-        get { BrokerEpoch(self.epoch.load(ordering: .relaxed)) }
-        set { self.epoch.store(newValue.rawValue, ordering: .relaxed) }
     }
 }
 

@@ -1,0 +1,73 @@
+package import ApusCore
+package import StoredObjects
+
+/// What the decisions about a partition need to know of its leader's log.
+package struct LocalLog: Equatable, Sendable {
+    package struct Segment: Equatable, Sendable {
+        package var offsets: Range<Offset>
+        package var byteCount: Int
+
+        package init(offsets: Range<Offset>, byteCount: Int) {
+            self.offsets = offsets
+            self.byteCount = byteCount
+        }
+    }
+
+    /// Ascending and never empty. The last one is the active segment.
+    package var segments: [Segment]
+    package var logStartOffset: Offset
+    /// The high watermark.
+    package var committedEnd: Offset
+    package var epochs: [Manifest.EpochStart]
+
+    package init(segments: [Segment], logStartOffset: Offset, committedEnd: Offset, epochs: [Manifest.EpochStart]) {
+        precondition(!segments.isEmpty, "a log has an active segment")
+        self.segments = segments
+        self.logStartOffset = logStartOffset
+        self.committedEnd = committedEnd
+        self.epochs = epochs
+    }
+
+    package var endOffset: Offset { self.segments[self.segments.count - 1].offsets.upperBound }
+
+    /// The size of the records from `offset` on. Within a segment, all records count as equally large.
+    package func byteCount(from offset: Offset) -> Int64 {
+        self.segments.reduce(0) { sum, segment in
+            let (start, end) = (segment.offsets.lowerBound, segment.offsets.upperBound)
+            guard end > offset else { return sum }
+            let share = start >= offset ? 1 : Double(end - offset) / Double(end - start)
+            return sum + Int64((Double(segment.byteCount) * share).rounded(.up))
+        }
+    }
+
+    /// The base offset of the segment with `offset`; that of the first one if there is none.
+    func segmentBase(of offset: Offset) -> Offset {
+        (self.segments.last { $0.offsets.lowerBound <= offset } ?? self.segments[0]).offsets.lowerBound
+    }
+
+    /// Why the log does not continue `manifest`; nil if it does.
+    ///
+    /// Two logs with the same leader epoch at an offset have the same records up to it.
+    package func contradiction(to manifest: Manifest) -> String? {
+        let end = manifest.endOffset
+        guard self.endOffset >= end else { return "the log ends at offset \(self.endOffset), but the store at \(end)" }
+        guard let stored = manifest.epochs.last?.epoch,
+            let own = self.epochs.last(where: { $0.startOffset < end })?.epoch,
+            own != stored
+        else { return nil }
+        return "offset \(end - 1) has leader epoch \(own) in the log, but \(stored) in the store"
+    }
+}
+
+/// The configs of a topic that affect its objects.
+package struct TierPolicy: Equatable, Sendable {
+    /// `remote.log.copy.disable`
+    package var isUploadDisabled = false
+    /// `retention.bytes` and `retention.ms` for both tiers; negative means no limit.
+    package var retentionBytes: Int64 = -1
+    package var retentionMilliseconds: Int64 = -1
+    /// `file.delete.delay.ms`: how long an object stays after a confirmed manifest has dropped it, for reads on their way.
+    package var deleteDelay = Interval.seconds(60)
+
+    package init() {}
+}

@@ -1,0 +1,254 @@
+package import ApusCore
+package import KafkaPrimitives
+package import LogStorage
+import Replication
+package import StoredObjects
+import Synchronization
+import Tiering
+import Transactions
+
+/// A leadership that waits for the object store. The replica is offline meanwhile.
+struct LeaderHold: Sendable {
+    var assignment: PartitionAssignment
+    var brokers: [BrokerStatus]
+    /// Whether the log is most likely complete, so that it need not wait for a store that is down.
+    var isPrecaution: Bool
+}
+
+/// The sizes of a replica in both tiers.
+package struct TierFigures: Equatable, Sendable {
+    package let storage: LogConfiguration.Storage
+    package let localBytes: Int64
+    package let localStartOffset: Offset
+    /// From the last manifest that this replica knows; 0 without one.
+    package let remoteBytes: Int64
+    package let remoteSegments: Int
+    package let remoteEndOffset: Offset
+    /// What is not uploaded; 0 for a local topic. The bytes are an estimate.
+    package let pendingBytes: Int64
+    package let pendingRecords: Int64
+}
+
+/// Replicas of tiered and cloud topics.
+extension Partition {
+    package var storage: LogConfiguration.Storage { self.withState { $0.policy.log.storage } }
+
+    /// The epoch in which this replica is the leader, but does not serve until `release`.
+    package var heldEpoch: LeaderEpoch? { self.withState { $0.hold?.assignment.leaderEpoch } }
+
+    package var tierFigures: TierFigures {
+        let (storage, log, size, remote) = self.withState {
+            ($0.policy.log.storage, $0.localLog, $0.log.size, $0.remote)
+        }
+        let end = max(remote?.endOffset ?? 0, log.logStartOffset)
+        return TierFigures(
+            storage: storage, localBytes: size,
+            localStartOffset: max(log.logStartOffset, log.segments[0].offsets.lowerBound),
+            remoteBytes: remote?.byteCount ?? 0, remoteSegments: remote?.segments.count ?? 0,
+            remoteEndOffset: remote?.endOffset ?? 0, pendingBytes: storage == .local ? 0 : log.byteCount(from: end),
+            pendingRecords: storage == .local ? 0 : max(0, log.endOffset - end))
+    }
+
+    /// Replaces the log of a held replica by an empty one at the end of `manifest`, or at 0. Blocks on the disk.
+    ///
+    /// See `PartitionLog.restart(at:)` for what survives a crash. Throws `corruptBatch` if the manifest is damaged.
+    ///
+    /// - Returns: false if the replica is not held in this epoch.
+    package func restart(from manifest: Manifest?, heldIn epoch: LeaderEpoch, time: Timestamp) throws(LogError) -> Bool
+    {
+        // A partition that was just created needs no file operation.
+        if manifest == nil, self.withState({ $0.isHeld(in: epoch) && $0.log.logEndOffset == 0 }) { return true }
+        return try self.restart(from: manifest ?? Manifest(partition: self.id), time: time) { $0.isHeld(in: epoch) }
+    }
+
+    /// Appends committed batches to the log of a held replica. They survive kill -9 when this returns.
+    ///
+    /// - Returns: the new log end offset; nil if the replica is not held in this epoch.
+    package func append(
+        recovered batches: ByteSlice, heldIn epoch: LeaderEpoch, time: Timestamp
+    ) throws(LogError) -> Offset? {
+        try self.changeBetweenTruncations { (state, effects) throws(LogError) in
+            guard state.isHeld(in: epoch) else { return nil }
+            do throws(LogError) {
+                let end = try state.log.appendAsFollower(batches, now: time).logEndOffset
+                state.replica.replicated(endOffset: end, leaderHighWatermark: end, effects: &effects)
+                return end
+            } catch {
+                _ = state.fail(error, effects: &effects)
+                throw error
+            }
+        }
+    }
+
+    /// Makes a held replica the leader. Returns false if it is not held in this epoch, or if its log is being replaced.
+    package func release(_ epoch: LeaderEpoch, now: Instant) -> Bool {
+        self.change { state, effects in
+            guard state.isHeld(in: epoch), !state.log.isBeingTruncated else { return false }
+            state.release(now: now, effects: &effects)
+            return true
+        }
+    }
+
+    /// Lets a follower continue at the end of the manifest that it knows, if that is beyond its log. Blocks on the disk.
+    ///
+    /// - Returns: whether the log was replaced.
+    func restartFromStore(leaderEpoch: LeaderEpoch, time: Timestamp) throws(LogError) -> Bool {
+        guard let manifest = self.withState({ $0.remote }), manifest.id.epoch == leaderEpoch else { return false }
+        return try self.restart(from: manifest, time: time) { state in
+            let end = state.log.logEndOffset
+            return state.replica.replicationAdmission(leaderEpoch: leaderEpoch, at: end) == .noError
+                && end < manifest.endOffset && state.policy.log.storage == .tiered
+        }
+    }
+
+    /// Takes a manifest that is confirmed or trusted. The leader that has written it also takes its log start offset.
+    func adopt(_ manifest: Manifest) {
+        self.change { state, effects in
+            guard state.policy.log.storage != .local, state.remote.map({ $0.id < manifest.id }) ?? true else { return }
+            state.remote = manifest
+            guard state.leads(in: manifest.id.epoch) else { return }
+            do throws(LogError) {
+                try state.log.adoptEpochs(of: manifest)
+                guard try state.log.advanceLogStart(to: manifest.logStartOffset) else { return }
+                state.replica.logStartAdvanced(to: manifest.logStartOffset, effects: &effects)
+            } catch {
+                _ = state.fail(error, effects: &effects)
+            }
+        }
+    }
+
+    private func restart(
+        from manifest: Manifest, time: Timestamp, if isAllowed: @Sendable (State) -> Bool
+    ) throws(LogError) -> Bool {
+        let beginning: LogBeginning
+        do throws(DamagedObject) {
+            beginning = try manifest.beginning(now: time)
+        } catch {
+            throw LogError(.corruptBatch, error.description)
+        }
+        var effects = ReplicaEffects()
+        defer {
+            if !effects.isEmpty { self.execute(&effects) }
+        }
+        return try self.truncating.withLock { (_) throws(LogError) -> Bool in
+            let work = self.withState { isAllowed($0) ? $0.log.prepareTruncation(.beginning(beginning)) : nil }
+            guard let outcome = work?.perform() else { return false }
+            try self.withState { (state) throws(LogError) in try state.restarted(outcome, effects: &effects) }
+            return true
+        }
+    }
+}
+
+extension Partition.State {
+    var localLog: LocalLog {
+        LocalLog(
+            segments: self.log.segmentExtents.map { LocalLog.Segment(offsets: $0.offsets, byteCount: $0.byteCount) },
+            logStartOffset: self.log.logStartOffset, committedEnd: self.replica.highWatermark,
+            epochs: self.log.epochs.entries.map { Manifest.EpochStart(epoch: $0.epoch, startOffset: $0.startOffset) })
+    }
+
+    var tierPolicy: TierPolicy {
+        let log = self.policy.log
+        var policy = TierPolicy()
+        policy.isUploadDisabled = log.isUploadDisabled
+        policy.deleteDelay = log.fileDeleteDelay
+        if log.cleanupPolicy.contains(.delete) {
+            (policy.retentionBytes, policy.retentionMilliseconds) = (log.retentionBytes, log.retentionMilliseconds)
+        }
+        return policy
+    }
+
+    func isHeld(in epoch: LeaderEpoch) -> Bool { self.hold?.assignment.leaderEpoch == epoch && !self.log.isFailed }
+
+    /// Whether the log is that of the leader in this epoch, held or not.
+    func leads(in epoch: LeaderEpoch) -> Bool {
+        (self.isHeld(in: epoch) || self.replica.isLeader && self.replica.leaderEpoch == epoch)
+            && !self.log.isBeingTruncated
+    }
+
+    /// Holds a new leadership back if the store may have more than the log: always for a cloud partition, and for a tiered
+    /// one after an unclean election or a restart. Returns nil if the assignment is to be applied.
+    mutating func holdBack(
+        _ assignment: PartitionAssignment, brokers: [BrokerStatus], effects: inout ReplicaEffects
+    ) -> AssignmentOutcome? {
+        guard assignment.partitionEpoch >= self.replica.partitionEpoch,
+            assignment.leaderEpoch >= self.replica.leaderEpoch
+        else { return nil }
+        let previous = self.hold.take()
+        guard assignment.leader == self.replica.localID else { return nil }
+        let isNewEpoch = assignment.leaderEpoch > self.replica.leaderEpoch
+        var hold = LeaderHold(assignment: assignment, brokers: brokers, isPrecaution: false)
+        switch self.policy.log.storage {
+        case .local:
+            return nil
+        case .cloud:
+            guard isNewEpoch || !self.replica.isLeader else { return nil }
+        case .tiered:
+            let isUnclean = assignment.recoveryState == .recovering && !self.replica.isLeader
+            guard previous != nil || isUnclean || !self.hasHadLeader && assignment.leaderEpoch > 0 else { return nil }
+            hold.isPrecaution = previous?.isPrecaution ?? (!isUnclean && self.log.logEndOffset > 0)
+        }
+        var leaderless = assignment
+        leaderless.leader = .none
+        _ = self.replica.becomeFollower(leaderless, log: self.bounds, effects: &effects)
+        self.replica.stopped(effects: &effects)
+        self.guards.removeAll()
+        self.hold = hold
+        return isNewEpoch || previous == nil ? .newEpoch : .sameEpoch
+    }
+
+    mutating func release(now: Instant, effects: inout ReplicaEffects) {
+        guard let hold = self.hold.take() else { return }
+        _ = self.take(hold.assignment, brokers: hold.brokers, now: now, effects: &effects)
+    }
+
+    /// Tiering was switched off: the records that only the store has are deleted.
+    mutating func becameLocal(now: Instant, effects: inout ReplicaEffects) {
+        self.remote = nil
+        do throws(LogError) {
+            _ = try self.log.advanceLogStart(to: self.log.localStartOffset)
+            self.replica.logStartAdvanced(to: self.log.logStartOffset, effects: &effects)
+            self.release(now: now, effects: &effects)
+        } catch {
+            _ = self.fail(error, effects: &effects)
+        }
+    }
+
+    /// Deletes the segments that the replica no longer needs, and returns their number.
+    mutating func dropSegments(time: Timestamp) throws(LogError) -> Int {
+        let (log, highWatermark) = (self.log, self.replica.highWatermark)
+        // Without uploads, the log expires like a local one as soon as the store has nothing older.
+        let isSelfContained = log.configuration.isUploadDisabled && log.localStartOffset == log.logStartOffset
+        guard log.configuration.storage == .local || isSelfContained else {
+            let count = log.droppableSegmentCount(manifest: self.remote, now: time, highWatermark: highWatermark)
+            try log.deleteSegments(count, now: time)
+            return count
+        }
+        let count = log.expiredSegmentCount(now: time, highWatermark: highWatermark)
+        try log.deleteSegments(count, now: time)
+        _ = try log.advanceLogStart(to: log.localStartOffset)
+        return count
+    }
+
+    /// The lowest log start offset that no failure can undo: that of the live replicas, or of a cloud partition's manifest.
+    var lowWatermark: Offset? {
+        guard self.policy.log.storage == .cloud else { return self.replica.lowWatermark }
+        return self.replica.lowWatermark.map { min($0, self.remote?.logStartOffset ?? 0) }
+    }
+
+    fileprivate mutating func restarted(_ outcome: LogTruncation.Outcome, effects: inout ReplicaEffects)
+        throws(LogError)
+    {
+        do {
+            try self.log.completeTruncation(outcome)
+        } catch {
+            _ = self.fail(error, effects: &effects)
+            throw error
+        }
+        // Nothing of the old log remains, neither its high watermark nor a flush that it owed.
+        self.replica.truncated(to: LogBounds(startOffset: 0, endOffset: 0), effects: &effects)
+        self.replica.truncated(to: self.bounds, effects: &effects)
+        let end = self.log.logEndOffset
+        self.replica.replicated(endOffset: end, leaderHighWatermark: end, effects: &effects)
+    }
+}

@@ -1,0 +1,126 @@
+import ApusCore
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import LogStorage
+import StoredObjects
+import Synchronization
+import Telemetry
+
+/// Compacts the remote segments of the partitions that this broker leads: one at a time, the dirtiest first.
+final class RemoteCleaner: @unchecked Sendable {
+    // Unchecked: only the loop of the `RemoteTier` accesses it.
+    var configuration: LogCleanerConfiguration
+    /// The errand of the running compaction's leader.
+    private var running: Errand?
+    private var limit = ByteRateLimit()
+    /// When the partitions whose compaction has failed are tried again.
+    private var retries: [TopicIDPartition: Instant] = [:]
+
+    private static let retryDelay = Interval.seconds(60)
+
+    private final class Run: Sendable {
+        let tier: RemoteTier
+        let leader: TierLeader
+        let began: Instant
+        let compaction: Mutex<RemoteCompaction>
+
+        init(_ ticket: RemoteCompaction.Ticket, memory: CompactionMemory, leader: TierLeader, tier: RemoteTier) {
+            self.tier = tier
+            self.leader = leader
+            self.began = tier.loop.now
+            let secret = (tier.parts.seeds.next(), tier.parts.seeds.next())
+            self.compaction = Mutex(RemoteCompaction(ticket, memory: memory, secret: secret))
+        }
+    }
+
+    init(layers: ConfigLayers) {
+        self.configuration = LogCleanerConfiguration(layers)
+    }
+
+    /// Starts a compaction if one is due and none is running.
+    func look(in tier: RemoteTier) {
+        guard self.running?.isCancelled ?? true, self.configuration.isEnabled, self.configuration.threadCount > 0 else {
+            return
+        }
+        let (now, time) = (tier.loop.now, tier.loop.clock.wall)
+        self.retries = self.retries.filter { $0.value > now }
+        var best: (leader: TierLeader, ticket: RemoteCompaction.Ticket)?
+        for (id, leader) in tier.leaders.sorted(by: { $0.key < $1.key }) where self.retries[id] == nil {
+            guard let manifest = leader.manifest, leader.purpose != .purge else { continue }
+            let ticket = leader.partition.withState { state in
+                guard state.leads(in: leader.epoch) else { return RemoteCompaction.Ticket?.none }
+                return state.log.prepareCompaction(of: manifest, lastStableOffset: state.lastStableOffset, now: time)
+            }
+            if let ticket, ticket.dirtyRatio > best?.ticket.dirtyRatio ?? -1 { best = (leader, ticket) }
+        }
+        guard let (leader, ticket) = best else { return }
+        let memory = CompactionMemory(
+            keyBytes: Int(clamping: self.configuration.dedupeBufferBytes / Int64(self.configuration.threadCount)),
+            loadFactor: self.configuration.dedupeLoadFactor)
+        self.running = leader.errand
+        leader.compactionBegins()
+        self.download(Run(ticket, memory: memory, leader: leader, tier: tier))
+    }
+
+    private func download(_ run: Run) {
+        let (tier, errand) = (run.tier, run.leader.errand)
+        guard let need = run.compaction.withLock({ $0.need }) else { return self.finished(run) }
+        guard run.leader.partition.withState({ $0.policy.log.cleanupPolicy.contains(.compact) }) else {
+            return self.running = nil
+        }
+        tier.objects.get(need.key, range: need.range, for: errand) { bytes in
+            guard let bytes else { return self.failed(run, DamagedObject(key: need.key, reason: "it is missing")) }
+            let count = bytes.count
+            tier.offLoop(for: errand) {
+                run.compaction.withLock { compaction in
+                    Result { () throws(DamagedObject) in try compaction.take(bytes) }
+                }
+            } then: { result in
+                let rest = self.limit.rest(
+                    after: count, perSecond: self.configuration.bytesPerSecondMax, now: tier.loop.now)
+                let goOn: @Sendable () -> Void = { tier.objects.after(rest, for: errand) { self.download(run) } }
+                switch result {
+                case .failure(let error): self.failed(run, error)
+                case .success(nil): goOn()
+                case .success(let replacement?):
+                    run.leader.swap(replacement) { isSwapped in
+                        if isSwapped { goOn() } else { self.running = nil }
+                    }
+                }
+            }
+        }
+    }
+
+    private func finished(_ run: Run) {
+        let (figures, duration) = (run.compaction.withLock { $0.figures }, run.tier.loop.now - run.began)
+        run.tier.parts.compaction.change { values in
+            values.compactions += 1
+            values.bytesRead += figures.bytesRead
+            values.bytesWritten += figures.bytesWritten
+            (values.last, values.lastDuration) = (figures, duration)
+        }
+        run.tier.parts.log.info(
+            "compacted remote segments",
+            [
+                "partition": LogValue(run.leader.partition.topicPartition), "keys": LogValue(figures.keys),
+                "read": LogValue(figures.bytesRead), "written": LogValue(figures.bytesWritten),
+                "ms": LogValue(duration.milliseconds),
+            ])
+        run.tier.troubles.report(nil, of: .compaction(run.leader.partition.id))
+        self.running = nil
+        self.look(in: run.tier)
+    }
+
+    private func failed(_ run: Run, _ error: DamagedObject) {
+        let partition = run.leader.partition
+        self.running = nil
+        // Retention may have deleted the segment meanwhile.
+        guard run.leader.manifest?.segments.contains(where: { $0.key(of: partition.id) == error.key }) == true else {
+            return
+        }
+        self.retries[partition.id] = run.tier.loop.now + Self.retryDelay
+        run.tier.parts.compaction.change { $0.failures += 1 }
+        run.tier.troubles.report("cannot compact \(partition.topicPartition): \(error)", of: .compaction(partition.id))
+    }
+}

@@ -1,0 +1,121 @@
+package import ApusCore
+import ClusterMetadata
+import EventLoop
+import KafkaPrimitives
+import LogStorage
+package import ObjectStore
+package import StoredObjects
+
+/// Reading manifests.
+extension RemoteTier {
+    /// How long a refresh lets its callers wait for a slow store, and how long for one that has nothing new.
+    private static let refreshWaitMax = Interval.seconds(5)
+    private static let refreshPause = Interval.milliseconds(50)
+
+    /// Reads the current manifest of a partition with its pages; nil if there is none. Only a leader that has announced
+    /// its epoch may rely on it.
+    package func readManifest(
+        of id: TopicIDPartition, lane: ObjectLane = .bulk, for errand: Errand,
+        completion: @escaping @Sendable (Result<Manifest?, DamagedObject>) -> Void
+    ) {
+        self.readManifest(of: id, after: nil, lane: lane, for: errand, completion: completion)
+    }
+
+    /// Reads the current manifest of a partition, if every later one will continue it; otherwise nil.
+    package func readTrustedManifest(
+        of id: TopicIDPartition, for errand: Errand, completion: @escaping @Sendable (Manifest?) -> Void
+    ) {
+        self.readTrustedManifest(of: id, after: nil, for: errand, completion: completion)
+    }
+
+    /// Brings the manifest of a replica up to date, and calls `completion` after one attempt. From any thread.
+    package func refresh(_ partition: Partition, completion: @escaping @Sendable () -> Void) {
+        self.loop.execute {
+            // A leader has the latest manifest, or is about to write it.
+            guard self.replicas[partition.id] === partition, self.leaders[partition.id] == nil else {
+                return self.objects.after(Self.refreshPause, for: self.lifetime, completion)
+            }
+            self.beginRefresh(of: partition)
+            self.refreshes[partition.id]?.waiters.append(completion)
+            guard let (errand, waiters) = self.refreshes[partition.id], waiters.count == 1 else { return }
+            self.objects.after(Self.refreshWaitMax, for: errand) {
+                let waiters = self.refreshes[partition.id]?.waiters ?? []
+                self.refreshes[partition.id]?.waiters = []
+                for waiter in waiters { waiter() }
+            }
+        }
+    }
+
+    func beginRefresh(of partition: Partition) {
+        guard self.refreshes[partition.id] == nil else { return }
+        let errand = Errand()
+        self.refreshes[partition.id] = (errand, [])
+        self.readTrustedManifest(of: partition.id, after: partition.withState { $0.remote?.key }, for: errand) {
+            manifest in
+            guard let manifest else {
+                return self.objects.after(Self.refreshPause, for: errand) { self.endRefresh(of: partition.id) }
+            }
+            partition.adopt(manifest)
+            self.endRefresh(of: partition.id)
+            self.offLoop(for: self.lifetime) {
+                self.trim(partition, mayRoll: false)
+            } then: {
+            }
+        }
+    }
+
+    func endRefresh(of id: TopicIDPartition) {
+        guard let (errand, waiters) = self.refreshes.removeValue(forKey: id) else { return }
+        errand.cancel()
+        for waiter in waiters { waiter() }
+    }
+
+    private func readTrustedManifest(
+        of id: TopicIDPartition, after known: String?, for errand: Errand,
+        completion: @escaping @Sendable (Manifest?) -> Void
+    ) {
+        self.readManifest(of: id, after: known, lane: .read, for: errand) { result in
+            // The leader reports a damaged manifest.
+            guard case .success(let manifest?) = result else { return completion(nil) }
+            self.look(for: errand) { image in
+                completion(image.partition(id)?.leaderEpoch == manifest.id.epoch ? manifest : nil)
+            }
+        }
+    }
+
+    /// - Parameter vanished: an object that the last attempt has missed. That is normal if a later manifest has replaced it.
+    private func readManifest(
+        of id: TopicIDPartition, after known: String?, vanished: String? = nil, lane: ObjectLane, for errand: Errand,
+        completion: @escaping @Sendable (Result<Manifest?, DamagedObject>) -> Void
+    ) {
+        self.loop.assertInEventLoop()
+        @Sendable func missing(_ key: String, of manifest: String) {
+            guard vanished != manifest else {
+                return completion(.failure(DamagedObject(key: key, reason: "it is missing")))
+            }
+            self.readManifest(of: id, after: known, vanished: manifest, lane: lane, for: errand, completion: completion)
+        }
+        self.objects.list(prefix: ObjectKeys.folder(.manifest, of: id), after: known, lane: lane, for: errand) {
+            entries in
+            guard let key = entries.last(where: { ObjectKeys.parse($0.key) != nil })?.key else {
+                return completion(.success(nil))
+            }
+            self.objects.get(key, lane: lane, for: errand) { bytes in
+                guard let bytes else { return missing(key, of: key) }
+                let stored: StoredManifest
+                do throws(DamagedObject) {
+                    stored = try StoredManifest(bytes, key: key)
+                } catch {
+                    return completion(.failure(error))
+                }
+                self.objects.get(stored.pageKeys, lane: lane, for: errand) { pages in
+                    if let index = pages.firstIndex(where: { $0 == nil }) {
+                        return missing(stored.pageKeys[index], of: key)
+                    }
+                    completion(
+                        Result { () throws(DamagedObject) in try stored.complete(pages: pages.compactMap(\.self)) })
+                }
+            }
+        }
+    }
+}

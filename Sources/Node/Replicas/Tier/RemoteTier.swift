@@ -1,0 +1,272 @@
+package import ApusCore
+package import ClusterMetadata
+import Configuration
+package import EventLoop
+import LogStorage
+import ObjectStore
+import Replication
+package import StoredObjects
+import Telemetry
+import Tiering
+
+/// Follows what a `RemoteTier` does, on its loop.
+package protocol TierObserver: AnyObject, Sendable {
+    /// The replicas have applied the metadata.
+    func applied(_ publication: MetadataPublication)
+
+    /// A manifest of a partition that this broker leads is stored, and every later leader will find it.
+    func confirmed(_ manifest: Manifest)
+}
+
+/// The tiered and cloud replicas of a broker in the object store.
+///
+/// Its functions must be called on `loop` unless they say otherwise, and their completions run there. Requests to the store
+/// are repeated until they succeed or their `Errand` is cancelled.
+package final class RemoteTier: @unchecked Sendable {
+    // Unchecked: only the loop accesses the mutable state, after `observer` was set.
+    package let loop: EventLoop
+    package let objects: RetryingStore
+    package weak var observer: (any TierObserver)?
+    let parts: Parts
+    let fence: StoreFence
+    let troubles: TierProblems
+    let lifetime = Errand()
+    private(set) var configuration: TieringConfiguration
+    /// The tiered and cloud replicas, and the leaders among them.
+    private(set) var replicas: [TopicIDPartition: Partition] = [:]
+    private(set) var leaders: [TopicIDPartition: TierLeader] = [:]
+    let uploads: UploadAdmission
+    let cleaner: RemoteCleaner
+    let collector: TopicCollector
+    /// The next number for an object. No two objects of this process have the same.
+    var nextNumber: Int64 = 0
+    /// What waits for the manifest that a follower is reading.
+    var refreshes: [TopicIDPartition: (errand: Errand, waiters: [@Sendable () -> Void])] = [:]
+
+    /// What the tier uses of its broker.
+    struct Parts {
+        let configuration: BrokerConfiguration
+        let registry: ReplicaRegistry
+        let controller: ControllerChannel
+        let storageWork: StorageWork
+        let recordDeletions: RecordDeletionWaits
+        let compaction: CompactionStatus
+        let seeds: SeedSource
+        let log: Logger
+    }
+
+    init(store: ObjectStore, loop: EventLoop, clusterID: String, parts: Parts) {
+        self.loop = loop
+        self.parts = parts
+        self.objects = RetryingStore(store, loop: loop, lifetime: self.lifetime)
+        self.troubles = TierProblems(log: parts.log)
+        self.fence = StoreFence(
+            objects: self.objects, controller: parts.controller, problems: self.troubles, log: parts.log,
+            clusterID: clusterID, seeds: parts.seeds, errand: self.lifetime)
+        self.configuration = TieringConfiguration(parts.configuration.layers)
+        self.uploads = UploadAdmission(loop: loop)
+        self.cleaner = RemoteCleaner(layers: parts.configuration.layers)
+        self.collector = TopicCollector(objects: self.objects, fence: self.fence, log: parts.log, errand: self.lifetime)
+    }
+
+    /// The metadata that the replicas have applied.
+    package var image: MetadataImage { self.fence.image }
+
+    /// `remote.log.manager.task.interval.ms`
+    package var taskInterval: Interval { max(self.configuration.taskInterval, .milliseconds(10)) }
+
+    /// Why the broker is not healthy; empty if it is. From any thread.
+    package var problems: [String] { self.troubles.all }
+
+    /// Whether this broker deletes what belongs to no leader. It does no harm if several think so.
+    package var isCollector: Bool {
+        self.image.brokers.values.filter { $0.isActive && $0.hasObjectStore }.map(\.id).min()
+            == self.parts.configuration.nodeID
+    }
+
+    // MARK: - The fence
+
+    /// Checks the identity of the store and announces the applied metadata. A new leader reads nothing before.
+    package func announce(for errand: Errand, completion: @escaping @Sendable () -> Void) {
+        self.loop.assertInEventLoop()
+        self.fence.announce(for: errand, completion: completion)
+    }
+
+    /// Completes with metadata that has the election of every leader that could miss what was put before this call.
+    package func look(for errand: Errand, completion: @escaping @Sendable (MetadataImage) -> Void) {
+        self.loop.assertInEventLoop()
+        self.fence.look(for: errand) { completion(self.image) }
+    }
+
+    // MARK: - Leaders
+
+    /// Begins the uploads of a cloud partition that is held in `epoch` and whose log continues `manifest`.
+    ///
+    /// The first confirmed manifest has the whole log, and names `stream`.
+    package func lead(_ partition: Partition, epoch: LeaderEpoch, from manifest: Manifest?, stream: KafkaUUID) {
+        self.loop.assertInEventLoop()
+        guard self.leads(partition.id, in: epoch) else { return }
+        let leader = self.replaceLeader(of: partition, epoch: epoch, purpose: .cloud)
+        leader.begin(after: manifest ?? Manifest(partition: partition.id), stream: stream)
+    }
+
+    /// Uploads the committed records below `offset` soon, whatever their size.
+    package func upload(_ id: TopicIDPartition, upTo offset: Offset) {
+        self.loop.assertInEventLoop()
+        self.leaders[id]?.want(upTo: offset)
+    }
+
+    /// DeleteRecords has advanced the log start offset of a partition. From any thread.
+    package func logStartAdvanced(of id: TopicIDPartition) {
+        self.loop.execute { self.leaders[id]?.step() }
+    }
+
+    /// Logs a problem of a partition, and fails the health check until it is nil or the leader changes.
+    package func report(problem: String?, of id: TopicIDPartition) { self.troubles.report(problem, of: .partition(id)) }
+
+    func leads(_ id: TopicIDPartition, in epoch: LeaderEpoch) -> Bool {
+        let state = self.image.partition(id)
+        return state?.leader == self.parts.configuration.nodeID && state?.leaderEpoch == epoch
+    }
+
+    // MARK: - Metadata
+
+    /// The replicas have applied a publication. From any thread, in order.
+    func replicasUpdated(_ publication: MetadataPublication) {
+        self.loop.execute { self.apply(publication) }
+    }
+
+    /// Ends all work. From any thread.
+    package func stop() { self.lifetime.cancel() }
+
+    /// The loops of the node were stopped. Releases what refers to the tier.
+    func abandon() {
+        self.stop()
+        (self.replicas, self.leaders, self.refreshes) = ([:], [:], [:])
+        self.fence.abandon()
+        self.uploads.abandon()
+    }
+
+    private func apply(_ publication: MetadataPublication) {
+        guard !self.lifetime.isCancelled else { return }
+        let (image, delta) = (publication.image, publication.delta)
+        let isFirst = self.image.lastOffset < 0
+        if isFirst || delta.changedConfigurations.contains(where: { $0.kind == .broker }) { self.configure(image) }
+        // A look may complete here. It checks the leader and the epoch in the new image.
+        self.fence.applied(image, identity: self.configuration.storeIdentity.flatMap { KafkaUUID($0) })
+        let reconfigured = delta.changedConfigurations.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }
+        var changed = delta.changedPartitions.union(self.parts.registry.partitions(of: reconfigured).map(\.id))
+        if !delta.deletedTopics.isEmpty {
+            changed.formUnion(Set(self.replicas.keys).union(self.leaders.keys).filter { image.partition($0) == nil })
+            if self.isCollector { self.collector.collect() }
+        }
+        for id in changed.sorted() { self.update(id) }
+        self.observer?.applied(publication)
+        if isFirst { self.tickLater() }
+    }
+
+    private func configure(_ image: MetadataImage) {
+        var layers = self.parts.configuration.layers
+        layers.dynamicDefault = image.configuration(of: .defaultBroker)
+        layers.dynamicBroker = image.configuration(of: .broker(self.parts.configuration.nodeID))
+        self.configuration = TieringConfiguration(layers)
+        self.uploads.rate = self.configuration.copyBytesPerSecondMax
+        self.cleaner.configuration = LogCleanerConfiguration(layers)
+    }
+
+    /// Starts or ends the work for a partition whose state or configs have changed.
+    private func update(_ id: TopicIDPartition) {
+        let localID = self.parts.configuration.nodeID
+        guard let topic = self.image.topic(id: id.topicID), let state = topic[id.partition],
+            state.replicas.contains(localID), let partition = self.parts.registry[id]
+        else {
+            self.replicas[id] = nil
+            self.refreshes[id]?.errand.cancel()
+            self.endRefresh(of: id)
+            return self.endLeader(of: id)
+        }
+        let configs = self.image.configuration(of: .topic(topic.name))
+        self.replicas[id] = TopicStorage(overrides: configs) == .local ? nil : partition
+        guard state.leader == localID, let purpose = TierLeader.Purpose(configs) else { return self.endLeader(of: id) }
+        if let leader = self.leaders[id], leader.epoch == state.leaderEpoch, leader.purpose == purpose {
+            // An added replica copies only what is not uploaded.
+            return leader.want(upTo: state.addingReplicas.isEmpty ? 0 : partition.progress.highWatermark)
+        }
+        self.endLeader(of: id)
+        guard purpose != .cloud else { return }
+        self.replaceLeader(of: partition, epoch: state.leaderEpoch, purpose: purpose).announce()
+    }
+
+    private func replaceLeader(of partition: Partition, epoch: LeaderEpoch, purpose: TierLeader.Purpose) -> TierLeader {
+        self.leaders[partition.id]?.end()
+        let leader = TierLeader(partition, epoch: epoch, purpose: purpose, tier: self)
+        self.leaders[partition.id] = leader
+        return leader
+    }
+
+    private func endLeader(of id: TopicIDPartition) {
+        self.leaders.removeValue(forKey: id)?.end()
+        self.troubles.report(nil, of: .partition(id))
+        self.troubles.report(nil, of: .compaction(id))
+    }
+
+    // MARK: - Periodic work
+
+    private func tickLater() {
+        self.objects.after(self.taskInterval, for: self.lifetime) { self.tick() }
+    }
+
+    private func tick() {
+        let partitions = self.replicas.sorted { $0.key < $1.key }.map(\.value)
+        let time = self.loop.clock.wall
+        self.offLoop(for: self.lifetime) {
+            partitions.filter { partition in
+                self.trim(partition, mayRoll: true)
+                return partition.withState { $0.log.awaitsManifest(after: $0.remote, now: time) }
+            }
+        } then: { awaiting in
+            for partition in awaiting where self.leaders[partition.id] == nil { self.beginRefresh(of: partition) }
+            for (_, leader) in self.leaders.sorted(by: { $0.key < $1.key }) { leader.tick() }
+            self.cleaner.look(in: self)
+            self.fence.checkProgress()
+            if self.isCollector { self.collector.tick() }
+            self.tickLater()
+        }
+    }
+
+    /// Applies the local retention to a replica. Blocks on the disk.
+    func trim(_ partition: Partition, mayRoll: Bool) {
+        let name = LogValue(partition.topicPartition)
+        do throws(LogError) {
+            guard partition.storage != .local, !self.lifetime.isCancelled else { return }
+            let result = try partition.retain(
+                now: self.loop.clock.monotonic, time: self.loop.clock.wall, mayRoll: mayRoll)
+            try result.removable?.perform()
+            if result.hasRolled { try partition.flush() }
+            guard result.deletedSegments > 0 else { return }
+            self.parts.log.info(
+                "deleted old log segments", ["partition": name, "segments": LogValue(result.deletedSegments)])
+        } catch {
+            // An unavailable log is closed, or its failure has been reported.
+            guard error.code != .unavailable, !partition.isRetired else { return }
+            self.parts.log.error("cannot apply retention", ["partition": name, "error": LogValue(error)])
+            self.parts.storageWork.failures.report(partition)
+        }
+    }
+
+    /// Runs `work` on a thread that may block on the disk, and then `completion` on the loop unless `errand` is cancelled.
+    package func offLoop<Value: Sendable>(
+        for errand: Errand, _ work: @escaping @Sendable () -> Value,
+        then completion: @escaping @Sendable (Value) -> Void
+    ) {
+        let isQueued = self.parts.storageWork.offer {
+            guard self.objects.isWanted(errand) else { return }
+            let value = work()
+            self.loop.execute {
+                if self.objects.isWanted(errand) { completion(value) }
+            }
+        }
+        guard !isQueued else { return }
+        self.objects.after(.milliseconds(10), for: errand) { self.offLoop(for: errand, work, then: completion) }
+    }
+}

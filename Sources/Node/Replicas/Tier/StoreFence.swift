@@ -1,0 +1,219 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import KafkaProtocol
+import ObjectStore
+import RequestChannels
+import StoredObjects
+import Telemetry
+import Tiering
+
+/// Drives the `Fence` of a broker, and lets no announcement or look pass in a store that is not the cluster's.
+final class StoreFence: @unchecked Sendable {
+    // Unchecked: only the loop of the `RemoteTier` accesses it.
+    private let objects: RetryingStore
+    private let controller: ControllerChannel
+    private let problems: TierProblems
+    private let log: Logger
+    private let clusterID: String
+    private let errand: Errand
+    private let seeds: SeedSource
+    /// What the replicas have applied.
+    private(set) var image = MetadataImage()
+    private var fence = Fence()
+    private var waiters: [Fence.Waiter: (errand: Errand, completion: @Sendable () -> Void)] = [:]
+    private var nextWaiter: Fence.Waiter = 0
+    private var recorded: KafkaUUID?
+    private var accepted: KafkaUUID?
+    private var isVerified = false
+    /// What waits for the check of the identity; nil if none is running.
+    private var verifying: [@Sendable () -> Void]?
+    private var awaitedAtLastTick: Offset?
+
+    /// A store has an identity for each broker that has found it empty. More than these are not read.
+    private static let identitiesMax = 256
+    /// A refusal is reported after this many checks, because the metadata of this broker may lag.
+    private static let patientChecks = 3
+
+    init(
+        objects: RetryingStore, controller: ControllerChannel, problems: TierProblems, log: Logger, clusterID: String,
+        seeds: SeedSource, errand: Errand
+    ) {
+        self.objects = objects
+        self.controller = controller
+        self.problems = problems
+        self.log = log
+        self.clusterID = clusterID
+        self.seeds = seeds
+        self.errand = errand
+    }
+
+    /// - Parameter identity: `apus.cloud.identity`
+    func applied(_ image: MetadataImage, identity: KafkaUUID?) {
+        let isFirst = self.image.lastOffset < 0
+        self.image = image
+        if isFirst || identity != self.recorded {
+            (self.recorded, self.isVerified) = (identity, false)
+            self.verify {}
+        }
+        self.perform(self.fence.metadataApplied(image.lastOffset))
+    }
+
+    func announce(for errand: Errand, completion: @escaping @Sendable () -> Void) {
+        self.perform(self.fence.announce(self.waiter(errand, completion)))
+    }
+
+    func look(for errand: Errand, completion: @escaping @Sendable () -> Void) {
+        self.perform(self.fence.look(self.waiter(errand, completion)))
+    }
+
+    /// Reports a notice that the metadata has not reached since the last call, as after a restore of the cluster.
+    func checkProgress() {
+        let awaited = self.fence.awaitedOffset
+        defer { self.awaitedAtLastTick = awaited }
+        guard let offset = self.awaitedAtLastTick, offset > self.image.lastOffset else {
+            return self.problems.report(nil, of: .notices)
+        }
+        self.problems.report(
+            "the store \(self.objects.name) has a notice that is ahead of the metadata of this broker, so no write is "
+                + "confirmed; the broker is cut off from the controllers, or the cluster was restored elsewhere",
+            of: .notices)
+    }
+
+    func abandon() { (self.waiters, self.verifying) = ([:], nil) }
+
+    private func waiter(_ errand: Errand, _ completion: @escaping @Sendable () -> Void) -> Fence.Waiter {
+        self.nextWaiter += 1
+        self.waiters[self.nextWaiter] = (errand, completion)
+        return self.nextWaiter
+    }
+
+    private func perform(_ effects: [Fence.Effect]) {
+        for effect in effects {
+            switch effect {
+            case .putNotice(let offset):
+                self.verify {
+                    self.objects.put(ObjectKeys.notice(offset), [], lane: .writeAhead, for: self.errand) {
+                        self.perform(self.fence.noticeWritten(offset))
+                    }
+                }
+            case .listNotices(let listing):
+                if self.isVerified { self.list(listing) } else { self.verify { self.list(listing) } }
+            case .complete(let waiters):
+                for waiter in waiters.compactMap({ self.waiters.removeValue(forKey: $0) })
+                where self.objects.isWanted(waiter.errand) {
+                    waiter.completion()
+                }
+            }
+        }
+    }
+
+    private func list(_ listing: Fence.Listing) {
+        let after = listing.first.flatMap { $0 > 0 ? ObjectKeys.notice($0 - 1) : nil }
+        self.objects.list(prefix: ObjectKeys.notices, after: after, lane: .writeAhead, for: self.errand) { entries in
+            var newest: Offset?
+            for case .notice(let offset) in entries.compactMap({ ObjectKeys.parse($0.key) }) { newest = offset }
+            if let effects = self.fence.noticesListed(listing, newest: newest) { return self.perform(effects) }
+            // If it is the right store after all, its notices were deleted by hand.
+            self.isVerified = false
+            self.verify {
+                let key = ObjectKeys.notice(listing.first ?? 0)
+                self.objects.put(key, [], lane: .writeAhead, for: self.errand) { self.list(listing) }
+            }
+        }
+    }
+
+    // MARK: - Identity
+
+    /// Calls `completion` when a check has found the identity of the cluster in the store.
+    func verify(_ completion: @escaping @Sendable () -> Void) {
+        let isRunning = self.verifying != nil
+        self.verifying = (self.verifying ?? []) + [completion]
+        if !isRunning { self.check(number: 0) }
+    }
+
+    private func check(number: Int) {
+        guard let id = self.recorded, id == self.accepted else { return self.survey(number: number) }
+        let key = ObjectKeys.identity(id)
+        self.objects.get(key, lane: .writeAhead, for: self.errand) { bytes in
+            if bytes != nil, id == self.recorded { self.accept() } else { self.survey(number: number) }
+        }
+    }
+
+    private func survey(number: Int) {
+        self.objects.list(prefix: ObjectKeys.identities, lane: .writeAhead, for: self.errand) { entries in
+            let keys = Array(entries.map(\.key).filter { ObjectKeys.parse($0) != nil }.prefix(Self.identitiesMax))
+            self.objects.get(keys, lane: .writeAhead, for: self.errand) { objects in
+                self.objects.list(prefix: ObjectKeys.notices, lane: .writeAhead, for: self.errand) { notices in
+                    self.follow(self.verdict(Array(zip(keys, objects)), isUsed: !notices.isEmpty), number: number)
+                }
+            }
+        }
+    }
+
+    private func verdict(_ objects: [(key: String, bytes: ByteSlice?)], isUsed: Bool) -> IdentityVerdict {
+        var found: [StoreIdentity] = []
+        do throws(DamagedObject) {
+            for case (let key, let bytes?) in objects { found.append(try StoreIdentity(bytes, key: key)) }
+        } catch {
+            return .refuse("cannot be identified: \(error)")
+        }
+        return IdentityVerdict(
+            found: found, isUsed: isUsed, recorded: self.recorded, accepted: self.accepted, clusterID: self.clusterID)
+    }
+
+    private func follow(_ verdict: IdentityVerdict, number: Int) {
+        switch verdict {
+        case .accept:
+            return self.accept()
+        case .create:
+            var random = SeededRandom(seed: self.seeds.next())
+            let identity = StoreIdentity(id: .random(using: &random), clusterID: self.clusterID)
+            return self.objects.put(identity.key, identity.encoded(), lane: .writeAhead, for: self.errand) {
+                self.check(number: number)
+            }
+        case .propose(let id):
+            self.propose(id)
+        case .refuse(let reason):
+            self.isVerified = false
+            guard self.recorded != nil || number >= Self.patientChecks else { break }
+            self.problems.report("the store \(self.objects.name) \(reason)", of: .identity)
+        }
+        self.objects.after(ObjectStore.retryDelay(attempt: number), for: self.errand) { self.check(number: number + 1) }
+    }
+
+    private func accept() {
+        if self.accepted != self.recorded {
+            self.log.info("using the object store", ["store": LogValue(self.objects.name)])
+        }
+        (self.accepted, self.isVerified) = (self.recorded, true)
+        self.problems.report(nil, of: .identity)
+        for completion in self.verifying.take() ?? [] { completion() }
+    }
+
+    /// The next check sees the result in the metadata, or proposes again.
+    private func propose(_ id: KafkaUUID) {
+        var config = IncrementalAlterConfigsRequest.AlterableConfig()
+        config.name = TieringConfiguration.identityKey
+        config.value = id.description
+        var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
+        resource.resourceType = ConfigResource.Kind.broker.rawValue
+        resource.configs = [config]
+        var request = IncrementalAlterConfigsRequest()
+        request.resources = [resource]
+        let timeout = Interval.seconds(1)
+        self.controller.perform(timeout: timeout) { [request, problems] channel, _ in
+            channel.send(request, timeout: timeout) { result in
+                guard case .success(let response) = result,
+                    response.responses.first?.errorCode == .clusterAuthorizationFailed
+                else { return }
+                problems.report(
+                    "the controller does not let this broker set \(TieringConfiguration.identityKey); add its principal "
+                        + "to super.users there, or set that cluster config to \(id)", of: .identity)
+            }
+        } expired: {
+        }
+    }
+}

@@ -1,0 +1,366 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import LogStorage
+import ObjectStore
+import StoredObjects
+import Telemetry
+import Tiering
+
+/// Drives the `ManifestWriter` of a partition that this broker leads, for one leader epoch.
+///
+/// A tiered leader announces, reads the manifest and compares its log with it; a takeover does that for a cloud partition.
+/// Then it works in rounds: at most one upload or replacement, a manifest, a look.
+final class TierLeader: @unchecked Sendable {
+    // Unchecked: only the loop of the `RemoteTier` accesses the mutable state.
+    enum Purpose {
+        case tiered
+        case cloud
+        /// Tiering is switched off, and what the store has of the partition is to be deleted.
+        case purge
+
+        /// Nil for a topic that has nothing in the store.
+        init?(_ configs: [String: String]) {
+            switch TopicStorage(overrides: configs) {
+            case .tiered: self = .tiered
+            case .cloud: self = .cloud
+            case .local where configs["remote.log.delete.on.disable"]?.trimmed.lowercased() == "true": self = .purge
+            case .local: return nil
+            }
+        }
+    }
+
+    let partition: Partition
+    let epoch: LeaderEpoch
+    let purpose: Purpose
+    let errand: Errand
+    private let tier: RemoteTier
+    private var writer: ManifestWriter?
+    private var isBusy = false
+    private var ticket: UploadQueue.Ticket?
+    /// The result of a compaction, until it is in a confirmed manifest or was rejected.
+    private var replacement: RemoteCompaction.Replacement?
+    private var replaced: (@Sendable (Bool) -> Void)?
+    private var isDeleting = false
+    private var sweepAt = Instant(nanoseconds: 0)
+    /// No upload starts before this time, because the last one has failed.
+    private var pausedUntil = Instant(nanoseconds: 0)
+
+    /// How long a restarted leader waits for the store before it serves its own log.
+    private static let precautionMax = Interval.seconds(5)
+    /// An upload begins no further object after this many bytes.
+    private static let roundBytes = RemoteSegment.batchBytesMax / 2
+    private static let retryDelay = Interval.seconds(5)
+    /// Only late requests leave garbage that the first listing does not show.
+    private static let sweepInterval = Interval.seconds(6 * 3600)
+
+    init(_ partition: Partition, epoch: LeaderEpoch, purpose: Purpose, tier: RemoteTier) {
+        self.partition = partition
+        self.epoch = epoch
+        self.purpose = purpose
+        self.tier = tier
+        self.errand = Errand(within: tier.lifetime)
+    }
+
+    /// The last confirmed manifest.
+    var manifest: Manifest? { self.writer?.isEstablished == true ? self.writer?.current : nil }
+
+    func end() {
+        self.errand.cancel()
+        self.finishUpload(byteCount: 0)
+        self.replaced.take()?(false)
+    }
+
+    // MARK: - Start
+
+    /// Starts the leader of a tiered partition.
+    func announce() {
+        if self.partition.withState({ $0.hold?.isPrecaution == true }) {
+            self.tier.objects.after(Self.precautionMax, for: self.errand) {
+                _ = self.partition.release(self.epoch, now: self.tier.loop.now)
+            }
+        }
+        self.tier.announce(for: self.errand) { self.read() }
+    }
+
+    func begin(after manifest: Manifest, stream: KafkaUUID?) {
+        if manifest.id.epoch == self.epoch { self.tier.nextNumber = max(self.tier.nextNumber, manifest.id.number + 1) }
+        self.writer = ManifestWriter(after: manifest, epoch: self.epoch, stream: stream)
+        self.step()
+    }
+
+    private func read() {
+        let blank = Manifest(partition: self.partition.id)
+        self.tier.readManifest(of: self.partition.id, lane: self.lane, for: self.errand) { result in
+            switch (result, self.purpose) {
+            case (.success(let manifest?), _) where manifest.id.epoch > self.epoch:
+                // The metadata is about to end this leadership.
+                break
+            case (.success(nil), .purge):
+                break
+            case (_, .purge):
+                self.begin(after: blank, stream: nil)
+            case (.success(let manifest), _):
+                self.compare(with: manifest ?? blank)
+            case (.failure(let error), _):
+                self.report("\(error); restore it, or switch tiering off to give up the records in the store")
+                self.tier.objects.after(Self.retryDelay, for: self.errand) { self.read() }
+            }
+        }
+    }
+
+    private func compare(with manifest: Manifest) {
+        guard let (log, _) = self.view else { return }
+        guard let contradiction = log.contradiction(to: manifest) else {
+            return self.begin(after: manifest, stream: nil)
+        }
+        let time = self.tier.loop.clock.wall
+        self.tier.offLoop(for: self.errand) {
+            Result { () throws(LogError) in try self.partition.restart(from: manifest, heldIn: self.epoch, time: time) }
+        } then: { result in
+            switch result {
+            case .success(true):
+                self.tier.parts.log.warn(
+                    "replaced the log of a new leader by the records in the object store",
+                    ["partition": self.name, "cause": LogValue(contradiction), "old_end": LogValue(log.endOffset)])
+                self.begin(after: manifest, stream: nil)
+            case .success(false):
+                guard self.view != nil else { return }
+                self.partition.withState { $0.remote = nil }
+                self.report(
+                    "\(contradiction), so nothing is uploaded or deleted; elect a replica that has these records, or "
+                        + "switch tiering off to give up those in the store")
+            case .failure(let error):
+                self.report(error.message)
+            }
+        }
+    }
+
+    // MARK: - Rounds
+
+    func want(upTo offset: Offset) {
+        self.writer?.want(upTo: offset)
+        self.step()
+    }
+
+    func tick() {
+        self.step()
+        self.collect()
+    }
+
+    func compactionBegins() { self.writer?.compactionBegins() }
+
+    /// Swaps the result of a compaction in. Completes with true when that is confirmed, or with false if it is outdated.
+    func swap(_ replacement: RemoteCompaction.Replacement, completion: @escaping @Sendable (Bool) -> Void) {
+        (self.replacement, self.replaced) = (replacement, completion)
+        self.step()
+    }
+
+    /// Starts the next round, if one is due and none is running.
+    func step() {
+        guard !self.isBusy, self.writer != nil, !self.errand.isCancelled else { return }
+        self.isBusy = true
+        if let replacement = self.replacement.take() { return self.store(replacement) }
+        guard let upload = self.nextUpload() else { return self.writeManifest() }
+        let kind: UploadQueue.Kind =
+            self.writer?.isTakingOver == true ? .takeover : self.purpose == .cloud ? .cloud : .tiered
+        let bytes = min(upload.byteCount, Int64(RemoteSegment.batchBytesMax))
+        self.tier.uploads.add(kind, byteCount: bytes, for: self.errand) { ticket in
+            self.ticket = ticket
+            // Retention may have changed the log meanwhile.
+            guard let upload = self.nextUpload() else { return self.uploadEnded(byteCount: 0) }
+            self.perform(upload, rate: kind == .tiered ? self.tier.uploads.rate : nil)
+        }
+    }
+
+    private func nextUpload() -> ManifestWriter.Upload? {
+        let now = self.tier.loop.now
+        guard self.purpose != .purge, now >= self.pausedUntil, let (log, policy) = self.view else { return nil }
+        return self.writer?.nextUpload(of: log, policy: policy, now: now)
+    }
+
+    private func perform(_ upload: ManifestWriter.Upload, rate: Int64?) {
+        guard let draft = self.writer?.draft else { return }
+        let (time, bytesMax) = (self.tier.loop.clock.wall, Int(min(rate ?? .max, Int64(Self.roundBytes))))
+        self.tier.offLoop(for: self.errand) {
+            Result { () throws(LogError) in try self.read(upload.offsets, after: draft, bytesMax: bytesMax, time: time)
+            }
+        } then: { result in
+            guard case .success(let read?) = result, read.endOffset >= draft.endOffset else {
+                if case .failure(let error) = result { self.report("cannot upload the log: \(error.message)") }
+                self.pausedUntil = self.tier.loop.now + Self.retryDelay
+                self.tier.objects.after(Self.retryDelay, for: self.errand) { self.step() }
+                return self.uploadEnded(byteCount: 0)
+            }
+            if upload.offsets.lowerBound > draft.endOffset { self.noteGap(after: draft, to: upload.offsets.lowerBound) }
+            let (end, epochs, producers) = (read.endOffset, read.epochs, read.producers)
+            self.put(read.objects) { segments in
+                self.writer?.uploaded(upload, segments: segments, endOffset: end, epochs: epochs, producers: producers)
+                self.report(nil)
+                self.uploadEnded(byteCount: segments.reduce(0) { $0 + Int64($1.batchBytes) })
+            }
+        }
+    }
+
+    /// Reads the records for an upload; nil if the log has changed under it. Blocks on the disk.
+    private func read(
+        _ offsets: Range<Offset>, after draft: Manifest, bytesMax: Int, time: Timestamp
+    ) throws(LogError) -> UploadTicket.Upload? {
+        // After a power loss, the log of a tiered leader must not be shorter than its own manifest.
+        if self.purpose == .tiered, self.partition.checkpoint.recoveryPoint < offsets.upperBound {
+            do throws(LogError) {
+                try self.partition.flush()
+            } catch {
+                guard error.code == .storage, !self.partition.isRetired else { return nil }
+                self.tier.parts.storageWork.failures.report(self.partition)
+                throw error
+            }
+        }
+        let ticket = self.partition.withState { state in
+            state.leads(in: self.epoch) ? state.log.prepareUpload(of: offsets, after: draft, bytesMax: bytesMax) : nil
+        }
+        guard let ticket else { return nil }
+        let result = Result { () throws(LogError) in try ticket.perform(now: time) }
+        return self.partition.withState { $0.log.isCurrent(ticket) && !$0.isRetired } ? try result.get() : nil
+    }
+
+    private func uploadEnded(byteCount: Int64) {
+        self.finishUpload(byteCount: byteCount)
+        self.writeManifest(mayContinue: byteCount > 0)
+    }
+
+    private func finishUpload(byteCount: Int64) {
+        if let ticket = self.ticket.take() { self.tier.uploads.finished(ticket, byteCount: byteCount) }
+    }
+
+    private func store(_ replacement: RemoteCompaction.Replacement) {
+        guard let range = self.writer?.range(of: replacement.sources) else {
+            self.replaced.take()?(false)
+            return self.writeManifest()
+        }
+        let compactedEnd = replacement.compactedEnd
+        self.put(replacement.object.map { [$0] } ?? []) { segments in
+            self.writer?.compacted(range, into: segments.first, compactedEnd: compactedEnd)
+            self.writeManifest()
+        }
+    }
+
+    private func put(_ objects: [SegmentObject], completion: @escaping @Sendable ([RemoteSegment]) -> Void) {
+        let segments = objects.map { object in
+            var segment = object.entry
+            segment.id = ObjectID(epoch: self.epoch, number: self.tier.nextNumber)
+            self.tier.nextNumber += 1
+            return segment
+        }
+        let puts = zip(segments, objects).map { (key: $0.key(of: self.partition.id), parts: $1.parts) }
+        self.tier.objects.put(puts, lane: self.lane, for: self.errand) { completion(segments) }
+    }
+
+    /// Ends the round with a manifest, if anything has changed.
+    private func writeManifest(mayContinue: Bool = false) {
+        let (id, image, topic) = (self.partition.id, self.tier.image, self.partition.topicPartition.topic)
+        guard let (log, policy) = self.view else { return self.endRound(isConfirmed: false, mayContinue: false) }
+        let next = self.writer?.nextManifest(
+            of: self.purpose == .purge ? nil : log, policy: policy,
+            origin: .init(
+                topic: topic, configs: image.configuration(of: .topic(topic)), metadataOffset: image.lastOffset),
+            time: self.tier.loop.clock.wall, number: &self.tier.nextNumber)
+        guard let (manifest, pages) = next else { return self.endRound(isConfirmed: true, mayContinue: mayContinue) }
+        let puts = pages.map { (key: ObjectKeys.key(.page, $0.id, of: id), parts: Manifest.Page.encode($0.entries)) }
+        self.tier.objects.put(puts, lane: self.lane, for: self.errand) {
+            self.tier.objects.put(manifest.key, manifest.encoded(), lane: self.lane, for: self.errand) {
+                self.tier.look(for: self.errand) { _ in
+                    guard self.tier.leads(id, in: self.epoch) else { return }
+                    self.confirmed(manifest, policy: policy)
+                }
+            }
+        }
+    }
+
+    private func confirmed(_ manifest: Manifest, policy: TierPolicy) {
+        guard let (old, isEstablished) = self.writer.map({ ($0.current, $0.isEstablished) }) else { return }
+        let now = self.tier.loop.now
+        let dropped = self.writer?.manifestConfirmed(policy: policy, now: now) ?? 0
+        if manifest.logStartOffset > old.logStartOffset, dropped > 0 {
+            self.tier.parts.log.info(
+                "remote segments have expired",
+                ["partition": self.name, "segments": LogValue(dropped), "log_start": LogValue(manifest.logStartOffset)])
+        }
+        if !isEstablished { self.report(nil) }
+        if self.purpose != .purge {
+            self.partition.adopt(manifest)
+            // Only now can no late manifest of the previous leader contradict new records.
+            if self.purpose == .tiered { _ = self.partition.release(self.epoch, now: now) }
+            self.tier.parts.recordDeletions.wake(self.partition.id)
+            self.tier.observer?.confirmed(manifest)
+            self.tier.offLoop(for: self.errand) {
+                self.tier.trim(self.partition, mayRoll: false)
+            } then: {
+            }
+        }
+        self.endRound(isConfirmed: true, mayContinue: true)
+    }
+
+    private func endRound(isConfirmed: Bool, mayContinue: Bool) {
+        self.isBusy = false
+        if self.replacement == nil { self.replaced.take()?(isConfirmed) }
+        if mayContinue || self.replacement != nil { self.step() }
+    }
+
+    // MARK: - Garbage
+
+    private func collect() {
+        guard !self.isDeleting, self.manifest != nil, let (_, policy) = self.view else { return }
+        let now = self.tier.loop.now
+        self.isDeleting = true
+        guard now < self.sweepAt else {
+            self.sweepAt = now + Self.sweepInterval
+            return self.tier.objects.list(prefix: ObjectKeys.partition(self.partition.id), for: self.errand) {
+                entries in
+                self.writer?.sweep(entries.map(\.key), policy: policy, now: self.tier.loop.now)
+                self.isDeleting = false
+            }
+        }
+        let keys = self.writer?.takeGarbage(now: now) ?? []
+        self.tier.objects.delete(keys, for: self.errand) {
+            self.isDeleting = false
+            guard !keys.isEmpty else { return }
+            let folder = ObjectKeys.folder(.segment, of: self.partition.id)
+            let segments = keys.count { $0.hasPrefix(folder) }
+            self.tier.parts.log.log(
+                segments > 0 ? .info : .debug, "deleted objects that the manifest no longer names",
+                ["partition": self.name, "objects": LogValue(keys.count), "segments": LogValue(segments)])
+        }
+    }
+
+    // MARK: - Helpers
+
+    /// The log and its configs; nil if the replica does not lead in this epoch any more.
+    private var view: (log: LocalLog, policy: TierPolicy)? {
+        self.partition.withState { state in
+            // A log that has become local starts at its first segment, which says nothing about the store.
+            let isCurrent =
+                state.leads(in: self.epoch) && (state.policy.log.storage == .local) == (self.purpose == .purge)
+            return isCurrent ? (state.localLog, state.tierPolicy) : nil
+        }
+    }
+
+    /// A partition that is held back does not wait behind uploads.
+    private var lane: ObjectLane { self.partition.heldEpoch == nil ? .bulk : .writeAhead }
+
+    private var name: LogValue { LogValue(self.partition.topicPartition) }
+
+    private func report(_ problem: String?) {
+        self.tier.report(
+            problem: problem.map { "partition \(self.partition.topicPartition): \($0)" }, of: self.partition.id)
+    }
+
+    private func noteGap(after draft: Manifest, to offset: Offset) {
+        guard !draft.segments.isEmpty, self.partition.logStartOffset < offset else { return }
+        self.tier.parts.log.warn(
+            "neither the log nor the object store has some records",
+            ["partition": self.name, "first": LogValue(draft.endOffset), "last": LogValue(offset - 1)])
+    }
+}

@@ -1,0 +1,37 @@
+import ApusCore
+import Synchronization
+import Telemetry
+
+/// What keeps this broker from using the object store as it should. Each problem is logged once. Thread-safe.
+final class TierProblems: Sendable {
+    enum Subject: Hashable, Comparable {
+        case identity
+        case notices
+        case partition(TopicIDPartition)
+        case compaction(TopicIDPartition)
+    }
+
+    private let texts = Mutex<[Subject: String]>([:])
+    private let log: Logger
+
+    init(log: Logger) {
+        self.log = log
+    }
+
+    /// Those of the store come first.
+    var all: [String] { self.texts.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value) }
+
+    /// Sets the problem of a subject, or ends it.
+    func report(_ text: String?, of subject: Subject) {
+        let previous = self.texts.withLock { texts in
+            defer { texts[subject] = text }
+            return texts[subject]
+        }
+        guard text != previous else { return }
+        if let text {
+            self.log.error("problem with the object store", ["problem": LogValue(text)])
+        } else if let previous {
+            self.log.info("a problem with the object store has ended", ["problem": LogValue(previous)])
+        }
+    }
+}

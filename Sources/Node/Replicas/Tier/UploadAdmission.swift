@@ -1,0 +1,50 @@
+import ApusCore
+import EventLoop
+import Tiering
+
+/// Drives the `UploadQueue` of a broker.
+final class UploadAdmission: @unchecked Sendable {
+    // Unchecked: only the loop of the `RemoteTier` accesses it.
+    /// `remote.log.manager.copy.max.bytes.per.second`; nil for no limit.
+    var rate: Int64?
+    private let loop: EventLoop
+    private var queue = UploadQueue()
+    private var waiting: [UploadQueue.Ticket: (errand: Errand, start: (UploadQueue.Ticket) -> Void)] = [:]
+    private var nextTicket: UploadQueue.Ticket = 0
+    private var timer: TimerID?
+
+    init(loop: EventLoop) {
+        self.loop = loop
+    }
+
+    /// Calls `start` when the upload has its turn, unless the errand is cancelled by then. `finished` must follow.
+    func add(
+        _ kind: UploadQueue.Kind, byteCount: Int64, for errand: Errand, start: @escaping (UploadQueue.Ticket) -> Void
+    ) {
+        self.nextTicket += 1
+        self.waiting[self.nextTicket] = (errand, start)
+        self.queue.add(self.nextTicket, kind, byteCount: byteCount)
+        self.admit(at: self.loop.now)
+    }
+
+    func finished(_ ticket: UploadQueue.Ticket, byteCount: Int64) {
+        self.queue.finished(ticket, byteCount: byteCount)
+        self.admit(at: self.loop.now)
+    }
+
+    func abandon() { self.waiting = [:] }
+
+    /// Uploads start from a timer, so that the caller is never entered again.
+    private func admit(at instant: Instant) {
+        if let timer = self.timer { self.loop.cancel(timer) }
+        self.timer = self.loop.schedule(at: instant) {
+            self.timer = nil
+            let (tickets, retryAt) = self.queue.admit(rate: self.rate, now: self.loop.now)
+            if let retryAt { self.admit(at: retryAt) }
+            for ticket in tickets {
+                guard let (errand, start) = self.waiting.removeValue(forKey: ticket) else { continue }
+                if errand.isCancelled { self.finished(ticket, byteCount: 0) } else { start(ticket) }
+            }
+        }
+    }
+}
