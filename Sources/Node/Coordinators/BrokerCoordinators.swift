@@ -69,7 +69,23 @@ package final class BrokerCoordinators: NodeComponent {
                 threads: self.threads)
     }
 
-    package func brokerServes() { self.storage.execute { self.watchHangingTransactions() } }
+    package func brokerServes() {
+        self.storage.execute {
+            self.watchHangingTransactions()
+            self.watchRestoredTransactions(after: .milliseconds(100))
+        }
+    }
+
+    /// Partitions get their leaders one by one, so it goes on looking, but ever less often while it finds nothing.
+    private func watchRestoredTransactions(after pause: Interval) {
+        guard self.services.metadata.current.image.firstRestoredProducerID != nil else { return }
+        _ = self.storage.schedule(after: pause) {
+            guard !self.isStopped.load(ordering: .relaxed) else { return }
+            let longer = min(Interval(nanoseconds: pause.nanoseconds * 3 / 2), HangingTransactions.interval)
+            self.watchRestoredTransactions(
+                after: self.hangingTransactions.abortRestored() ? .milliseconds(100) : longer)
+        }
+    }
 
     private func watchHangingTransactions() {
         _ = self.storage.schedule(after: HangingTransactions.interval) {

@@ -11,7 +11,10 @@ package enum BrokerConfigValidator {
 
     /// Configs that apply to the whole cluster and cannot be set for one broker.
     private static let clusterOnly = Set(
-        ["apus.zones.drained", "apus.brokers.decommissioned", "apus.balancer.pending.brokers", "apus.cloud.identity"]
+        [
+            "apus.zones.drained", "apus.brokers.decommissioned", "apus.balancer.pending.brokers", "apus.cloud.identity",
+            "apus.cloud.restored.producer.id",
+        ]
             + BalancerConfiguration.names + ThroughputConfiguration.names)
 
     /// Returns an error message if `values` cannot be set, otherwise nil.

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import Configuration
 import EventLoop
 import Replicas
@@ -46,6 +47,16 @@ final class HangingTransactions: Sendable {
                 if verdict.isExpired { self.abort(transaction) }
             }
         }
+    }
+
+    /// Aborts a transaction in each partition that was open when the cluster was restored from an object store.
+    ///
+    /// - Returns: whether there was one.
+    func abortRestored() -> Bool {
+        guard let limit = self.services.metadata.current.image.firstRestoredProducerID else { return false }
+        let open = self.replicas.all.compactMap { $0.transaction(ofProducerBelow: limit) }
+        for transaction in open { self.abort(transaction) }
+        return !open.isEmpty
     }
 
     func stop() { self.search.stop() }

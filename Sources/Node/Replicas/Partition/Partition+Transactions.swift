@@ -35,9 +35,18 @@ extension Partition {
 
     /// The oldest open transaction of a leader partition, if it has exceeded the maximum timeout.
     package func lateTransaction(now: Timestamp, timeoutMax: Int64) -> LateTransaction? {
+        self.oldestTransaction { $0.hasLateTransaction(now: now, transactionTimeoutMaxMs: timeoutMax) }
+    }
+
+    /// The oldest open transaction of a leader, if its producer has a lower id than `limit`.
+    package func transaction(ofProducerBelow limit: ProducerID) -> LateTransaction? {
+        self.oldestTransaction { $0.firstUndecidedProducer ?? limit < limit }
+    }
+
+    private func oldestTransaction(if isWanted: (ProducerStateTable) -> Bool) -> LateTransaction? {
         self.withState { state in
             let producers = state.log.producerStates
-            guard state.replica.isLeader, producers.hasLateTransaction(now: now, transactionTimeoutMaxMs: timeoutMax),
+            guard state.replica.isLeader, isWanted(producers),
                 let first = producers.firstUndecidedOffset, let id = producers.firstUndecidedProducer,
                 let entry = producers[id]
             else { return nil }

@@ -8,6 +8,16 @@ import StorageFormat
 
 /// `apus storage format`
 enum StorageFormatCommand {
+    /// The options that `quorum` reads.
+    static let quorumOptions: [OptionDeclaration] = [
+        .flag("--standalone", short: "-s", "This controller is the only initial voter."),
+        .flag("--no-initial-controllers", short: "-N", "The initial voters are formatted on other nodes."),
+        OptionDeclaration(
+            "--initial-controllers", short: "-I", value: "VOTERS",
+            "The initial voters, as comma-separated id@host:port:directory entries, the "
+                + "same for all nodes."),
+    ]
+
     static let declaration = CommandDeclaration(
         "format", "Format the log directories of a node.",
         discussion: """
@@ -29,12 +39,7 @@ enum StorageFormatCommand {
             OptionDeclaration(
                 "--feature", short: "-f", value: "NAME=LEVEL", repeated: true,
                 "The initial level of a feature; takes precedence over the release."),
-            .flag("--standalone", short: "-s", "This controller is the only initial voter."),
-            .flag("--no-initial-controllers", short: "-N", "The initial voters are formatted on other nodes."),
-            OptionDeclaration(
-                "--initial-controllers", short: "-I", value: "VOTERS",
-                "The initial voters, as comma-separated id@host:port:directory entries, the "
-                    + "same for all nodes."),
+        ] + quorumOptions + [
             OptionDeclaration(
                 "--add-scram", short: "-S", value: "CREDENTIAL", repeated: true,
                 "An initial SCRAM user: "
@@ -65,7 +70,7 @@ enum StorageFormatCommand {
         return 0
     }
 
-    private static func quorum(_ parsed: ParsedCommand) throws(StorageFormatError) -> QuorumChoice {
+    static func quorum(_ parsed: ParsedCommand) throws(StorageFormatError) -> QuorumChoice {
         if parsed.has("--standalone") { return .standalone }
         if parsed.has("--no-initial-controllers") { return .none }
         return try parsed.value("--initial-controllers").map { text throws(StorageFormatError) in

@@ -40,6 +40,15 @@ struct SnapshotBytes {
         self.add(batch)
     }
 
+    /// Adds any number of encoded records, in batches that a fetch of the snapshot can carry.
+    mutating func append(encoded records: [ByteSlice]) {
+        for start in stride(from: 0, to: records.count, by: 100) {
+            var batch = self.builder(isControl: false)
+            for value in records[start...].prefix(100) { batch.append(timestamp: self.now, key: nil, value: value) }
+            self.add(batch)
+        }
+    }
+
     /// Adds the footer.
     mutating func appendFooter() {
         var batch = self.builder(isControl: true)

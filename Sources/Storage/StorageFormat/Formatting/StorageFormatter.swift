@@ -1,9 +1,21 @@
 package import ApusCore
 package import Configuration
 package import FileSystem
-import KafkaPrimitives
+package import KafkaPrimitives
 package import KafkaStoredMessages
 import LogStorage
+
+/// The metadata with which the quorum of a restored cluster begins.
+package struct RestoredMetadata: Sendable {
+    let id: SnapshotID
+    let records: [ByteSlice]
+
+    /// - Parameter records: encoded as in the metadata log.
+    package init(endOffset: Offset, epoch: LeaderEpoch, records: [ByteSlice]) {
+        self.id = SnapshotID(offset: endOffset, epoch: epoch)
+        self.records = records
+    }
+}
 
 /// Formats the log directories of a node, like `kafka-storage format`.
 package struct StorageFormatter {
@@ -14,6 +26,8 @@ package struct StorageFormatter {
     package var quorum: QuorumChoice
     /// Initial SCRAM users. Nodes that authenticate to each other with SCRAM need theirs.
     package var credentials: [MetadataRecord] = []
+    /// Replaces the features and the credentials.
+    package var restored: RestoredMetadata?
     /// Whether to ignore directories that are already formatted for this cluster and node.
     package var ignoresFormatted: Bool
     package var fileSystem: FileSystemPort
@@ -128,7 +142,7 @@ package struct StorageFormatter {
             bootstrap.records += self.credentials
             try self.fileSystem.replaceContents(
                 of: "\(path)/\(BootstrapCheckpoint.fileName)", with: bootstrap.encode(now: now))
-            if !voters.isEmpty { try self.write(voters, path: path, now: now) }
+            if !voters.isEmpty || (isMetadata && self.restored != nil) { try self.write(voters, path: path, now: now) }
             try directory.write(
                 MetaProperties(
                     clusterID: self.clusterID, nodeID: self.configuration.nodeID, directoryID: directoryID))
@@ -138,7 +152,7 @@ package struct StorageFormatter {
         return Formatted(kind: kind, path: path)
     }
 
-    /// Writes the initial snapshot of a dynamic quorum, which contains only the voters.
+    /// Writes the initial snapshot with the voters of a dynamic quorum, and the restored metadata.
     private func write(_ voters: [InitialVoter], path: String, now: Timestamp) throws {
         var record = VotersRecord()
         let listener = self.configuration.listeners.controllerNames[0]
@@ -156,14 +170,15 @@ package struct StorageFormatter {
             return entry
         }
         var snapshot = SnapshotBytes(now: now)
-        snapshot.appendHeader(lastContained: now, voters: record)
+        snapshot.appendHeader(lastContained: now, voters: voters.isEmpty ? nil : record)
+        snapshot.append(encoded: self.restored?.records ?? [])
         snapshot.appendFooter()
         let folder = "\(path)/\(MetadataLog.folderName)"
         if try self.fileSystem.attributes(folder) == nil {
             try self.fileSystem.createDirectory(folder)
             try self.fileSystem.synchronizeDirectory(path)
         }
-        let name = SnapshotID(offset: 0, epoch: 0).fileName
+        let name = (self.restored?.id ?? SnapshotID(offset: 0, epoch: 0)).fileName
         try self.fileSystem.replaceContents(of: "\(folder)/\(name)", with: snapshot.bytes)
     }
 

@@ -1,0 +1,26 @@
+import ApusCore
+import KafkaStoredMessages
+
+extension GroupCoordinator {
+    /// The records that give an empty coordinator all committed offsets. Pending ones of transactions are left out.
+    package func committedOffsetRecords() -> [GroupRecord] {
+        var records: [GroupRecord] = []
+        for position in self.groups.positionRange {
+            guard let entry = self.groups[position: position] else { continue }
+            for (topic, offsets) in entry.offsets.sortedTopics {
+                for committed in offsets.entries {
+                    var key = OffsetCommitKey()
+                    (key.group, key.topic, key.partition) = (entry.id.text, self.topics[topic], committed.partition)
+                    var value = OffsetCommitValue()
+                    (value.offset, value.leaderEpoch) = (committed.offset, committed.leaderEpoch)
+                    (value.metadata, value.commitTimestamp) = (committed.metadata, committed.commitTimestamp)
+                    (value.expireTimestamp, value.topicId) = (
+                        committed.expireTimestamp ?? .none, self.topics[committed.topicID]
+                    )
+                    records.append(.offset(key, value, nil))
+                }
+            }
+        }
+        return records
+    }
+}

@@ -1,0 +1,194 @@
+package import ApusCore
+import ClusterMetadata
+import Groups
+import KafkaPrimitives
+import KafkaStoredMessages
+import StateMachine
+package import StoredObjects
+
+/// Makes the metadata and the offsets of groups with which a restored cluster begins. No side effects.
+///
+/// The old cluster may have gone on after its last backup, so everything that it counts up is raised far beyond it.
+package struct RestorePlanner {
+    /// For the metadata offset and the producer ids.
+    package static let offsetLeap: Int64 = 1 << 40
+    /// For the epochs of the quorum and of leaders.
+    static let epochLeap: Int32 = 100_000
+    /// More than a topic can have. It keeps a damaged key from creating billions.
+    private static let partitionCountMax = 1_000_000
+
+    private let backup: Backup
+    private let old: MetadataImage
+    private let brokers: [NodeID]
+    /// The current manifests by topic and partition.
+    private var manifests: [TopicID: [PartitionIndex: Manifest]] = [:]
+    /// The topics of the new cluster by name.
+    private var topics: [String: (id: TopicID, configs: [String: String], partitionCount: Int)] = [:]
+
+    /// - Parameter brokers: those of the new cluster; at least one.
+    package init(metadata backup: Backup, manifests: [Manifest], brokers: [NodeID]) throws(DamagedObject) {
+        self.backup = backup
+        self.old = try Self.image(of: backup)
+        self.brokers = brokers.sorted()
+        self.old.topics.forEach { id, topic in
+            // The other internal topics are created again when they are needed.
+            guard topic.name == InternalTopic.offsets || !InternalTopic.isInternal(topic.name) else { return }
+            self.topics[topic.name] = (id, self.old.configuration(of: .topic(topic.name)), topic.partitions.count)
+        }
+        for manifest in manifests {
+            self.manifests[manifest.partition.topicID, default: [:]][manifest.partition.partition] = manifest
+        }
+        // A manifest from before the backup whose topic the backup lacks belongs to a deleted topic.
+        let newer = manifests.filter { $0.metadataOffset > backup.metadataOffset }
+        for manifest in newer.sorted(by: { $0.metadataOffset < $1.metadataOffset }) {
+            let (id, index) = (manifest.partition.topicID, Int(manifest.partition.partition.rawValue))
+            guard Self.isTopicName(manifest.topic), !InternalTopic.isInternal(manifest.topic),
+                index < Self.partitionCountMax
+            else { throw DamagedObject(key: manifest.key, reason: "its topic or partition is invalid") }
+            let known = self.topics[manifest.topic].flatMap { $0.id == id ? $0.partitionCount : nil }
+            self.topics[manifest.topic] = (id, manifest.configs, max(known ?? 0, index + 1))
+        }
+    }
+
+    /// - Parameters:
+    ///   - metadataOffset: the last offset of the new metadata.
+    ///   - offsets: the current backup of each partition of `__consumer_offsets`.
+    package func plan(metadataOffset: Offset, offsets: [Backup], time: Timestamp, writer: NodeID) throws(DamagedObject)
+        -> Backup
+    {
+        var plan = Backup(
+            .restore, metadataOffset: metadataOffset, metadataEpoch: try self.raised(self.old.lastEpoch), time: time,
+            writer: writer)
+        guard let version = self.old.metadataVersion else {
+            throw DamagedObject(key: self.backup.key, reason: "it has no metadata.version")
+        }
+        let offsetPartitions = offsets.compactMap { if case .offsets(let index) = $0.subject { index } else { nil } }
+        var metadata = self.clusterRecords()
+        for (name, topic) in self.topics.sorted(by: { $0.key < $1.key }) {
+            metadata += try self.records(
+                ofTopic: name, id: topic.id, configs: topic.configs, count: topic.partitionCount)
+        }
+        plan.records = metadata.map { record in
+            var writer = ByteWriter()
+            record.encode(into: &writer, version: record.writtenVersion(at: version))
+            return Backup.Record(value: writer.finish())
+        }
+        for (index, backup) in zip(offsetPartitions, offsets)
+        where index.rawValue < self.topics[InternalTopic.offsets]?.partitionCount ?? 0 {
+            for record in backup.records {
+                guard let restored = try self.restored(record, of: backup), let value = restored.value else { continue }
+                plan.records.append(Backup.Record(partition: index, key: restored.key, value: value))
+            }
+        }
+        _ = try Self.image(of: plan)
+        return plan
+    }
+
+    /// The metadata in a backup or a plan.
+    static func image(of backup: Backup) throws(DamagedObject) -> MetadataImage {
+        var image = MetadataImage()
+        do {
+            for record in backup.records where record.partition == nil {
+                try image.apply(
+                    try MetadataRecord(decoding: record.value), at: backup.metadataOffset, epoch: backup.metadataEpoch)
+            }
+        } catch {
+            throw DamagedObject(key: backup.key, reason: "its metadata is invalid: \(error)")
+        }
+        return image
+    }
+
+    /// Whether the name is safe in a path.
+    static func isTopicName(_ name: String) -> Bool {
+        (1...TopicPartition.topicLengthMax).contains(name.utf8.count) && name != "." && name != ".."
+            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+    }
+
+    /// Features, users, ACLs, quotas and configs stay. Nodes register again.
+    private func clusterRecords() -> [MetadataRecord] {
+        let dropped = BrokerListConfig.allCases.map(\.rawValue) + [CloudConfigKey.firstProducerID]
+        let names = Set(self.brokers.map { ConfigResource.broker($0).name } + [ConfigResource.defaultBroker.name])
+        let kept = self.old.snapshotRecords().filter { record in
+            switch record {
+            case .registerBroker, .registerController, .topic, .partition, .producerIds: false
+            case .config(let config) where config.resourceType == ConfigResource.Kind.topic.rawValue: false
+            case .config(let config) where config.resourceType == ConfigResource.Kind.broker.rawValue:
+                names.contains(config.resourceName) && !dropped.contains(config.name)
+            default: true
+            }
+        }
+        var producers = ProducerIdsRecord()
+        (producers.brokerId, producers.brokerEpoch) = (.none, .unknown)
+        producers.nextProducerId = ProducerID(
+            max(0, self.old.nextProducerID?.rawValue ?? 0).addingClamped(Self.offsetLeap))
+        return kept + [
+            .producerIds(producers),
+            Self.config(.defaultBroker, CloudConfigKey.firstProducerID, "\(producers.nextProducerId)"),
+        ]
+    }
+
+    private func records(
+        ofTopic name: String, id: TopicID, configs: [String: String], count: Int
+    ) throws(DamagedObject) -> [MetadataRecord] {
+        var topic = TopicRecord()
+        (topic.name, topic.topicId) = (name, id)
+        let isCloud = CloudConfigKey.isCloud(configs[CloudConfigKey.storage])
+        let known = self.old.topic(id: id)
+        let factor = isCloud ? 1 : known?.partitions.first.map { $0.replicas.count - $0.addingReplicas.count } ?? 3
+        var records = [MetadataRecord.topic(topic)]
+        for index in (0..<Int32(count)).map({ PartitionIndex($0) }) {
+            var replicas =
+                known?[index].map { state in state.replicas.filter { !state.addingReplicas.contains($0) } } ?? []
+            if replicas.isEmpty || !replicas.allSatisfy(self.brokers.contains) {
+                let first = Int(index.rawValue) + Int(id.uuid.low % UInt64(self.brokers.count))
+                replicas = (0..<min(max(factor, 1), self.brokers.count)).map {
+                    self.brokers[(first + $0) % self.brokers.count]
+                }
+            }
+            let epoch = max(known?[index]?.leaderEpoch ?? 0, self.manifests[id]?[index]?.id.epoch ?? 0)
+            // The first election is unclean, so that the leader of a tiered partition begins at its manifest.
+            let waits = self.old.isELREnabled && !isCloud
+            let state = PartitionState(
+                replicas: replicas, directories: replicas.map { _ in DirectoryID.migrating },
+                isr: waits ? [] : [replicas[0]],
+                leader: .none, leaderEpoch: try self.raised(epoch),
+                leaderRecoveryState: isCloud ? .recovered : .recovering,
+                lastKnownEligibleLeaders: waits ? [replicas[0]] : [])
+            records.append(.partition(state.record(topic: id, partition: index)))
+        }
+        return records + configs.sorted { $0.key < $1.key }.map { Self.config(.topic(name), $0, $1) }
+    }
+
+    /// An offset in records that were lost would skip the new records with the same offsets. So those of local topics are
+    /// dropped, and those of tiered topics end at the manifest.
+    private func restored(_ record: Backup.Record, of backup: Backup) throws(DamagedObject) -> EncodedRecord? {
+        do {
+            let decoded = try GroupRecord.decode(EncodedRecord(key: record.key, value: record.value), producer: nil)
+            guard case .offset(let key, var value?, _) = decoded, let topic = self.topics[key.topic],
+                CloudConfigKey.needsObjectStore(topic.configs),
+                topic.id == (value.topicId == .zero ? self.old.topicIDs[key.topic] ?? topic.id : value.topicId)
+            else { return nil }
+            let end = self.manifests[topic.id]?[key.partition]?.endOffset ?? 0
+            if !CloudConfigKey.isCloud(topic.configs[CloudConfigKey.storage]), value.offset > end {
+                (value.offset, value.leaderEpoch) = (end, .unknown)
+            }
+            return try GroupRecord.offset(key, value, nil).encoded()
+        } catch {
+            throw DamagedObject(key: backup.key, reason: "an offset is invalid: \(error)")
+        }
+    }
+
+    private func raised(_ epoch: LeaderEpoch) throws(DamagedObject) -> LeaderEpoch {
+        guard (0..<Int32.max - 2 * Self.epochLeap).contains(epoch.rawValue) else {
+            throw DamagedObject(key: self.backup.key, reason: "the epoch \(epoch) cannot be raised")
+        }
+        return epoch + Self.epochLeap
+    }
+
+    private static func config(_ resource: ConfigResource, _ name: String, _ value: String) -> MetadataRecord {
+        var record = ConfigRecord()
+        (record.resourceType, record.resourceName) = (resource.kind.rawValue, resource.name)
+        (record.name, record.value) = (name, value)
+        return .config(record)
+    }
+}

@@ -1,0 +1,92 @@
+import ApusCore
+import KafkaPrimitives
+import LogStorage
+import ObjectStore
+package import StoredObjects
+
+/// Whether a store is whole: every object that a manifest, a stream or a restore needs exists and can be read.
+package struct StoreCheck: Sendable {
+    package private(set) var damage: [DamagedObject]
+    package private(set) var segmentCount = 0
+    /// The bytes of the segments and write-ahead objects that were read.
+    package private(set) var byteCount: Int64 = 0
+
+    /// Segments are read a few at a time, so that the check needs about this much memory.
+    private static let groupBytesMax = 128 << 20
+
+    /// - Parameters:
+    ///   - topics: those of `survey` that are checked.
+    ///   - isQuick: whether only the existence and the sizes of segments are checked.
+    package init(
+        _ topics: [StoreSurvey.Topic], of survey: StoreSurvey, isQuick: Bool, _ session: StoreSession
+    ) throws(StoreFailure) {
+        self.damage = survey.damage
+        let partitions = topics.flatMap(\.partitions)
+        for partition in partitions { try self.check(partition, isQuick: isQuick, session) }
+        for subject in survey.backups.keys { self.damage += try survey.backup(of: subject, session).damage }
+        if !isQuick {
+            let entries = Set(partitions.compactMap(\.manifest.stream)).flatMap { survey.streams[$0] ?? [] }
+            for group in Self.groups(of: entries, size: \.size) {
+                // A writer deletes the objects that it does not need any more.
+                for case (let entry, let bytes?) in zip(group, try session.get(group.map(\.key))) {
+                    self.byteCount += Int64(bytes.count)
+                    self.note { () throws(DamagedObject) in _ = try WriteAheadObject(bytes, key: entry.key) }
+                }
+            }
+        }
+        self.damage.sort { $0.key < $1.key }
+    }
+
+    /// Consecutive items that can be in memory together.
+    static func groups<Item>(of items: [Item], size: (Item) -> Int) -> [[Item]] {
+        var (groups, bytes) = ([[Item]](), 0)
+        for item in items {
+            if groups.isEmpty || size(item) > Self.groupBytesMax - bytes { (groups, bytes) = (groups + [[]], 0) }
+            groups[groups.count - 1].append(item)
+            bytes += size(item)
+        }
+        return groups
+    }
+
+    private mutating func check(_ partition: StoreSurvey.Partition, isQuick: Bool, _ session: StoreSession)
+        throws(StoreFailure)
+    {
+        let (manifest, id) = (partition.manifest, partition.manifest.partition)
+        self.note { () throws(DamagedObject) in _ = try manifest.producerStates() }
+        self.segmentCount += manifest.segments.count
+        // The listing may have passed a segment before it was put, so a doubtful one is read.
+        let wanted = manifest.segments.filter { !isQuick || partition.objects[$0.key(of: id)] != $0.objectBytes }
+        var missing: [RemoteSegment] = []
+        for group in Self.groups(of: wanted, size: \.objectBytes) {
+            for (segment, bytes) in zip(group, try session.get(group.map { $0.key(of: id) })) {
+                guard let bytes else {
+                    missing.append(segment)
+                    continue
+                }
+                self.byteCount += Int64(bytes.count)
+                self.note { () throws(DamagedObject) in
+                    _ = try segment.batches(in: bytes, key: segment.key(of: id))
+                    _ = try SegmentIndexes(bytes[segment.indexRange], of: segment, key: segment.key(of: id))
+                }
+            }
+        }
+        // Retention or compaction may have removed them since the survey.
+        guard !missing.isEmpty, case .success(let current) = try StoreSurvey.partition(id, session) else { return }
+        let named = Set(current.manifest.segments.map(\.id))
+        self.damage += missing.filter { named.contains($0.id) }.map {
+            DamagedObject(
+                key: $0.key(of: id),
+                reason:
+                    "it is missing, with the offsets \($0.baseOffset) to \($0.endOffset - 1) of \(manifest.topic)-\(id.partition)"
+            )
+        }
+    }
+
+    private mutating func note(_ check: () throws(DamagedObject) -> Void) {
+        do {
+            try check()
+        } catch {
+            self.damage.append(error)
+        }
+    }
+}

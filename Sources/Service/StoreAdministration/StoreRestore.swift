@@ -1,0 +1,194 @@
+package import ApusCore
+import ClusterMetadata
+package import Configuration
+package import FileSystem
+import KafkaPrimitives
+import KafkaRecords
+import LogStorage
+import ObjectStore
+package import StorageFormat
+package import StoredObjects
+
+/// Formats the nodes of a new cluster from a store alone.
+package struct StoreRestore {
+    /// What a plan gives the new cluster.
+    package struct Summary: Equatable, Sendable {
+        package var clusterID: String
+        package var cloudTopics: [String] = []
+        package var tieredTopics: [String] = []
+        /// They are created empty.
+        package var localTopics: [String] = []
+        package var offsetCount = 0
+    }
+
+    private static let recordsPerBatch = 1000
+
+    private let session: StoreSession
+    private let configuration: BrokerConfiguration
+    private let quorum: QuorumChoice
+    private let files: FileSystemPort
+
+    /// - Throws: if the node cannot be formatted, so that this is known before the store is changed.
+    package init(
+        _ configuration: BrokerConfiguration, quorum: QuorumChoice, files: FileSystemPort, session: StoreSession
+    ) throws(StoreFailure) {
+        self.session = session
+        self.configuration = configuration
+        self.quorum = quorum
+        self.files = files
+        try StoreFailure.catching {
+            try quorum.check(configuration, kraftLevel: nil)
+            for path in configuration.allDirectories where try files.attributes(path) != nil {
+                guard try files.list(path).allSatisfy({ $0.name == "lost+found" || $0.name == ".lock" }) else {
+                    throw StoreFailure("the log directory \(path) is not empty; a restore needs new or empty ones")
+                }
+            }
+        }
+    }
+
+    /// Makes the plan for all nodes. Unless it is a dry run, the old cluster can acknowledge no further record of a cloud
+    /// topic when this returns, and the plan is in the store.
+    ///
+    /// - Returns: also the backups that were skipped for older ones.
+    package func begin(
+        brokers: [NodeID], isDryRun: Bool, now: Timestamp
+    ) throws(StoreFailure) -> (plan: Backup, backupTime: Timestamp, skipped: [DamagedObject]) {
+        // The first plan only shows that a restore can succeed. The second has what was written before the notice.
+        let notices = try self.session.list(ObjectKeys.notices).compactMap { entry -> Offset? in
+            if case .notice(let offset) = ObjectKeys.parse(entry.key) { offset } else { nil }
+        }
+        let trial = try self.plan(brokers: brokers, now: now) { Self.leap(from: max($0, notices.max() ?? 0)) }
+        guard !isDryRun else { return trial }
+        try self.session.put(ObjectKeys.notice(trial.plan.metadataOffset), [])
+        let result = try self.plan(brokers: brokers, now: now) { _ in trial.plan.metadataOffset }
+        try self.session.put(result.plan.key, result.plan.encoded())
+        return result
+    }
+
+    /// The plan that another node has stored last.
+    package func storedPlan() throws(StoreFailure) -> Backup {
+        guard
+            let key = try self.session.list(Backup.Subject.restore.prefix).last(where: {
+                Backup.subject(of: $0.key) != nil
+            })?.key,
+            let bytes = try self.session.get(key)
+        else {
+            throw StoreFailure(
+                "no restore has begun in \(self.session.store.name); run it with --brokers on one node first")
+        }
+        return try StoreFailure.catching { try Backup(bytes, key: key) }
+    }
+
+    package func summary(of plan: Backup) throws(StoreFailure) -> Summary {
+        let image = try StoreFailure.catching { try RestorePlanner.image(of: plan) }
+        var summary = Summary(clusterID: try self.clusterID(in: image))
+        for name in image.topicIDs.sortedKeys() where !InternalTopic.isInternal(name) {
+            if image.isCloudTopic(name) {
+                summary.cloudTopics.append(name)
+            } else if image.needsObjectStore(topic: name) {
+                summary.tieredTopics.append(name)
+            } else {
+                summary.localTopics.append(name)
+            }
+        }
+        summary.offsetCount = plan.records.count { $0.partition != nil }
+        return summary
+    }
+
+    /// Formats this node. It survives a power loss when this returns. After a crash during the call, the node does not
+    /// start, or lacks only log directories that would be empty.
+    package func format(with plan: Backup) throws(StoreFailure) {
+        try StoreFailure.catching {
+            let image = try RestorePlanner.image(of: plan)
+            if self.configuration.roles.contains(.broker) { try self.writeOffsets(of: plan, image) }
+            var formatter = StorageFormatter(
+                configuration: self.configuration, clusterID: try self.clusterID(in: image), quorum: self.quorum,
+                fileSystem: self.files)
+            // Other nodes fetch the metadata from the quorum.
+            if self.configuration.roles.contains(.controller), self.quorum != .none {
+                formatter.restored = RestoredMetadata(
+                    endOffset: plan.metadataOffset + 1, epoch: plan.metadataEpoch,
+                    records: plan.records.filter { $0.partition == nil }.map(\.value))
+            }
+            var random = SystemRandomNumberGenerator()
+            _ = try formatter.format(now: plan.time, using: &random)
+        }
+    }
+
+    private static func leap(from offset: Offset) -> Offset {
+        Offset(min(offset.rawValue.addingClamped(RestorePlanner.offsetLeap), .max - RestorePlanner.offsetLeap))
+    }
+
+    /// - Parameter metadataOffset: the offset of the plan, given that of the backup.
+    private func plan(
+        brokers: [NodeID], now: Timestamp, metadataOffset: (Offset) -> Offset
+    ) throws(StoreFailure) -> (plan: Backup, backupTime: Timestamp, skipped: [DamagedObject]) {
+        let survey = try StoreSurvey(self.session)
+        if let damage = survey.damage.first {
+            throw StoreFailure("\(damage); repair or remove it, and see apus cloud check")
+        }
+        var (metadata, skipped) = try survey.backup(of: .metadata, self.session)
+        // A restored cluster may have died before its first backup.
+        if let earlier = try survey.backup(of: .restore, self.session).backup,
+            earlier.metadataOffset > metadata?.metadataOffset ?? .unknown
+        {
+            metadata = earlier
+        }
+        guard let metadata else {
+            throw StoreFailure(
+                "\(self.session.store.name) has no backup of the metadata; see apus.cloud.backup.interval.ms, and apus cloud "
+                    + "export for the records")
+        }
+        var offsets: [Backup] = []
+        for subject in survey.backups.keys.sorted(by: { $0.prefix < $1.prefix }) {
+            guard case .offsets = subject else { continue }
+            let found = try survey.backup(of: subject, self.session)
+            offsets += found.backup.map { [$0] } ?? []
+            skipped += found.damage
+        }
+        return try StoreFailure.catching {
+            let planner = try RestorePlanner(
+                metadata: metadata, manifests: survey.topics.flatMap(\.partitions).map(\.manifest), brokers: brokers)
+            let plan = try planner.plan(
+                metadataOffset: metadataOffset(metadata.metadataOffset), offsets: offsets, time: now,
+                writer: self.configuration.nodeID)
+            _ = try self.summary(of: plan)
+            return (plan, metadata.time, skipped)
+        }
+    }
+
+    private func clusterID(in image: MetadataImage) throws(StoreFailure) -> String {
+        let id = image.configuration(of: .defaultBroker)[TieringConfiguration.identityKey].flatMap { KafkaUUID($0) }
+        guard let key = id.map(ObjectKeys.identity), let bytes = try self.session.get(key) else {
+            throw StoreFailure("\(self.session.store.name) lacks the identity that its backup of the metadata names")
+        }
+        return try StoreFailure.catching { try StoreIdentity(bytes, key: key).clusterID }
+    }
+
+    /// Writes this node's replicas of `__consumer_offsets`. All replicas get the same batches.
+    private func writeOffsets(of plan: Backup, _ image: MetadataImage) throws {
+        guard let topic = image.topic(named: InternalTopic.offsets) else { return }
+        let directory = try LogDirectory(
+            path: self.configuration.log.directories[0], cache: OpenFileCache(fileSystem: self.files, capacity: 16))
+        for case (let index?, let records) in Dictionary(grouping: plan.records, by: \.partition)
+        where topic[index]?.replicas.contains(self.configuration.nodeID) == true {
+            let folder = PartitionFolder(TopicPartition(topic: topic.name, partition: index))
+            try directory.createFolder(folder, topicID: topic.id)
+            let log = try directory.openLog(
+                folder, configuration: LogConfiguration(), recoveryPoint: 0, logStartOffset: 0, isClean: true,
+                isNew: true,
+                seed: 0, now: plan.time)
+            for start in stride(from: 0, to: records.count, by: Self.recordsPerBatch) {
+                var options = RecordBatchBuilder.Options()
+                (options.baseOffset, options.leaderEpoch) = (log.logEndOffset, 0)
+                var builder = RecordBatchBuilder(options)
+                for record in records[start...].prefix(Self.recordsPerBatch) {
+                    builder.append(timestamp: plan.time, key: record.key, value: record.value)
+                }
+                guard let batch = try builder.finish(scratch: CompressionScratch()) else { continue }
+                _ = try log.appendAsFollower(batch, now: plan.time)
+            }
+            try log.close()
+        }
+    }
+}
