@@ -55,15 +55,18 @@ package struct PartitionReport: Hashable, ReportPart {
     /// The high watermark.
     package var end: Offset
     package var bytes: Int64
+    /// Nil for a local topic.
+    package var remote: RemoteFigures?
     package var traffic: Traffic
     /// Since the previous report. The receiver computes them.
     package var rates: Rates?
 
-    package init(id: TopicIDPartition, start: Offset, end: Offset, bytes: Int64, traffic: Traffic) {
+    package init(id: TopicIDPartition, start: Offset, end: Offset, bytes: Int64, remote: RemoteFigures? = nil, traffic: Traffic) {
         self.id = id
         self.start = start
         self.end = end
         self.bytes = bytes
+        self.remote = remote
         self.traffic = traffic
     }
 
@@ -72,6 +75,7 @@ package struct PartitionReport: Hashable, ReportPart {
         self.start = try reader.part()
         self.end = try reader.part()
         self.bytes = try reader.part()
+        self.remote = try reader.part()
         self.traffic = try reader.part()
     }
 
@@ -80,6 +84,7 @@ package struct PartitionReport: Hashable, ReportPart {
         writer.put(self.start)
         writer.put(self.end)
         writer.put(self.bytes)
+        writer.put(self.remote)
         writer.put(self.traffic)
     }
 }

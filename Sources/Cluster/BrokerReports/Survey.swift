@@ -6,6 +6,8 @@ package import Lag
 package struct TopicFigures: Hashable, Sendable {
     /// The size of the leaders' logs.
     package var bytes: Int64 = 0
+    /// Nil for a local topic.
+    package var remote: RemoteFigures?
     /// The number of offsets. Compaction and transaction markers make the number of records smaller.
     package var records: Int64 = 0
     package var rates: Rates?
@@ -129,6 +131,7 @@ package final class Survey: Sendable {
         for partition in partitions.values.sorted(by: { $0.id.partition < $1.id.partition }) {
             var (sum, count) = sums[partition.id.topicID] ?? (TopicFigures(rates: Rates()), 0)
             sum.bytes = sum.bytes.addingClamped(partition.bytes)
+            sum.remote = partition.remote?.adding(sum.remote) ?? sum.remote
             sum.records = sum.records.addingClamped(partition.end.rawValue.subtractingClamped(partition.start.rawValue))
             sum.rates = sum.rates.flatMap { rates in partition.rates.map { rates + $0 } }
             sums[partition.id.topicID] = (sum, count + 1)
