@@ -303,6 +303,13 @@ let targets: [Target] =
                     "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
                     "Networking", "RecordsAPI", "AdministrationAPI",
                 ]),
+            target(
+                "StoreAdministration",
+                [
+                    "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
+                    "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
+                    "StateMachine", "StorageFormat", "StoredObjects",
+                ]),
         ])
     + room(
         "Proof",
@@ -355,7 +362,7 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization",
                     "ClusterMetadata", "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat",
                     "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
-                    "Logins", "ServiceAssembly", "Lag",
+                    "Logins", "ServiceAssembly", "Lag", "ObjectStore", "StoreAdministration", "StoredObjects",
                 ]),
             program("apus", ["Commands"]),
         ])

@@ -61,7 +61,9 @@ package struct PartitionReport: Hashable, ReportPart {
     /// Since the previous report. The receiver computes them.
     package var rates: Rates?
 
-    package init(id: TopicIDPartition, start: Offset, end: Offset, bytes: Int64, remote: RemoteFigures? = nil, traffic: Traffic) {
+    package init(
+        id: TopicIDPartition, start: Offset, end: Offset, bytes: Int64, remote: RemoteFigures? = nil, traffic: Traffic
+    ) {
         self.id = id
         self.start = start
         self.end = end

@@ -144,7 +144,8 @@ package final class PartitionExport {
         guard start < batches.count else { return }
         do throws(LogError) {
             _ = try log.appendAsFollower(batches[start..<batches.count], now: self.now)
-        } catch  where error.code != .storage {
+        } catch {
+            guard error.code != .storage else { throw StoreFailure("\(error)") }
             throw DamagedObject(key: key, reason: error.message)
         }
     }
