@@ -440,6 +440,8 @@ let targets: [Target] =
             tests("Metering", ["ApusCore"]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("Streaming", ["ApusCore"]),
+            tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
+            tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])
     + room(
         "Node",
@@ -485,6 +487,8 @@ let targets: [Target] =
         [
             tests("Scaling", ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient"]),
             tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
+            tests(
+                "RecordsAPI", ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "ManagementAPI", "SASL"]),
         ])
     + room(
         "Proof",

@@ -1,13 +1,13 @@
 import ApusCore
 import KafkaPrimitives
 import KafkaRecords
-package import ManagementAPI
+import ManagementAPI
 import SASL
 
 /// A record in a produce request of REST v3.
 ///
 /// It is read without the declarations of `Input.object`, which box every member.
-package struct NewRecord: Sendable {
+struct NewRecord: Sendable {
     /// The name that a batch gives its entry; empty in a stream.
     var id = ""
     var partition: PartitionIndex?
@@ -53,7 +53,7 @@ package struct NewRecord: Sendable {
 // MARK: - JSON
 
 extension NewRecord {
-    package static let input = Input(schema: .object(name: "ProduceRequest", Self.properties, isClosed: true)) {
+    static let input = Input(schema: .object(name: "ProduceRequest", Self.properties, isClosed: true)) {
         reader throws(APIError) in try NewRecord(from: &reader, hasID: false)
     }
 

@@ -1,0 +1,126 @@
+import ApusCore
+import BrokerReports
+import ClusterMetadata
+import KafkaPrimitives
+import KafkaStoredMessages
+import Lag
+import Testing
+
+/// Broker 1 leads the topics `a` and `B` and coordinates `g`; broker 2 leads `c`.
+struct SurveyTests {
+    private let image: MetadataImage
+    private static let names = ["a", "B", "c"]
+
+    init() throws {
+        var records: [MetadataRecord] = []
+        for id: NodeID in [1, 2] {
+            var broker = RegisterBrokerRecord()
+            (broker.brokerId, broker.fenced) = (id, false)
+            records.append(.registerBroker(broker))
+        }
+        for (index, name) in Self.names.enumerated() {
+            var (topic, partition) = (TopicRecord(), PartitionRecord())
+            let leader: NodeID = index < 2 ? 1 : 2
+            (topic.name, topic.topicId) = (name, Self.id(index).topicID)
+            (partition.topicId, partition.partitionId) = (topic.topicId, 0)
+            (partition.replicas, partition.isr, partition.leader) = ([leader], [leader], leader)
+            records += [.topic(topic), .partition(partition)]
+        }
+        var image = MetadataImage()
+        for (offset, record) in records.enumerated() { try image.apply(record, at: Offset(Int64(offset)), epoch: 0) }
+        self.image = image
+    }
+
+    private static func id(_ index: Int) -> TopicIDPartition {
+        TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: UInt64(index))), partition: 0)
+    }
+
+    private static func report(_ topics: [Int], at time: Timestamp) -> BrokerReport {
+        let traffic = Traffic(bytesIn: 2 * time.rawValue, recordsIn: 0, bytesOut: 0)
+        let partitions = topics.map {
+            PartitionReport(id: Self.id($0), start: 2, end: 9, bytes: Int64(100 + $0), traffic: traffic)
+        }
+        return BrokerReport(
+            version: "1", time: time, traffic: traffic, replicas: 2, logBytes: 5, partitions: partitions,
+            figures: [Figure(name: "disk", subject: "/", value: 0.5)])
+    }
+
+    private static let group = CoordinatedGroup(
+        id: "g", type: "classic", state: "Empty", protocolType: "", members: 0, rebalances: 1,
+        lastRebalance: Rebalance(time: 1, epoch: 2, cause: "member left", reason: "订单", duration: nil),
+        commits: [0, 2].map { ReportedCommit(position: LogPlace(partition: Self.id($0), offset: 5), time: 1) })
+
+    /// A survey in which `brokers` respond, and each log ends at `end`.
+    private func survey(of brokers: [NodeID], at time: Timestamp, end: Offset = 9, after previous: Survey? = nil)
+        -> Survey
+    {
+        var answers = Survey.Answers()
+        for broker in brokers {
+            answers.reports[broker] = Self.report(broker == 1 ? [0, 1] : [2], at: time)
+            answers.groups[broker] = broker == 1 ? [Self.group] : []
+            answers.logs[LogPlace(partition: Self.id(broker == 1 ? 0 : 2), offset: 5)] = UnreadLog(
+                end: end, first: .data(0), bytes: 40)
+        }
+        return Survey(answers, image: self.image, time: time, previous: previous)
+    }
+
+    @Test("reports survive their encoding, and each shorter payload is refused")
+    func encoding() throws {
+        let (report, groups) = (Self.report([0, 1], at: 7), [Self.group])
+        let logs = [UnreadLog(start: 1, end: 5, stableEnd: 3, first: .data(9), bytes: 2, logBytes: 8), nil]
+        #expect(try BrokerReport(payload: report.payload) == report)
+        #expect(try [CoordinatedGroup](payload: groups.payload) == groups)
+        #expect(try [UnreadLog?](payload: logs.payload) == logs)
+        for count in 0..<report.payload.count {
+            #expect(throws: DecodeError.self) { try BrokerReport(payload: report.payload[0..<count]) }
+        }
+    }
+
+    @Test("rates need two reports, and the age of a lag begins when the group was last without one")
+    func history() {
+        let first = self.survey(of: [1, 2], at: 1000, end: 5)
+        let second = self.survey(of: [1, 2], at: 3000, after: first)
+        #expect([first, second].map { $0.topic(Self.id(0).topicID)?.rates?.bytesIn } == [nil, 2000])
+        #expect(second.group("g")?.lag == PartitionLag(records: 8, bytes: 80, milliseconds: 2000))
+    }
+
+    @Test("a silent leader or coordinator makes figures unknown and removes no group")
+    func silence() {
+        let whole = self.survey(of: [1, 2], at: 1000)
+        for (responding, missing): (NodeID, NodeID) in [(1, 2), (2, 1)] {
+            let survey = self.survey(of: [responding], at: 2000, after: whole)
+            #expect(survey.missingBrokers == [missing])
+            #expect(survey.groups.map(\.lag) == [.unknown])
+            #expect([0, 2].map { survey.topic(Self.id($0).topicID) == nil } == [missing == 1, missing == 2])
+            #expect(survey.reports[missing]?.time == 1000)
+        }
+    }
+
+    @Test("lists have what the viewer may describe, with unknown figures last")
+    func lists() {
+        var query = TopicQuery()
+        (query.order, query.isDescending) = (.bytes, true)
+        #expect(query.list(self.image, self.survey(of: [1], at: 1)) { _ in true }.map(\.name) == ["B", "a", "c"])
+        let survey = self.survey(of: [1, 2], at: 1)
+        #expect(query.list(self.image, survey) { $0 != "a" }.map(\.name) == ["c", "B"])
+        query.search = "b"
+        #expect(query.list(self.image, survey) { _ in true }.map(\.name) == ["B"])
+        let groups = GroupQuery().list(survey, mayDescribeGroup: { _ in true }, mayDescribeTopic: { $0 == "c" })
+        #expect(groups.map(\.topics) == [["c"]] && groups.map(\.lag.records) == [4])
+        #expect(GroupQuery().list(survey, mayDescribeGroup: { _ in false }, mayDescribeTopic: { _ in true }).isEmpty)
+    }
+
+    @Test("the rates of a broker begin anew when it restarts or is silent")
+    func pulses() {
+        var figures = BrokerFigures()
+        var rates: [Double?] = []
+        for (time, count): (Timestamp, Int64) in [(0, 0), (1000, 10), (2000, 40), (3000, 40), (4000, 1), (5000, 3)] {
+            let traffic = Traffic(bytesIn: 0, recordsIn: 0, bytesOut: 0)
+            figures.responded(BrokerPulse(time: time, traffic: traffic, requests: count, connections: 1), at: time)
+            rates.append(figures.requestsPerSecond)
+        }
+        #expect(rates == [nil, 10, 20, 15, nil, 2])
+        figures.failed(.silent("timeout"))
+        #expect(figures.requestsPerSecond == nil)
+    }
+}

@@ -1,0 +1,62 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaRecords
+import Lag
+import Testing
+
+struct PartitionLagTests {
+    private static func lag(_ records: Int64?, _ bytes: Int64?, _ milliseconds: Int64?) -> PartitionLag {
+        PartitionLag(records: records, bytes: bytes, milliseconds: milliseconds)
+    }
+
+    private static func log(_ first: UnreadLog.First) -> UnreadLog {
+        UnreadLog(start: 10, end: 30, first: first, bytes: 500)
+    }
+
+    @Test("each measure is unknown, zero or the distance to the end")
+    func measures() {
+        let cases: [(committed: Offset?, log: UnreadLog?, caughtUpAt: Timestamp?, expected: PartitionLag)] = [
+            (20, Self.log(.data(400)), nil, Self.lag(10, 500, 600)),
+            (0, Self.log(.data(400)), nil, Self.lag(20, 500, 600)),
+            (20, Self.log(.data(400)), 900, Self.lag(10, 500, 100)),
+            (20, Self.log(.data(5000)), nil, Self.lag(10, 500, 0)),
+            (20, Self.log(.data(.none)), 900, Self.lag(10, 500, nil)),
+            (20, Self.log(.unknown), nil, Self.lag(10, 500, nil)),
+            (29, Self.log(.nothing), nil, .zero),
+            (Offset(.max), Self.log(.unknown), nil, .zero),
+            (nil, Self.log(.nothing), nil, .unknown),
+            (-1, Self.log(.nothing), nil, .unknown),
+            (20, nil, nil, .unknown),
+        ]
+        let found = cases.map {
+            PartitionLag(committed: $0.committed, log: $0.log, now: 1000, caughtUpAt: $0.caughtUpAt)
+        }
+        #expect(found == cases.map(\.expected))
+    }
+
+    @Test("a total has the sums and the greatest age, and is unknown if a part is")
+    func total() {
+        #expect(PartitionLag(total: [Self.lag(1, .max, 7), Self.lag(2, 1, 3)]) == Self.lag(3, .max, 7))
+        #expect(PartitionLag(total: [Self.lag(1, nil, 7), Self.lag(2, 1, nil)]) == Self.lag(3, nil, nil))
+        #expect(PartitionLag(total: []) == .unknown)
+    }
+
+    private static func batch(at offset: Offset, producer: ProducerID, isMarker: Bool = false) throws -> [UInt8] {
+        var options = RecordBatchBuilder.Options()
+        (options.baseOffset, options.producerID, options.producerEpoch) = (offset, producer, 0)
+        (options.isTransactional, options.isControl) = (true, isMarker)
+        var builder = RecordBatchBuilder(options)
+        builder.append(timestamp: Timestamp(100 + offset.rawValue), key: ByteSlice([0, 0, 0, 0]), value: nil)
+        return try builder.finish(scratch: CompressionScratch())?.array ?? []
+    }
+
+    @Test("a scan passes markers and aborted batches, and needs only the header of the first other batch")
+    func scan() throws {
+        let aborted = [UnreadScan.Aborted(producerID: 7, firstOffset: 0, lastOffset: 1)]
+        let ended = try Self.batch(at: 0, producer: 7) + Self.batch(at: 1, producer: 7, isMarker: true)
+        let next = try Self.batch(at: 2, producer: 7)
+        #expect(UnreadScan.step(ByteSlice(ended), aborted: []) == .found(.data(100)))
+        #expect(UnreadScan.step(ByteSlice(ended + next.prefix(60)), aborted: aborted) == .skipped(upTo: 2))
+        #expect(UnreadScan.step(ByteSlice(ended + next.prefix(61)), aborted: aborted) == .found(.data(102)))
+    }
+}
