@@ -297,11 +297,17 @@ let targets: [Target] =
                     "Scaling", "Serving", "StorageFormat",
                 ]),
             target(
+                "ThroughputAPI",
+                [
+                    "ApusCore", "Authorization", "Configuration", "Elasticity", "EventLoop", "FileSystem",
+                    "KafkaClient", "ManagementAPI", "Metering", "Serving", "Telemetry", "Throughput",
+                ]),
+            target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
-                    "Networking", "RecordsAPI", "AdministrationAPI",
+                    "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI",
                 ]),
             target(
                 "StoreAdministration",
@@ -363,6 +369,7 @@ let targets: [Target] =
                     "ClusterMetadata", "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat",
                     "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
                     "Logins", "ServiceAssembly", "Lag", "ObjectStore", "StoreAdministration", "StoredObjects",
+                    "Elasticity", "ManagementAPI", "Throughput", "ThroughputAPI",
                 ]),
             program("apus", ["Commands"]),
         ])

@@ -12,7 +12,7 @@ extension ThroughputPlan {
             guard let path = TimeZoneRules.path(of: name) else { continue }
             do {
                 guard let file = try files.contents(of: path, maxBytes: TimeZoneRules.fileBytesMax) else { continue }
-                zones[name] = try TimeZoneRules(file: file.withUnsafeBytes(Array.init))
+                zones[name] = try TimeZoneRules(file: file.array)
             } catch {
                 // `ignoredSchedules` reports it.
                 continue

@@ -11,6 +11,7 @@ import RecordsAPI
 import ServiceContext
 package import Serving
 import Telemetry
+import ThroughputAPI
 
 /// Creates the service components of a broker from its configuration.
 package struct ServiceAssembly {
@@ -41,7 +42,7 @@ package struct ServiceAssembly {
 
     /// The list of services.
     private mutating func assemble() throws(StartError) {
-        self.add(
+        let leases = self.add(
             LeaseDriver(
                 configuration: self.host.configuration, gate: self.host.broker.throughput, calls: self.host.calls,
                 metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
@@ -50,6 +51,7 @@ package struct ServiceAssembly {
         var routes = AdministrationRoutes.all(reports: self.host.reports, notes: nil)
         routes += SessionRoutes.all
         routes += RecordsRoutes(reports: self.host.reports).all
+        routes += ThroughputRoutes(leases: leases).all
         try self.addManagementServer(routes)
     }
 

@@ -1,0 +1,167 @@
+import ApusCore
+import CommandLineArguments
+import Configuration
+import Elasticity
+import EventLoop
+import FileSystem
+import KafkaClient
+import ManagementAPI
+import Telemetry
+import Throughput
+import ThroughputAPI
+
+/// `apus throughput`: the reserved rates and ceilings of the whole cluster.
+enum ThroughputCommand {
+    static var command: Command {
+        Command(
+            CommandDeclaration(
+                "throughput", "Show and set the throughput of the whole cluster.",
+                discussion: """
+                    Clients together get up to the ceiling, on whichever brokers their load falls. What exceeds the \
+                    reserved rate is metered as elastic. Without these settings nothing is limited.
+                    """,
+                examples: [
+                    "apus throughput set --produce-reserved 60MB --produce-ceiling 120MB", "apus throughput show",
+                ]),
+            subcommands: [
+                Command(self.showDeclaration) { try self.show($0, $1) },
+                Command(self.setDeclaration) { try self.set($0, $1) },
+                Command(self.scheduleDeclaration) { try self.schedule($0, $1) },
+            ])
+    }
+
+    private static let options = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
+
+    private static let showDeclaration = CommandDeclaration(
+        "show", "Show the limits that apply now, their use, and the schedules.", options: ThroughputCommand.options)
+
+    private static let rates: [(option: String, rate: ThroughputSettings.Rate, help: String)] = [
+        ("produce-reserved", .produceReserved, "The reserved rate of all producers."),
+        ("produce-ceiling", .produceCeiling, "The rate at which producers are throttled."),
+        ("fetch-reserved", .fetchReserved, "The reserved rate of all consumers."),
+        ("fetch-ceiling", .fetchCeiling, "The rate at which consumers are throttled."),
+    ]
+
+    private static let setDeclaration = CommandDeclaration(
+        "set", "Set the edition, reserved rates or ceilings.",
+        options: ThroughputCommand.rates.map { OptionDeclaration("--\($0.option)", value: "BYTES_PER_SECOND", $0.help) }
+            + [
+                OptionDeclaration(
+                    "--edition", value: "EDITION", completion: .choices(Edition.allCases.map(\.rawValue)),
+                    "Selects the availability target, and the ceilings that are not set."),
+                OptionDeclaration(
+                    "--unset", value: "SETTING", repeated: true,
+                    completion: .choices(ThroughputCommand.rates.map(\.option) + ["edition"]),
+                    "Remove a setting. A value in server.properties then applies."),
+            ] + ThroughputCommand.options,
+        examples: [
+            "apus throughput set --edition standard --produce-reserved 60MB",
+            "apus throughput set --unset produce-ceiling",
+        ])
+
+    private static let scheduleDeclaration = CommandDeclaration(
+        "schedule", "Raise the reserved rates at set times, or remove such a schedule.",
+        discussion: """
+            Of overlapping schedules, the highest applies. A start that a change of the clocks skips moves forward by \
+            the gap, and one that occurs twice means the first.
+            """,
+        options: [
+            OptionDeclaration("--on", value: "DAYS", "daily, weekdays such as mon,fri, or a date; default: daily."),
+            OptionDeclaration("--at", value: "HH:MM", "The local time of the start."),
+            OptionDeclaration("--for", value: "SECONDS", "The elapsed time until the end, such as 90m or 2h."),
+            OptionDeclaration("--zone", value: "ZONE", "Such as Europe/Berlin; default: UTC."),
+            OptionDeclaration("--produce", value: "BYTES_PER_SECOND", "The reserved rate of producers."),
+            OptionDeclaration("--fetch", value: "BYTES_PER_SECOND", "The reserved rate of consumers."),
+            .flag("--remove", "Remove the schedule."),
+        ] + ThroughputCommand.options,
+        exclusive: ["--on", "--at", "--for", "--zone", "--produce", "--fetch"].map { ["--remove", $0] },
+        operands: [OperandDeclaration("NAME", "The name of the schedule.")],
+        examples: ["apus throughput schedule night --at 02:30 --for 2h --zone Europe/Berlin --produce 200MB"])
+
+    private static func show(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        try self.run(parsed, terminal) { _ in }
+    }
+
+    private static func set(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let unset = parsed.values("--unset")
+        if let name = unset.first(where: { parsed.isGiven("--\($0)") }) {
+            throw parsed.misuse("\(name) is both set and unset")
+        }
+        var rates: [ThroughputSettings.Rate: Int64?] = [:]
+        for (option, rate, _) in self.rates {
+            let value = try parsed.integer("--\(option)", least: 1, most: Int(ThroughputSchedule.rateMax))
+            if value != nil || unset.contains(option) { rates.updateValue(value.map(Int64.init), forKey: rate) }
+        }
+        let edition: Edition?? = unset.contains("edition") ? .some(nil) : parsed.value("--edition").map(Edition.init)
+        return try self.run(parsed, terminal) { [rates] in try await $0.change(edition: edition, rates: rates) }
+    }
+
+    private static func schedule(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let name = parsed.operands.first ?? ""
+        if parsed.has("--remove") { return try self.run(parsed, terminal) { try await $0.removeSchedule(named: name) } }
+        guard let seconds = try parsed.integer("--for", least: 60, most: ThroughputSchedule.minutesMax * 60) else {
+            throw parsed.misuse("a schedule needs --at, --for, and --produce or --fetch")
+        }
+        guard seconds.isMultiple(of: 60) else { throw parsed.invalid("--for", "whole minutes") }
+        var fields = ["name": name, "minutes": "\(seconds / 60)"]
+        fields["on"] = String((parsed.value("--on") ?? "daily").map { $0 == "," ? "+" : $0 })
+        (fields["at"], fields["zone"]) = (parsed.value("--at"), parsed.value("--zone"))
+        for rate in ["produce", "fetch"] { fields[rate] = try parsed.integer("--\(rate)")?.description }
+        return try self.run(parsed, terminal) { [fields] in try await $0.addSchedule(fields) }
+    }
+
+    /// Makes a change, and shows the result.
+    private static func run(
+        _ parsed: ParsedCommand, _ terminal: Terminal,
+        change: @escaping @Sendable (ThroughputSettings) async throws -> Void
+    ) throws -> Int32 {
+        let report = try ClientSession.administer(parsed) { admin in
+            do {
+                try await change(try await ThroughputSettings(admin))
+            } catch let error as APIError {
+                guard let field = error.field, field != "name" else { throw CommandFailure(error.reason) }
+                throw CommandFailure("--\(String(field.map { $0 == "_" ? "-" : $0 })): \(error.reason)")
+            }
+            let plan = ThroughputPlan(try await ThroughputSettings(admin).configuration, zonesIn: PosixFileSystem())
+            return ThroughputReport(plan, rates: nil, at: WallClock.now())
+        }
+        guard !parsed.has("--json") else {
+            terminal.write(ThroughputReport.output.bytes(report) + [UInt8(ascii: "\n")])
+            return 0
+        }
+        self.print(report, terminal)
+        return 0
+    }
+
+    private static func print(_ report: ThroughputReport, _ terminal: Terminal) {
+        func text(_ rate: Int64?) -> String { rate.map { "\(AdminOutput.size($0))/s" } ?? "-" }
+        if let edition = report.edition { terminal.line("Edition: \(edition.rawValue)") }
+        var limits = TextTable([
+            .init("Direction"), .init("Reserved", .right), .init("Ceiling", .right), .init("Used", .right),
+            .init("Schedule"),
+        ])
+        for direction in Direction.allCases {
+            let limit = report.limits[direction]
+            limits.add([
+                direction.rawValue, text(limit.reserved), limit.ceiling == nil ? "none" : text(limit.ceiling),
+                text(report.rates?[direction]), limit.schedule ?? "-",
+            ])
+        }
+        terminal.write(limits.text)
+        guard !report.schedules.isEmpty else { return }
+        var schedules = TextTable([
+            .init("Schedule"), .init("When"), .init("Minutes", .right), .init("Produce", .right),
+            .init("Fetch", .right),
+            .init("Next start"),
+        ])
+        for schedule in report.schedules {
+            let (rule, next) = (schedule.rule, schedule.period.map { UTCTime($0.lowerBound).description })
+            schedules.add([
+                rule.name, "\(rule.days) \(rule.start) \(rule.zone)", "\(rule.minutes)", text(rule.produce),
+                text(rule.fetch),
+                schedule.isRunning ? "running" : next ?? "never",
+            ])
+        }
+        terminal.write("\n" + schedules.text)
+    }
+}

@@ -1,0 +1,132 @@
+package import ApusCore
+import Authorization
+import EventLoop
+package import ManagementAPI
+package import Metering
+import Serving
+import Telemetry
+
+/// `/apus/v1/usage`
+package struct UsageRoutes: Sendable {
+    /// Returns the latest entries of the hours that begin in a range.
+    package typealias Source = @Sendable (Range<Timestamp>) async throws -> [LedgerEntry]
+
+    private let entries: Source
+
+    private struct Statement: Sendable {
+        var period: Range<Timestamp>
+        var sheet: UsageSheet
+        var seesCluster: Bool
+    }
+
+    private static let day = 24 * LedgerEntry.hourLength
+    /// As long as the history is kept.
+    private static let dayCountMax: Int64 = 100
+    /// About 20 MB of JSON.
+    private static let rowCountMax = 100_000
+
+    package init(entries: @escaping Source) { self.entries = entries }
+
+    package var all: [Route] {
+        [
+            Route(.get, "/apus/v1/usage", id: "getUsage", tag: "Throughput", "Show usage by time, account and topic.") {
+                r in
+                let read = self.query(&r)
+                return r.returns(Self.statement, read)
+            },
+            Route(.get, "/apus/v1/usage.csv", id: "getUsageAsCSV", tag: "Throughput", "Export usage.") { r in
+                let read = self.query(&r)
+                return r.returnsDocument("text/csv") { call in
+                    Array(UsageSheet.csv(of: try await read(call).sheet.rows) { UTCTime($0).description }.utf8)
+                }
+            },
+        ]
+    }
+
+    /// Declares the parameters, and returns what reads the usage for them.
+    private func query(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> Statement {
+        let from = r.query("from", optional: .time, "Rounded down to the hour; default: 23 hours before the last one.")
+        let to = r.query("to", optional: .time, "Exclusive, rounded up to the hour; default: now.")
+        let columns = r.query(
+            "by", Input<UsageSheet.Column>.cases().list(1...4), default: [.hour, .account, .topic],
+            "What the rows are split by.")
+        let account = r.query("account", optional: .text(1...1024), "Only this user and its sub-accounts.")
+        let topic = r.query("topic", optional: .topic)
+        return { call in
+            let period = try Self.period(from: call[from], to: call[to], now: WallClock.now())
+            let seesCluster = call.allows(.describe, on: .cluster)
+            let named = call[account].map { $0.hasPrefix("User:") ? String($0.dropFirst(5)) : $0 }
+            let accounts = [named, seesCluster ? nil : call.caller.principal.name].compactMap(\.self)
+            var (sheet, isDescribable) = (UsageSheet(columns: Set(call[columns])), [String: Bool]())
+            for start in stride(from: period.lowerBound.rawValue, to: period.upperBound.rawValue, by: Int(Self.day)) {
+                for entry in try await self.entries(
+                    Timestamp(start)..<min(Timestamp(start + Self.day), period.upperBound))
+                {
+                    sheet.add(entry) { user, name in
+                        accounts.allSatisfy { Self.belongs(user, to: $0) } && (call[topic] ?? name) == name
+                    } mayName: { name in
+                        let isAllowed = isDescribable[name] ?? call.allows(.describe, on: .topic, name)
+                        isDescribable[name] = isAllowed
+                        return isAllowed
+                    }
+                }
+                guard sheet.rowCount <= Self.rowCountMax else {
+                    throw APIError.invalid(
+                        "gives more than \(Self.rowCountMax) rows; split by less, or choose a shorter time", field: "by"
+                    )
+                }
+            }
+            return Statement(period: period, sheet: sheet, seesCluster: seesCluster)
+        }
+    }
+
+    private static func period(from: Timestamp?, to: Timestamp?, now: Timestamp) throws(APIError) -> Range<Timestamp> {
+        let (hour, latest) = (LedgerEntry.hourLength, now.rawValue + 1)
+        let end = (min(max(to?.rawValue ?? latest, 1), latest) + hour - 1) / hour * hour
+        let start = max(from?.rawValue ?? end - Self.day, 0) / hour * hour
+        guard start < end else { throw .invalid("must be in the past, and before `to`", field: "from") }
+        guard end - start <= Self.dayCountMax * Self.day else {
+            throw .invalid("must be at most \(Self.dayCountMax) days before `to`", field: "from")
+        }
+        return Timestamp(start)..<Timestamp(end)
+    }
+
+    /// `acme.reports` belongs to `acme`.
+    private static func belongs(_ user: String?, to account: String) -> Bool {
+        user.map { "\($0).".utf8.starts(with: "\(account).".utf8) } ?? false
+    }
+
+    private static let statement = Output<Statement>.object("UsageStatement") { o in
+        o.field("from", .time) { $0.period.lowerBound }
+        o.field("to", .time) { $0.period.upperBound }
+        o.field("total", Self.amounts) { $0.sheet.total }
+        o.field("hours", Self.hour.list) { statement in statement.sheet.clusterHours.map { ($0, statement.seesCluster) }
+        }
+        o.field("data", Self.row.list) { $0.sheet.rows }
+    }
+
+    private static let amounts = Output<Usage>.object("UsageAmounts") { o in
+        o.field("bytes_in", .int64, "Record batches that producers were acknowledged.") { $0.bytesIn }
+        o.field("bytes_out", .int64, "Record batches that consumers were sent.") { $0.bytesOut }
+        o.field("bytes_across_zones", .int64, "Sent to consumers and followers in other zones.") { $0.bytesAcrossZones }
+        o.field("stored_byte_hours", .int64, "Of one replica.") { $0.storedByteHours }
+    }
+
+    private static let row = Output<UsageSheet.Row>.object("UsageRow") { o in
+        o.field("start", .time.orNull, "Of the hour, or of the day in UTC.") { $0.subject.start }
+        o.field("account", .string.orNull, "User:NAME, or (cluster) for replication and storage.") {
+            $0.subject.account?.text
+        }
+        o.field("topic", .string.orNull, "(other) for topics that the caller may not describe.") { $0.subject.topic }
+        o.include(Self.amounts) { $0.usage }
+    }
+
+    private static let hour = Output<(UsageSheet.Hour, Bool)>.object("UsageHour") { o in
+        o.field("start", .time) { $0.0.start }
+        o.field("complete", .bool, "False while the hour runs, and if a broker lost counts in it.") { $0.0.isComplete }
+        o.field("elastic_bytes_in", .int64.orNull, "Null without Describe on the cluster.") {
+            $1 ? $0.elasticBytesIn : nil
+        }
+        o.field("elastic_bytes_out", .int64.orNull) { $1 ? $0.elasticBytesOut : nil }
+    }
+}

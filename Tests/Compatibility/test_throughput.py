@@ -1,0 +1,93 @@
+"""The ceiling of a cluster, its schedules, and the ledger."""
+
+import pytest
+from cluster import Cluster, create_topic, wait_until
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+from conftest import running
+from test_administration import Shell
+
+
+@pytest.fixture(scope="module")
+def metered(apus, request):
+    yield from running(Cluster, apus, request, [
+        "apus.inspection.enable=true", "apus.inspection.interval.ms=300", "offsets.topic.num.partitions=3"])
+
+
+@pytest.fixture
+def shell(metered):
+    return Shell(metered.program, "-b", metered.plain)
+
+
+def new_topic(cluster, name):
+    create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic(name, 1, replica_assignment=[[0, 1, 2]]))
+    cluster.await_topic(name)
+
+
+def read_all(cluster, topic, count, **settings):
+    consumer = Consumer({"bootstrap.servers": cluster.plain, "group.id": "none", "enable.auto.commit": False, **settings})
+    consumer.assign([TopicPartition(topic, 0, 0)])
+    assert len(consumer.consume(count, 60)) == count
+    consumer.close()
+
+
+def test_settings_and_schedules_are_shown_and_invalid_ones_are_refused(shell):
+    def limits(*words):
+        shown = shell.json(*words)
+        return [shown[direction][name] for direction in ("produce", "fetch") for name in ("reserved", "ceiling")]
+
+    assert limits("throughput show") == [None] * 4
+    assert limits("throughput set --edition standard --produce-reserved 60MB") == ["60000000", "120000000", None, None]
+    assert limits("throughput schedule always --at 00:00 --for 2d --zone Asia/Tokyo --produce 70MB") == [
+        "70000000", "140000000", None, None]
+    assert "daily 00:00 Asia/Tokyo" in shell.run("throughput show").stdout
+    for line, reason in [
+        ("set --produce-ceiling 1MB", "--produce-ceiling: the reserved rate 60000000 would be above"),
+        ("schedule always --at 01:00 --for 1h --fetch 1MB", "a schedule always exists already"),
+        ("schedule a --at 25:00 --for 1h --fetch 1MB", "--at: must be a time"),
+        ("schedule a --at 01:00 --for 1h --fetch 1MB --zone Mars/Olympus", "--zone: Mars/Olympus is not in"),
+        ("schedule a --on 2001-01-01 --at 01:00 --for 1h --fetch 1MB", "--on: is in the past"),
+        ("schedule a --remove", "there is no schedule 'a'"),
+    ]:
+        assert reason in shell.error(f"throughput {line}")
+    assert "minutes: must be" in shell.error("configs set --broker-defaults", "apus.throughput.schedules=name=a on=daily at=01:00")
+    assert limits("throughput schedule always --remove") == ["60000000", "120000000", None, None]
+    assert limits("throughput set --unset edition --unset produce-reserved") == [None] * 4
+
+
+def test_producers_and_consumers_are_throttled_at_the_ceiling(metered, shell):
+    new_topic(metered, "limited")
+    shell.run("throughput set --produce-ceiling 300kB --fetch-ceiling 300kB")
+    wait_until(lambda: shell.json("throughput show")["produce"]["used"], 20, "the brokers have leases", pause=0.2)
+    throttles = []
+    producer = Producer({"bootstrap.servers": metered.plain, "throttle_cb": throttles.append, "batch.num.messages": 1})
+    for _ in range(5):
+        producer.produce("limited", bytes(100_000), partition=0)
+    assert producer.flush(60) == 0
+    wait_until(lambda: producer.poll(0.1) >= 0 and throttles, 10, "the producer learns of its throttle")
+    throttles.clear()
+    read_all(metered, "limited", 5, throttle_cb=throttles.append)
+    assert throttles
+    shell.run("throughput set --unset produce-ceiling --unset fetch-ceiling")
+
+
+def test_the_ledger_equals_the_stored_batches_across_changes_of_the_leader(metered, shell):
+    def totals():
+        return {row["account"]: [int(row[f"bytes_{name}"]) for name in ("in", "out", "across_zones")]
+                for row in shell.json("usage --topic 007 --by account")["data"]}
+
+    new_topic(metered, "007")
+    producer = Producer({"bootstrap.servers": metered.plain, "enable.idempotence": True, "batch.num.messages": 2})
+    for order in ("[1,0,2]", "[2,1,0]", "[0,1,2]"):
+        shell.run("reassign execute -f -", input=f'{{"partitions": [{{"topic": "007", "partition": 0, "replicas": {order}}}]}}')
+        for _ in range(300):
+            producer.produce("007", bytes(1000), partition=0)
+        shell.run("leaders elect --topic 007")
+    assert producer.flush(60) == 0
+    wait_until(lambda: metered.is_in_sync("007"), 20, "all replicas have the records")
+    read_all(metered, "007", 900)
+    size = sum(path.stat().st_size for path in (metered.folder / "0" / "data" / "007-0").glob("*.log"))
+    wait_until(lambda: totals().get("User:ANONYMOUS") == [size, size, 0], 30, "the ledger has every batch once", pause=0.3)
+    assert totals()["(cluster)"][2] >= 2 * size
+    assert f",User:ANONYMOUS,topic:007,{size},{size},0,0" in shell.run("usage --topic 007 --csv").stdout
+    assert "--from: must be" in shell.error("usage --from 2001-01-01")
