@@ -231,7 +231,14 @@ let targets: [Target] =
                 "Reporting",
                 [
                     "ApusCore", "Authorization", "Broker", "BrokerReports", "ClusterMetadata", "Coordinators",
-                    "EventLoop", "Groups", "KafkaPrimitives", "Lag", "Networking", "Replicas", "Serving",
+                    "EventLoop", "Groups", "KafkaPrimitives", "Lag", "Networking", "Replicas", "Serving", "LogStorage",
+                ]),
+            target(
+                "StoreKeeping",
+                [
+                    "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Coordinators", "EventLoop",
+                    "Groups", "KafkaPrimitives", "KafkaStoredMessages", "LogStorage", "ObjectStore", "Replicas",
+                    "Serving", "StateMachine", "StoredObjects", "Telemetry",
                 ]),
             target(
                 "NodeAssembly",
@@ -239,7 +246,7 @@ let targets: [Target] =
                     "Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller",
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
-                    "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects",
+                    "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])

@@ -89,6 +89,7 @@ package struct Backup: Equatable, Sendable {
         return [.metadata, .restore, index].compactMap(\.self).first { key == $0.prefix + parts[parts.count - 1] }
     }
 
+    /// The parts of the object. The last one has the records and nothing else.
     package func encoded() -> [ByteSlice] {
         var writer = ByteWriter()
         writer.writeInt64(self.metadataOffset.rawValue)
@@ -98,8 +99,7 @@ package struct Backup: Equatable, Sendable {
         return ObjectEnvelope.seal(.backup, [writer.finish(), self.encodedRecords()])
     }
 
-    /// The part of the body that says whether two backups have the same contents.
-    package func encodedRecords() -> ByteSlice {
+    private func encodedRecords() -> ByteSlice {
         var writer = ByteWriter()
         writer.writeCount(self.records.count, compact: false)
         for record in self.records {

@@ -11,6 +11,7 @@ import Quotas
 import Replicas
 import Reporting
 import Serving
+import StoreKeeping
 import Telemetry
 
 /// Creates the components of the broker role.
@@ -27,6 +28,8 @@ package struct BrokerParts: Sendable {
     let peers: PeerAccess
     let reporter: BrokerReporter
     let reports: ReportKeeper
+    /// Nil without an object store.
+    let storeMonitor: StoreMonitor?
 
     init(
         _ node: SharedParts, store: LogStore, channel: ControllerChannel, seed: UInt64,
@@ -80,20 +83,28 @@ package struct BrokerParts: Sendable {
             services: self.services, coordinators: self.coordinators, platform: platform, calls: self.calls
         ) { [listeners] in listeners.requestMetrics }
         self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
-        self.components = [
-            ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle, self.coordinators,
-            self.calls, self.reporter, self.reports,
-            BrokerAPIs.ofBroker(
-                self.services, store, self.coordinators.transactions, producerIDs: producerIDs, forwarded: forwarded,
-                loggers: node.loggers),
-            ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
-            BrokerMetrics(registry: node.metrics, services: self.services, store: store),
-            ZoneRiskMonitor(
-                configuration: configuration, metadata: metadata, storage: platform.storage, log: logs.logger("zones")),
-            BalancerDriver(
-                configuration: configuration, loop: platform.largeRequests, access: access,
-                log: logs.logger("balancer"), metrics: node.metrics),
-            self.listeners,
+        self.storeMonitor = StoreMonitor(replication, metrics: node.metrics, log: replication.log)
+        if let monitor = self.storeMonitor { self.reporter.add { monitor.figures } }
+        let ofStore: [(any NodeComponent)?] = [
+            self.storeMonitor, BackupWriter(replication, groups: self.coordinators.groups),
         ]
+        self.components =
+            [
+                ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
+                self.coordinators,
+                self.calls, self.reporter, self.reports,
+                BrokerAPIs.ofBroker(
+                    self.services, store, self.coordinators.transactions, producerIDs: producerIDs,
+                    forwarded: forwarded,
+                    loggers: node.loggers),
+                ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
+                BrokerMetrics(registry: node.metrics, services: self.services, store: store),
+                ZoneRiskMonitor(
+                    configuration: configuration, metadata: metadata, storage: platform.storage,
+                    log: logs.logger("zones")),
+                BalancerDriver(
+                    configuration: configuration, loop: platform.largeRequests, access: access,
+                    log: logs.logger("balancer"), metrics: node.metrics),
+            ] + ofStore.compactMap(\.self) + [self.listeners]
     }
 }

@@ -26,6 +26,8 @@ package final class ReplicaServices: Sendable {
     package let objectStore: ObjectStore?
     /// The work with that store.
     package let tier: RemoteTier?
+    /// Reads from that store for consumers.
+    package let coldReads: ColdReads?
     package let log: Logger
     package let clock: NodeClock
     /// Creates seeds for components with their own random number generator.
@@ -82,11 +84,18 @@ package final class ReplicaServices: Sendable {
         self.tier = objectStore.map {
             RemoteTier(store: $0, loop: dataLoops[dataLoops.count - 1], clusterID: clusterID, parts: parts)
         }
+        if let store = objectStore, let tier = self.tier, let cloud = configuration.cloud {
+            let around = ColdCache.Surroundings(store: store, loop: tier.loop, storageWork: storageWork, log: log)
+            self.coldReads = ColdReads(cloud, around: around) { tier.refresh($0, completion: $1) }
+        } else {
+            self.coldReads = nil
+        }
     }
 
     /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
         self.tier?.abandon()
+        self.coldReads?.abandon()
         self.recordDeletions.abandon()
         self.effects.proposals.abandon()
     }

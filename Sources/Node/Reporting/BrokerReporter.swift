@@ -7,6 +7,7 @@ import EventLoop
 import Groups
 import KafkaPrimitives
 import Lag
+import LogStorage
 import Networking
 import Replicas
 package import Serving
@@ -90,7 +91,7 @@ package final class BrokerReporter: NodeComponent {
         let partitions = replicas.compactMap { replica in
             replica.leaderLog.map {
                 PartitionReport(
-                    id: replica.id, start: $0.start, end: $0.end, bytes: $0.logBytes,
+                    id: replica.id, start: $0.start, end: $0.end, bytes: $0.logBytes, remote: Self.remote(replica),
                     traffic: Traffic(replica.traffic.totals))
             }
         }
@@ -98,6 +99,13 @@ package final class BrokerReporter: NodeComponent {
             version: ApusVersion.current, time: now, traffic: Traffic(self.services.traffic.totals),
             replicas: replicas.count, logBytes: replicas.reduce(0) { $0 + $1.localLogBytes }, partitions: partitions,
             figures: self.sources.withLock { $0 }.flatMap { $0() })
+    }
+
+    private static func remote(_ replica: Partition) -> RemoteFigures? {
+        guard replica.storage != .local else { return nil }
+        let figures = replica.tierFigures
+        return RemoteFigures(
+            bytes: figures.remoteBytes, lagBytes: figures.pendingBytes, lagRecords: figures.pendingRecords)
     }
 
     private func logs(_ places: [LogPlace]) -> [UnreadLog?] {

@@ -20,6 +20,7 @@ struct FetchReads {
     var partitions: [FetchSessionPartition]
     private(set) var replicas: [ReplicaLookup] = []
     private(set) var replies: [FetchReply] = []
+    private(set) var cold = ColdPass()
     private var access: FetchAccess
 
     init(
@@ -58,7 +59,9 @@ struct FetchReads {
             }
             bytes += reply.byteCount
         }
-        return bytes >= self.reader.minBytes
+        // A cold read ends with its slice, so waiting would not bring more.
+        if self.cold.byteCount > 0 { return true }
+        return bytes >= self.reader.minBytes && (bytes > 0 || self.cold.signals.isEmpty)
     }
 
     /// Returns whether there are pending records.
@@ -69,6 +72,7 @@ struct FetchReads {
             ? self.reader.maxBytes : min(self.reader.maxBytes, self.services.fetchBytesMax)
         var isEmpty = true
         var hasPending = false
+        var cold = ColdPass()
         for (index, partition) in self.partitions.enumerated() {
             var reply = FetchReply()
             switch self.replicas[index] {
@@ -77,18 +81,19 @@ struct FetchReads {
             case .here(let replica):
                 let budget = FetchBudget(
                     bytesMax: min(bytesLeft, Int(max(0, partition.request.maxBytes))), minOneBatch: isEmpty)
-                reply = self.read(partition.request, replica, budget: budget, isFirst: isFirst)
+                reply = self.read(partition.request, replica, budget: budget, isFirst: isFirst, cold: &cold)
             }
             bytesLeft = max(0, bytesLeft - reply.byteCount)
             if reply.byteCount > 0 { isEmpty = false }
             if case .pending = reply.records { hasPending = true }
             self.replies.append(reply)
         }
+        self.cold = cold
         return hasPending
     }
 
     private func read(
-        _ wanted: FetchPartitionRequest, _ replica: Partition, budget: FetchBudget, isFirst: Bool
+        _ wanted: FetchPartitionRequest, _ replica: Partition, budget: FetchBudget, isFirst: Bool, cold: inout ColdPass
     ) -> FetchReply {
         let epoch = wanted.currentLeaderEpoch >= 0 ? wanted.currentLeaderEpoch : nil
         let lastEpoch = wanted.lastFetchedEpoch >= 0 ? wanted.lastFetchedEpoch : nil
@@ -104,8 +109,10 @@ struct FetchReads {
                 fetchOffset: wanted.fetchOffset, currentLeaderEpoch: epoch, lastFetchedEpoch: lastEpoch,
                 isolation: self.reader.isolation, mayReadFollower: self.reader.version >= 11)
             if !self.reader.knowsZstd, replica.storesZstd { return .refusal(.unsupportedCompressionType) }
-            guard let magic = self.reader.legacyMagic else { return replica.fetch(fetch, budget: budget) }
-            return self.legacyReply(fetch, replica, magic: magic, budget: budget)
+            guard let magic = self.reader.legacyMagic else {
+                return self.reply(to: fetch, replica, budget: budget, cold: &cold)
+            }
+            return self.legacyReply(fetch, replica, magic: magic, budget: budget, cold: &cold)
         }
         let fetch = FollowerFetch(
             replicaID: self.reader.replicaID, brokerEpoch: self.reader.brokerEpoch, fetchOffset: wanted.fetchOffset,
@@ -113,6 +120,13 @@ struct FetchReads {
         let allowed = self.isHeldBack(replica) ? FetchBudget(bytesMax: 0, minOneBatch: false) : budget
         guard isFirst else { return replica.fetchAgain(fetch, budget: allowed) }
         return replica.fetch(fetch, budget: allowed, now: self.loop.now)
+    }
+
+    private func reply(to fetch: ConsumerFetch, _ replica: Partition, budget: FetchBudget, cold: inout ColdPass)
+        -> FetchReply
+    {
+        self.services.replication.coldReads?.fetch(fetch, from: replica, budget: budget, pass: &cold)
+            ?? replica.fetch(fetch, budget: budget)
     }
 
     /// Takes the pending records that another thread has read.
@@ -134,19 +148,23 @@ struct FetchReads {
     /// The result for a client that does not support record batches. If there are records, another thread converts
     /// them.
     private func legacyReply(
-        _ fetch: ConsumerFetch, _ replica: Partition, magic: Int8, budget: FetchBudget
+        _ fetch: ConsumerFetch, _ replica: Partition, magic: Int8, budget: FetchBudget, cold: inout ColdPass
     ) -> FetchReply {
         let isHard = self.reader.hasHardLimits
         var budget = budget
         if isHard { budget.minOneBatch = budget.bytesMax > 0 }
-        var reply = replica.fetch(fetch, budget: budget)
+        var reply = self.reply(to: fetch, replica, budget: budget, cold: &cold)
         guard reply.byteCount > 0 else { return reply }
         let reader = LegacyRecordsWriter.Reader(
             magic: magic, firstOffset: fetch.fetchOffset, bytesMax: budget.bytesMax,
             largeMessage: isHard ? .cut : budget.minOneBatch ? .whole : .leftOut)
-        reply.records = .pending(
-            .conversion(
-                RecordConversion(partition: replica, fetch: fetch, reader: reader), storedBytes: reply.byteCount))
+        let coldReads = self.services.replication.coldReads
+        let conversion = RecordConversion(fetch: fetch, reader: reader) { fetch, budget in
+            var pass = ColdPass()
+            return coldReads?.fetch(fetch, from: replica, budget: budget, pass: &pass)
+                ?? replica.fetch(fetch, budget: budget)
+        }
+        reply.records = .pending(.conversion(conversion, storedBytes: reply.byteCount))
         return reply
     }
 }

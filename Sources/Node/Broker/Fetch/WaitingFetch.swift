@@ -14,7 +14,7 @@ import Synchronization
 
 /// A fetch request that is being processed. It reads its partitions immediately, and again whenever one of them
 /// changes, until there is enough data or `max.wait.ms` has elapsed. Settled partitions of a follower's session are read
-/// only when they have changed.
+/// only when they have changed. Records that arrive from the object store count as a change.
 ///
 /// Runs on the data loop of its connection.
 final class WaitingFetch: DelayedFetch {
@@ -26,6 +26,7 @@ final class WaitingFetch: DelayedFetch {
     private var reads: FetchReads
     private var id: FetchWaiterID?
     private var tokens: [(partition: Partition, token: FetchWaitToken)] = []
+    private var signals: [ColdSignal] = []
     private var timer: TimerID?
     private var lastRound: UInt64?
     /// Whether the response will be sent soon to report a new high watermark to the follower.
@@ -63,7 +64,7 @@ final class WaitingFetch: DelayedFetch {
     }
 
     private func answerOrWait() {
-        if self.reads.isSatisfied || self.reader.maxWait == .zero || self.isEmpty {
+        if self.reads.isSatisfied || self.waitMax == .zero || self.isEmpty {
             self.answer()
             return
         }
@@ -164,6 +165,11 @@ final class WaitingFetch: DelayedFetch {
     /// The maximum wait. It is shorter while a broker is suspected to have failed: leaders will change soon, and a
     /// follower can add a partition to its fetch session only after its request in flight has returned.
     private var waitMax: Interval {
+        guard self.reads.cold.signals.isEmpty else {
+            // A fetch that has other records does not wait longer for the store.
+            guard self.reads.replies.allSatisfy({ $0.byteCount == 0 }) else { return self.reader.maxWait }
+            return max(self.reader.maxWait, self.services.replication.dynamic.withLock { $0.remoteFetchWaitMax })
+        }
         guard self.reader.isFollower, !self.services.replication.suspicions.current(now: self.loop.loop.now).isEmpty
         else {
             return self.reader.maxWait
@@ -216,6 +222,8 @@ final class WaitingFetch: DelayedFetch {
     /// Registers a wait for every partition. Returns false if one has changed meanwhile or has too many waiting
     /// fetches.
     private func registerWaits(_ id: FetchWaiterID) -> Bool {
+        self.signals = self.reads.cold.signals
+        for signal in self.signals { signal.notify(id.rawValue) { [loop = self.loop] in loop.wake(id) } }
         let watchesHighWatermark = !self.isHurried && self.tellsHighWatermarks
         for (index, lookup) in self.reads.replicas.enumerated() {
             guard case .here(let replica) = lookup else { continue }
@@ -236,6 +244,9 @@ final class WaitingFetch: DelayedFetch {
     private func cancelWaits() {
         for (partition, token) in self.tokens { partition.cancelFetch(token) }
         self.tokens.removeAll(keepingCapacity: true)
+        guard let id = self.id, !self.signals.isEmpty else { return }
+        for signal in self.signals { signal.cancel(id.rawValue) }
+        self.signals = []
     }
 
     private func answer() {

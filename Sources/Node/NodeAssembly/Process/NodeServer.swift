@@ -6,6 +6,7 @@ import Glibc
 import Networking
 import ObjectStore
 package import Serving
+import StoreKeeping
 import Synchronization
 package import Telemetry
 
@@ -177,6 +178,9 @@ package final class NodeServer: Sendable {
 
     /// Why the node is not healthy or not ready. Thread-safe.
     package var standing: NodeStanding { self.watch.standing }
+
+    /// Why the broker's object store does not work; nil if it does, or if there is none. Thread-safe.
+    package var storeProblem: String? { self.node.parts.broker?.storeMonitor?.problem }
 
     private func receive(_ signal: ProcessSignal) {
         switch signal {

@@ -259,6 +259,7 @@ package final class ReplicaAssigner: Sendable {
         let layers = self.topics.layers(image)
         let settings = DynamicBrokerConfiguration(layers)
         self.services.dynamic.withLock { $0 = settings }
+        self.services.coldReads?.cache.limit(bytesPerSecond: settings.remoteFetchRate)
         self.services.cleaning.withLock { $0 = LogCleanerConfiguration(layers) }
         self.services.leaderThrottle.setLimit(settings.leaderThrottledRate)
         self.services.followerThrottle.setLimit(settings.followerThrottledRate)

@@ -2,6 +2,7 @@ package import ApusCore
 import KafkaPrimitives
 package import LogStorage
 package import Replication
+import StoredObjects
 
 /// The result of a fetch from one partition.
 package struct FetchReply: Sendable {
@@ -12,6 +13,8 @@ package struct FetchReply: Sendable {
     package var records = ReplyRecords.none
     /// The part of the read that accesses files. It is executed after the lock is released.
     fileprivate var deferred: DeferredRead?
+    /// Set if the records are only in the object store. Unless `ColdReads` reads them, the reply is an error.
+    var cold: ColdRead?
     /// The diverging epoch, if the reader's log differs from this one (KIP-595).
     package var divergence: EpochEndOffset?
     /// The aborted transactions that begin before the end of the records, by last offset; nil if the reader also gets
@@ -59,6 +62,17 @@ package struct FetchReply: Sendable {
     }
 }
 
+/// A consumer's read below the local start of a log, as planned under the partition's lock.
+struct ColdRead: Sendable {
+    /// Nil if the replica does not know where all records below its local start are.
+    let manifest: Manifest?
+    let offset: Offset
+    /// The consumer sees no record from here on.
+    let endOffset: Offset
+    /// The aborted transactions that begin in the store and end in the local log; nil if the consumer gets all records.
+    let abortedLocally: [AbortedTransaction]?
+}
+
 /// The size limits for one partition.
 package struct FetchBudget {
     package var bytesMax: Int
@@ -91,14 +105,21 @@ extension Partition {
         }.completed()
     }
 
-    /// Handles a consumer's fetch.
-    package func fetch(_ fetch: ConsumerFetch, budget: FetchBudget) -> FetchReply {
+    /// Handles a consumer's fetch from the local log. `ColdReads.fetch` also serves the records in the object store.
+    ///
+    /// - Parameter localOffset: where to read instead, because the log has no record between the fetch offset and it.
+    package func fetch(_ fetch: ConsumerFetch, from localOffset: Offset? = nil, budget: FetchBudget) -> FetchReply {
         self.withState { state in
             let decision = state.replica.consumerFetched(
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch),
                 lastStableOffset: state.lastStableOffset)
-            return state.reply(
-                to: decision, from: fetch.fetchOffset, budget: budget, listsAborted: fetch.isolation == .lastStable)
+            let (offset, listsAborted) = (localOffset ?? fetch.fetchOffset, fetch.isolation == .lastStable)
+            var reply = state.reply(to: decision, from: offset, budget: budget, listsAborted: listsAborted)
+            if reply.error == .offsetMovedToTieredStorage {
+                reply.cold = state.coldRead(from: offset, to: reply.endOffset, listsAborted: listsAborted)
+                reply.error = .kafkaStorageError
+            }
+            return reply
         }.completed()
     }
 
@@ -170,6 +191,16 @@ extension Partition.State {
             }
         }
         return reply
+    }
+
+    /// The manifest, if it has all records below the local start.
+    var coldManifest: Manifest? { self.remote.flatMap { $0.endOffset >= self.log.localStartOffset ? $0 : nil } }
+
+    fileprivate func coldRead(from offset: Offset, to endOffset: Offset, listsAborted: Bool) -> ColdRead {
+        let manifest = self.coldManifest
+        let aborted =
+            listsAborted ? manifest.map { self.log.abortedTransactions(from: $0.endOffset, to: $0.endOffset) } : nil
+        return ColdRead(manifest: manifest, offset: offset, endOffset: endOffset, abortedLocally: aborted)
     }
 
     private func addOffsets(to reply: inout FetchReply) {

@@ -1,7 +1,6 @@
 package import ApusCore
 package import KafkaPrimitives
 package import KafkaRecords
-import LogStorage
 package import Replication
 
 /// The error code for records that cannot be read.
@@ -11,13 +10,17 @@ package struct RecordsUnavailable: Error, Equatable {
 
 /// Converts records to an older message format for clients that do not support record batches.
 package struct RecordConversion: Sendable {
-    private let partition: Partition
+    /// Reads from the partition, also what is only in the object store if that is in the cache.
+    private let source: @Sendable (ConsumerFetch, FetchBudget) -> FetchReply
     /// The fetch of the client.
     private let fetch: ConsumerFetch
     package let reader: LegacyRecordsWriter.Reader
 
-    package init(partition: Partition, fetch: ConsumerFetch, reader: LegacyRecordsWriter.Reader) {
-        self.partition = partition
+    package init(
+        fetch: ConsumerFetch, reader: LegacyRecordsWriter.Reader,
+        source: @escaping @Sendable (ConsumerFetch, FetchBudget) -> FetchReply
+    ) {
+        self.source = source
         self.fetch = fetch
         self.reader = reader
     }
@@ -51,11 +54,16 @@ package struct RecordConversion: Sendable {
     /// The next part of the log; nil at the end of the visible records.
     private func read(_ fetch: ConsumerFetch) throws -> ByteSlice? {
         // The first batch is returned completely, even if it is larger than the client's limit.
-        let reply = self.partition.fetch(fetch, budget: FetchBudget(bytesMax: self.reader.bytesMax, minOneBatch: true))
+        let reply = self.source(fetch, FetchBudget(bytesMax: self.reader.bytesMax, minOneBatch: true))
         guard reply.error == .noError else { throw RecordsUnavailable(code: reply.error) }
         var records = reply.records
         if case .pending(let pending) = records { records = try pending.perform().get().records }
         guard case .file(let region) = records else { return nil }
-        return try region.contents()
+        guard let file = region.owner as? any RegionFile else { preconditionFailure("a reply has a readable region") }
+        let storage = ByteStorage(capacity: region.count)
+        let count = file.readRegion(
+            into: UnsafeMutableRawBufferPointer(start: storage.base, count: region.count), at: region.offset)
+        guard count >= 0 else { throw RecordsUnavailable(code: .kafkaStorageError) }
+        return ByteSlice(storage: storage, start: 0, count: count)
     }
 }

@@ -74,6 +74,9 @@ package final class ServingLoop: Sendable {
         if mustSchedule { self.loop.execute { self.drain() } }
     }
 
+    /// The same for one fetch.
+    package func wake(_ fetch: FetchWaiterID) { self.deliver(fetches: CollectionOfOne(fetch), produces: []) }
+
     fileprivate func releaseFollowers() {
         let fetches = self.confined.fetches
         for id in fetches.keys.sorted(by: { $0.rawValue < $1.rawValue }) { fetches[id]?.releaseFollower() }

@@ -79,7 +79,7 @@ enum ServerCommand {
                 health: {
                     let health = node.health
                     guard health.isServing else { return Self.report(health, problem: node.standing.healthProblem) }
-                    var report = Self.report(health, problem: nil)
+                    var report = Self.report(health, problem: node.storeProblem)
                     if let warning = node.standing.joinProblem {
                         report.facts.append(JSONValue.Member(name: "warning", value: .string(warning)))
                     }

@@ -1,0 +1,69 @@
+import KafkaPrimitives
+import Synchronization
+
+/// Limits the memory of responses with cold records, from their creation until their last byte is sent.
+///
+/// Records are copied out of the cache, so that a consumer that stops reading holds only its response and not a slice.
+final class ResponseMemory: Sendable {
+    private struct State {
+        var used = 0
+        /// Fires when memory is released; nil if no read waits for that.
+        var signal: ColdSignal?
+    }
+
+    /// The records of one response. The network reads them as it reads a file, and releases them when they are sent.
+    private final class Records: RegionFile {
+        let bytes: ByteSlice
+        let memory: ResponseMemory
+
+        init(_ bytes: ByteSlice, memory: ResponseMemory) {
+            self.bytes = bytes
+            self.memory = memory
+        }
+
+        deinit { self.memory.release(self.bytes.count) }
+
+        func readRegion(into room: UnsafeMutableRawBufferPointer, at offset: Int64) -> Int {
+            let range = (Int(offset)..<Int(offset) + room.count).clamped(to: 0..<self.bytes.count)
+            self.bytes[range].withUnsafeBytes { room.copyMemory(from: $0) }
+            return range.count
+        }
+
+        func isResident(at offset: Int64) -> Bool { true }
+    }
+
+    private let capacity: Int
+    private let state = Mutex(State())
+
+    init(capacity: Int) { self.capacity = capacity }
+
+    var byteCount: Int { self.state.withLock { $0.used } }
+
+    /// The most that the next response should have. It shrinks as memory fills, so stalled consumers hardly ever use it up.
+    var share: Int { max(0, self.capacity - self.byteCount) / 4 }
+
+    /// A copy of `bytes`, or the signal to wait for. A batch that is larger than all memory is sent alone.
+    func copy(_ bytes: ByteSlice) -> Result<FileRegion, ColdDelay> {
+        let signal = self.state.withLock { state -> ColdSignal? in
+            guard state.used == 0 || state.used + bytes.count <= self.capacity else {
+                state.signal = state.signal ?? ColdSignal()
+                return state.signal
+            }
+            state.used += bytes.count
+            return nil
+        }
+        if let signal { return .failure(.waiting(signal)) }
+        let records = Records(bytes.withUnsafeBytes { ByteSlice(copying: $0) }, memory: self)
+        return .success(FileRegion(owner: records, descriptor: -1, offset: 0, count: bytes.count))
+    }
+
+    func abandon() { self.state.withLock { $0.signal.take() }?.abandon() }
+
+    private func release(_ count: Int) {
+        let signal = self.state.withLock { state in
+            state.used -= count
+            return state.signal.take()
+        }
+        signal?.fire()
+    }
+}

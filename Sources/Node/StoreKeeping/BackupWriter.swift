@@ -1,0 +1,132 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+package import Coordinators
+import EventLoop
+package import Groups
+import KafkaPrimitives
+import KafkaStoredMessages
+import ObjectStore
+package import Replicas
+import Serving
+import StateMachine
+import StoredObjects
+import Synchronization
+import Telemetry
+
+/// Stores what `apus cloud restore` needs besides the records: one broker the metadata, and each coordinator the offsets of
+/// its groups. A backup that would equal the last one is not written. Runs on the loop of the `RemoteTier`.
+package final class BackupWriter: NodeComponent {
+    private struct State {
+        /// The checksum of the records that this process has stored last, for as long as it is responsible for them.
+        var stored: [Backup.Subject: UInt32] = [:]
+        /// One backup of a subject is written at a time, however slow the store is.
+        var writing: Set<Backup.Subject> = []
+    }
+
+    /// An older backup stands in for one that is damaged.
+    private static let keptCount = 2
+
+    private let tier: RemoteTier
+    private let groups: CoordinatorShards<GroupCoordinator>
+    private let interval: Interval
+    private let nodeID: NodeID
+    private let log: Logger
+    private let errand = Errand()
+    private let state = Mutex(State())
+
+    /// Nil for a broker without a store or without backups.
+    package init?(_ services: ReplicaServices, groups: CoordinatorShards<GroupCoordinator>) {
+        guard let tier = services.tier, let interval = services.configuration.cloud?.backupInterval else { return nil }
+        self.tier = tier
+        self.groups = groups
+        self.interval = interval
+        self.nodeID = services.configuration.nodeID
+        self.log = services.log
+    }
+
+    package func brokerServes() { self.tier.loop.execute { self.round() } }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.errand.cancel()
+        completion()
+    }
+
+    private func round() {
+        // A look checks the identity of the store, and never completes in a cluster that was restored elsewhere.
+        self.tier.look(for: self.errand) { image in
+            let subjects =
+                (self.tier.isCollector ? [.metadata] : []) + self.groups.activePartitions.map(Backup.Subject.offsets)
+            let idle = self.state.withLock { state in
+                state.stored = state.stored.filter { subjects.contains($0.key) }
+                defer { state.writing.formUnion(subjects) }
+                return subjects.filter { !state.writing.contains($0) }
+            }
+            for subject in idle { self.collect(subject, image) }
+            self.tier.objects.after(self.interval, for: self.errand) { self.round() }
+        }
+    }
+
+    private func collect(_ subject: Backup.Subject, _ image: MetadataImage) {
+        guard case .offsets(let partition) = subject else {
+            return self.store(subject, image) {
+                image.snapshotRecords().map { record in
+                    var writer = ByteWriter()
+                    record.encode(into: &writer, version: record.writtenVersion(at: image.metadataVersion ?? .oldest))
+                    return Backup.Record(value: writer.finish())
+                }
+            }
+        }
+        self.groups.read(partition) { coordinator in
+            guard let records = coordinator?.committedOffsetRecords() else { return self.finish(subject) }
+            self.tier.loop.execute {
+                self.store(subject, image) { records.compactMap { Self.record($0, in: partition) } }
+            }
+        }
+    }
+
+    private static func record(_ record: GroupRecord, in partition: PartitionIndex) -> Backup.Record? {
+        do {
+            let encoded = try record.encoded()
+            return encoded.value.map { Backup.Record(partition: partition, key: encoded.key, value: $0) }
+        } catch {
+            // The coordinator has encoded it before, when it was committed.
+            return nil
+        }
+    }
+
+    private func store(
+        _ subject: Backup.Subject, _ image: MetadataImage, records: @escaping @Sendable () -> [Backup.Record]
+    ) {
+        let time = self.tier.loop.clock.wall
+        self.tier.offLoop(for: self.errand) { () -> (key: String, parts: [ByteSlice], checksum: UInt32) in
+            var backup = Backup(
+                subject, metadataOffset: image.lastOffset, metadataEpoch: image.lastEpoch, time: max(time, 0),
+                writer: self.nodeID)
+            backup.records = records()
+            let parts = backup.encoded()
+            return (backup.key, parts, ObjectEnvelope.checksum(of: parts.suffix(1)))
+        } then: { key, parts, checksum in
+            guard self.state.withLock({ $0.stored[subject] != checksum }) else { return self.finish(subject) }
+            self.tier.objects.put(key, parts, for: self.errand) {
+                self.state.withLock { $0.stored[subject] = checksum }
+                self.deleteOlder(than: key, of: subject)
+            }
+        }
+    }
+
+    private func deleteOlder(than key: String, of subject: Backup.Subject) {
+        self.tier.objects.list(prefix: subject.prefix, for: self.errand) { entries in
+            let keys = entries.map(\.key).filter { Backup.subject(of: $0) == subject && $0 <= key }
+            let old = Array(keys.dropLast(Self.keptCount))
+            self.tier.objects.delete(old, for: self.errand) {
+                if !old.isEmpty {
+                    self.log.debug("deleted old backups", ["keys": LogValue(old.joined(separator: ","))])
+                }
+                self.finish(subject)
+            }
+        }
+    }
+
+    private func finish(_ subject: Backup.Subject) { self.state.withLock { _ = $0.writing.remove(subject) } }
+}
