@@ -503,6 +503,9 @@ let targets: [Target] =
             tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
             tests(
                 "RecordsAPI", ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "ManagementAPI", "SASL"]),
+            tests(
+                "ManagementAPI",
+                ["ApusCore", "Authorization", "Configuration", "EventLoop", "KafkaClient", "Serving", "Telemetry"]),
         ])
     + room(
         "Proof",

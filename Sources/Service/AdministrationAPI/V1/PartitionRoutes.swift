@@ -13,7 +13,7 @@ struct PartitionRoutes: Sendable {
     private struct Partition: Sendable {
         var place: PartitionPlace
         var offsets: Range<Offset>?
-        var bytes: Int64?
+        var report: PartitionReport?
         var isAtZoneRisk: Bool?
     }
 
@@ -31,7 +31,8 @@ struct PartitionRoutes: Sendable {
         }
         o.field("start_offset", .offset.orNull) { $0.offsets?.lowerBound }
         o.field("end_offset", .offset.orNull, "The high watermark.") { $0.offsets?.upperBound }
-        o.field("bytes", .int64.orNull, "From the leader's last report.") { $0.bytes }
+        o.field("bytes", .int64.orNull, "From the leader's last report.") { $0.report?.bytes }
+        o.include(V1.remote) { $0.report?.remote }
     }
 
     private static let deletion = Output<AdminOutcome<TopicPartition, RecordDeletion>>.object("RecordDeletion") { o in
@@ -61,7 +62,7 @@ struct PartitionRoutes: Sendable {
                 return page.map { place in
                     let id = TopicIDPartition(topicID: topic.id, partition: place.name.partition)
                     return Partition(
-                        place: place, offsets: offsets[place.name], bytes: figures.partition(id)?.bytes,
+                        place: place, offsets: offsets[place.name], report: figures.partition(id),
                         isAtZoneRisk: isAtRisk(place.state))
                 }
             }

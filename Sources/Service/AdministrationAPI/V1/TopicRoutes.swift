@@ -43,7 +43,8 @@ struct TopicRoutes: Sendable {
         o.field("replication_factor", .int) { $0.image.replicationFactor }
         o.field("under_replicated_partitions", .int) { $0.image.underReplicatedCount }
         o.field("offline_partitions", .int) { $0.image.offlineCount }
-        o.field("bytes", .int64.orNull, "The size of the leaders' logs.") { $0.figures?.bytes }
+        o.field("bytes", .int64.orNull, "The size of the leaders' local logs.") { $0.figures?.bytes }
+        o.include(V1.remote) { $0.figures?.remote }
         o.field("records", .int64.orNull, "The end offsets minus the start offsets.") { $0.figures?.records }
         o.field("bytes_in_per_second", .double.orNull) { $0.figures?.rates?.bytesIn }
         o.field("bytes_out_per_second", .double.orNull) { $0.figures?.rates?.bytesOut }

@@ -1,4 +1,5 @@
 import ApusCore
+import BrokerReports
 import KafkaClient
 import ManagementAPI
 
@@ -23,6 +24,12 @@ enum V1 {
     }
 
     static let outcomes = Self.outcome.data("PartitionOutcomeList")
+
+    static let remote = Output<RemoteFigures?>.object("RemoteFigures") { o in
+        o.field("remote_bytes", .int64.orNull, "The size in the object store; null for a local topic.") { $0?.bytes }
+        o.field("upload_lag_bytes", .int64.orNull) { $0?.lagBytes }
+        o.field("upload_lag_records", .int64.orNull) { $0?.lagRecords }
+    }
 
     static let missingBrokers = "The brokers that did not respond. Their part of the list is missing."
 

@@ -1,0 +1,24 @@
+"""Hooks for schemathesis, so that its requests reach things that exist and leave the cluster usable."""
+
+import os
+import zlib
+
+import schemathesis
+
+EXISTING = {"topic": "fuzzed", "topic_name": "fuzzed", "consumer_group_id": "fuzzed", "partition": 0, "partition_id": 0,
+            "broker": 1, "broker_id": 1}
+
+
+@schemathesis.hook
+def before_call(context, case, kwargs):
+    path, query, body = case.path_parameters or {}, case.query or {}, case.body if isinstance(case.body, dict) else {}
+    if "cluster_id" in path:
+        path["cluster_id"] = os.environ["CLUSTER_ID"]
+    # Three of four requests name things that exist, but none deletes the topic.
+    if zlib.crc32(repr((path, query, body)).encode()) % 4 and not (case.method == "DELETE" and case.path.endswith(("{topic}", "_name}"))):
+        for values in (path, query):
+            values.update({name: value for name, value in EXISTING.items() if name in values})
+    for values, name, most in [(query, "wait_ms", 20), (query, "sample_seconds", 0), (body, "partitions", 9), (body, "partitions_count", 9)]:
+        # Valid values only cost time. Those above the limits must be refused.
+        if isinstance(values.get(name), int) and most < values[name] <= 1_000_000:
+            values[name] = most

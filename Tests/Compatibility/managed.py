@@ -1,0 +1,74 @@
+"""A cluster with logins, ACLs and a management listener, and a small client of its API."""
+
+import base64
+import contextlib
+import http.client
+import json
+import pathlib
+import shutil
+import tempfile
+import urllib.parse
+
+from cluster import PATIENCE, free_port
+from secured import SECRETS, SecuredCluster
+
+MANAGEMENT = 150
+
+
+@contextlib.contextmanager
+def managed_cluster(apus, request, extra=()):
+    """Three nodes with two log directories each. If a test fails, their directory is kept."""
+    folder, port = pathlib.Path(tempfile.mkdtemp(prefix="apus-api-")), free_port()
+    print(f"cluster in {folder}")
+    cluster = SecuredCluster(apus, folder, port, extra=lambda node: [
+        f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}",
+        f"log.dirs={folder}/{node}/data,{folder}/{node}/more", "delegation.token.secret.key=t0ken-s3cret",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
+        "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "group.initial.rebalance.delay.ms=0",
+        "leader.imbalance.check.interval.seconds=86400", *extra])
+    try:
+        cluster.start()
+        yield cluster
+    finally:
+        codes = cluster.stop()
+    assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
+    if request.session.testsfailed == 0:
+        shutil.rmtree(folder)
+
+
+class Client:
+    """Sends requests as one user to one node. A path without a leading slash is below /apus/v1."""
+
+    def __init__(self, cluster, user="admin", node=0, password=None):
+        self.port = cluster.port + MANAGEMENT + node
+        self.url = f"http://127.0.0.1:{self.port}"
+        self.credentials = base64.b64encode(f"{user}:{password or SECRETS[user]}".encode()).decode()
+
+    def request(self, method, path, body=None, **query):
+        """The status and the JSON of the response. A body of bytes is sent as it is."""
+        target = (path if path.startswith("/") else f"/apus/v1/{path}")
+        target += f"?{urllib.parse.urlencode(query, doseq=True)}" if query else ""
+        headers = {"Authorization": f"Basic {self.credentials}", "Content-Type": "application/json"}
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=15 * PATIENCE)) as connection:
+            connection.request(method, target, body if isinstance(body, bytes | None) else json.dumps(body), headers)
+            response = connection.getresponse()
+            content = response.read()
+        return response.status, json.loads(content) if content else None
+
+    def __call__(self, method, path, body=None, **query):
+        """The JSON of a response that must be a success."""
+        status, result = self.request(method, path, body, **query)
+        assert status < 300, (method, path, status, result)
+        return result
+
+    def get(self, path, **query):
+        return self("GET", path, **query)
+
+    def list(self, path, member=None, **query):
+        """The items of a list, or one member of each."""
+        items = self.get(path, **query)["data"]
+        return [item[member] for item in items] if member else items
+
+    @property
+    def v3(self):
+        return "/v3/clusters/" + self.list("/v3/clusters", "cluster_id")[0]
