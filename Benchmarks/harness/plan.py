@@ -36,6 +36,7 @@ class Plan:
         # Kafka compiles its code while it runs.
         self.client_warm_up = {"apus": 5, "kafka": pick(5, 60, 60)}
         self.client_seconds = pick(5, 10, 30)
+        self.listed_topics, self.listed_groups = pick((500, 300), (10_000, 2000), (10_000, 2000))
         self.changes = pick(1000, 30_000, 30_000)
         self.compacted, self.keys = pick((0.2, 250_000), (1, 1_250_000), (4, 5_000_000))
         self.commit_warm_up, self.commits = pick((20, 50), (200, 1000), (200, 2000))
