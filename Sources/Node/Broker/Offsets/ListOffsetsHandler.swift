@@ -1,5 +1,7 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
+import Configuration
 import EventLoop
 import KafkaProtocol
 import KafkaRecords
@@ -8,16 +10,25 @@ import Networking
 import Replicas
 import Replication
 import Serving
+import Synchronization
 
 /// ListOffsets, key 2, versions 0-11: offsets by timestamp.
 ///
 /// Version 0: segment offsets, for clients before 0.10.1. 1: one offset per partition. 2: isolation level, throttle
-/// time. 4: leader epochs. 7: maximum timestamp. 8, 9, 11: offsets of tiered storage, which is not supported. 10:
-/// timeout, which is not needed.
+/// time. 4: leader epochs. 7: maximum timestamp. 8, 9, 11: offsets of tiered storage. 10: a timeout for searches in the
+/// object store.
 struct ListOffsetsHandler: Sendable {
     let services: BrokerServices
 
     static let versions: ClosedRange<Int16> = 0...11
+
+    /// A query whose result may be in the object store.
+    private struct RemoteSearch: Sendable {
+        let name: TopicPartition
+        let partition: Partition
+        let query: OffsetQuery
+        let local: Result<TimestampedOffset, OffsetQueryError>
+    }
 
     func handle(_ request: Request) throws {
         let message = try request.decode(ListOffsetsRequest.self)
@@ -44,6 +55,7 @@ struct ListOffsetsHandler: Sendable {
             }
         }
         var response = ListOffsetsResponse()
+        var searches: [RemoteSearch] = []
         response.topics = message.topics.map { topic in
             var answer = ListOffsetsResponse.ListOffsetsTopicResponse()
             answer.name = topic.name
@@ -59,11 +71,47 @@ struct ListOffsetsHandler: Sendable {
                 guard wanted.timestamp.rawValue >= Self.timestampMin(version: request.apiVersion) else {
                     return Self.refusal(.unsupportedVersion, wanted)
                 }
-                return self.answer(wanted, name, message, version: request.apiVersion)
+                return self.answer(wanted, name, message, version: request.apiVersion, searches: &searches)
             }
             return answer
         }
-        request.respond(response)
+        guard !searches.isEmpty, let coldReads = self.services.replication.coldReads else { return request.respond(response) }
+        self.complete(response, to: request, message, by: searches, in: coldReads)
+    }
+
+    /// Responds when all searches have ended. No thread waits for them.
+    private func complete(
+        _ local: ListOffsetsResponse, to request: Request, _ message: ListOffsetsRequest, by searches: [RemoteSearch],
+        in coldReads: ColdReads
+    ) {
+        var layers = self.services.configuration.layers
+        let image = self.services.metadata.current.image
+        layers.dynamicDefault = image.configuration(of: .defaultBroker)
+        layers.dynamicBroker = image.configuration(of: .broker(self.services.configuration.nodeID))
+        let timeout =
+            message.timeoutMs > 0 ? .milliseconds(Int64(message.timeoutMs)) : TieringConfiguration(layers).listOffsetsTimeout
+        let results = Mutex<[TopicPartition: Result<TimestampedOffset, OffsetQueryError>]>([:])
+        let count = searches.count
+        for search in searches {
+            let target: ColdReads.SearchTarget = search.query.timestamp >= 0 ? .notOlderThan(search.query.timestamp) : .newest
+            coldReads.search(target, in: search.partition, timeout: timeout) { outcome in
+                let result = outcome.flatMap { search.partition.offset(for: search.query, local: search.local, remote: $0) }
+                let all = results.withLock { results in
+                    results[search.name] = result
+                    return results.count == count ? results : nil
+                }
+                guard let all else { return }
+                var response = local
+                for (index, topic) in message.topics.enumerated() {
+                    for (place, wanted) in topic.partitions.enumerated() {
+                        guard let result = all[TopicPartition(topic: topic.name, partition: wanted.partitionIndex)]
+                        else { continue }
+                        response.topics[index].partitions[place] = Self.answer(result, wanted, version: request.apiVersion)
+                    }
+                }
+                request.respond(response)
+            }
+        }
     }
 
     /// Negative timestamps stand for special offsets, and newer versions know more of them.
@@ -104,7 +152,7 @@ struct ListOffsetsHandler: Sendable {
 
     private func answer(
         _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ name: TopicPartition, _ message: ListOffsetsRequest,
-        version: Int16
+        version: Int16, searches: inout [RemoteSearch]
     ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
         switch self.services.replica(name) {
         case .missing(let error):
@@ -118,17 +166,30 @@ struct ListOffsetsHandler: Sendable {
                     ? .logEnd : message.isolationLevel == 1 ? .lastStable : .highWatermark,
                 leaderOnly: !isDebug)
             if version == 0 { return self.segmentOffsets(partition, wanted, query) }
-            switch partition.offset(for: query) {
-            case .failure(let error):
-                let isOld = version < 5 && error.code == ErrorCode.offsetNotAvailable
-                return Self.refusal(isOld ? .leaderNotAvailable : error.code, wanted)
-            case .success(let found):
-                var answer = Self.refusal(.noError, wanted)
-                answer.offset = found.offset
-                answer.timestamp = found.timestamp
-                answer.leaderEpoch = found.leaderEpoch
-                return answer
+            let local = partition.offset(for: query)
+            if partition.needsRemoteSearch(for: query, local: local) {
+                searches.append(RemoteSearch(name: name, partition: partition, query: query, local: local))
+                // A broker without a store cannot search.
+                return Self.refusal(.offsetMovedToTieredStorage, wanted)
             }
+            return Self.answer(local, wanted, version: version)
+        }
+    }
+
+    private static func answer(
+        _ result: Result<TimestampedOffset, OffsetQueryError>, _ wanted: ListOffsetsRequest.ListOffsetsPartition,
+        version: Int16
+    ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
+        switch result {
+        case .failure(let error):
+            let isOld = version < 5 && error.code == ErrorCode.offsetNotAvailable
+            return Self.refusal(isOld ? .leaderNotAvailable : error.code, wanted)
+        case .success(let found):
+            var answer = Self.refusal(.noError, wanted)
+            answer.offset = found.offset
+            answer.timestamp = found.timestamp
+            answer.leaderEpoch = found.leaderEpoch
+            return answer
         }
     }
 }

@@ -1,6 +1,7 @@
 package import ApusCore
 package import LogStorage
 package import Replication
+import StoredObjects
 
 /// The special timestamps of ListOffsets requests.
 package enum ListOffsetsTimestamp {
@@ -8,12 +9,11 @@ package enum ListOffsetsTimestamp {
     package static let earliest: Timestamp = -2
     /// The offset of the record with the maximum timestamp, since version 7.
     package static let maxTimestamp: Timestamp = -3
-    /// The earliest offset on the local disk, since version 8. It equals the earliest offset, because there is no
-    /// tiered storage.
+    /// The earliest offset on the local disk, since version 8.
     package static let earliestLocal: Timestamp = -4
-    /// The latest offset in tiered storage, since version 9. There is none.
+    /// The latest offset in tiered storage, since version 9.
     package static let latestTiered: Timestamp = -5
-    /// The earliest offset that is not yet in tiered storage, since version 11. There is none.
+    /// The earliest offset that is not yet in tiered storage, since version 11.
     package static let earliestPendingUpload: Timestamp = -6
 }
 
@@ -46,7 +46,7 @@ private enum OffsetAnswer: Sendable {
 }
 
 extension Partition {
-    /// The offset for a query; -1 if no record matches.
+    /// The offset for a query; -1 if no record matches. A search covers only the local log; see `needsRemoteSearch`.
     ///
     /// For a real timestamp it reads and decompresses a batch without holding the lock. It may block on the disk.
     package func offset(for query: OffsetQuery) -> Result<TimestampedOffset, OffsetQueryError> {
@@ -62,6 +62,37 @@ extension Partition {
         switch answer {
         case .known(let result): return result
         case .search(let lookup, let limit): return self.search(lookup, limit: limit)
+        }
+    }
+
+    /// Whether the records that only the object store has could change the result of `offset(for:)`.
+    package func needsRemoteSearch(for query: OffsetQuery, local: Result<TimestampedOffset, OffsetQueryError>) -> Bool {
+        guard query.timestamp >= 0 || query.timestamp == ListOffsetsTimestamp.maxTimestamp else { return false }
+        var least = max(query.timestamp, 0)
+        switch local {
+        case .success(let found): if query.timestamp < 0 { least = max(found.timestamp, 0) }
+        case .failure(let error): guard error.code == .offsetNotAvailable else { return false }
+        }
+        let (start, localStart, remote) = self.withState { ($0.log.logStartOffset, $0.log.localStartOffset, $0.remote) }
+        guard start < localStart else { return false }
+        guard let remote, remote.endOffset >= localStart else { return true }
+        return remote.segments.contains { $0.endOffset > start && $0.baseOffset < localStart && $0.maxTimestamp >= least }
+    }
+
+    /// The result of a search in both tiers.
+    package func offset(
+        for query: OffsetQuery, local: Result<TimestampedOffset, OffsetQueryError>, remote: TimeLookup.Match?
+    ) -> Result<TimestampedOffset, OffsetQueryError> {
+        guard let remote else { return local }
+        if case .success(let found) = local, found.offset >= 0 {
+            let isEqual = query.timestamp >= 0 || found.timestamp == remote.timestamp
+            if isEqual ? found.offset <= remote.offset : found.timestamp > remote.timestamp { return local }
+        }
+        return self.withState { state in
+            let end = state.replica.visibleEnd(query.isolation, lastStableOffset: state.lastStableOffset)
+            guard remote.offset < end else { return local }
+            let epoch = state.log.epochs.epoch(of: remote.offset) ?? .unknown
+            return .success(TimestampedOffset(offset: remote.offset, timestamp: remote.timestamp, leaderEpoch: epoch))
         }
     }
 
@@ -117,6 +148,11 @@ extension Partition {
 }
 
 extension Partition.State {
+    private func answer(_ offset: Offset) -> OffsetAnswer {
+        let epoch = self.log.epochs.epoch(of: offset) ?? .unknown
+        return .known(.success(TimestampedOffset(offset: offset, timestamp: .none, leaderEpoch: epoch)))
+    }
+
     fileprivate func offset(for timestamp: Timestamp, limit: ListOffsetsLimit) -> OffsetAnswer {
         switch timestamp {
         case ListOffsetsTimestamp.latest:
@@ -125,11 +161,16 @@ extension Partition.State {
                 .success(
                     TimestampedOffset(
                         offset: limit.lastFetchableOffset, timestamp: .none, leaderEpoch: limit.leaderEpoch)))
-        case ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal:
+        case ListOffsetsTimestamp.earliest:
             return .known(.success(self.log.earliestOffset))
-        case ListOffsetsTimestamp.latestTiered, ListOffsetsTimestamp.earliestPendingUpload:
-            return .known(
-                .success(TimestampedOffset(offset: .unknown, timestamp: .none, leaderEpoch: .unknown)))
+        case ListOffsetsTimestamp.earliestLocal:
+            return self.answer(self.log.localStartOffset)
+        case ListOffsetsTimestamp.latestTiered:
+            return self.answer((self.remote?.endOffset ?? 0) - 1)
+        case ListOffsetsTimestamp.earliestPendingUpload:
+            let isKnown = self.remote != nil || self.log.localStartOffset == self.log.logStartOffset
+            guard isKnown, self.policy.log.storage != .local else { return self.answer(.unknown) }
+            return self.answer(max(self.remote?.endOffset ?? 0, self.log.logStartOffset))
         case ListOffsetsTimestamp.maxTimestamp:
             return .search(self.log.lookupNewest(), limit)
         default:

@@ -44,7 +44,7 @@ final class TierLeader: @unchecked Sendable {
     private var replacement: RemoteCompaction.Replacement?
     private var replaced: (@Sendable (Bool) -> Void)?
     private var isDeleting = false
-    private var sweepAt = Instant(nanoseconds: 0)
+    private var sweeps = SweepSchedule()
     /// No upload starts before this time, because the last one has failed.
     private var pausedUntil = Instant(nanoseconds: 0)
 
@@ -53,8 +53,6 @@ final class TierLeader: @unchecked Sendable {
     /// An upload begins no further object after this many bytes.
     private static let roundBytes = RemoteSegment.batchBytesMax / 2
     private static let retryDelay = Interval.seconds(5)
-    /// Only late requests leave garbage that the first listing does not show.
-    private static let sweepInterval = Interval.seconds(6 * 3600)
 
     init(_ partition: Partition, epoch: LeaderEpoch, purpose: Purpose, tier: RemoteTier) {
         self.partition = partition
@@ -315,8 +313,7 @@ final class TierLeader: @unchecked Sendable {
         guard !self.isDeleting, self.manifest != nil, let (_, policy) = self.view else { return }
         let now = self.tier.loop.now
         self.isDeleting = true
-        guard now < self.sweepAt else {
-            self.sweepAt = now + Self.sweepInterval
+        if self.sweeps.tick() {
             return self.tier.objects.list(prefix: ObjectKeys.partition(self.partition.id), for: self.errand) {
                 entries in
                 self.writer?.sweep(entries.map(\.key), policy: policy, now: self.tier.loop.now)
@@ -327,6 +324,7 @@ final class TierLeader: @unchecked Sendable {
         self.tier.objects.delete(keys, for: self.errand) {
             self.isDeleting = false
             guard !keys.isEmpty else { return }
+            self.sweeps.objectsDeleted()
             let folder = ObjectKeys.folder(.segment, of: self.partition.id)
             let segments = keys.count { $0.hasPrefix(folder) }
             self.tier.parts.log.log(
