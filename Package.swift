@@ -425,6 +425,12 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration", "FileSystem",
                     "SimulatedStorage", "KafkaRecords", "LogStorage",
                 ]),
+            tests(
+                "RemoteLog",
+                [
+                    "ApusCore", "FileSystem", "KafkaPrimitives", "KafkaRecords", "LogStorage", "SimulatedStorage",
+                    "StoredObjects",
+                ]),
         ])
     + room(
         "Cluster",
@@ -456,6 +462,7 @@ let targets: [Target] =
             tests("Streaming", ["ApusCore"]),
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
+            tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
         ])
     + room(
         "Node",

@@ -75,7 +75,9 @@ struct ListOffsetsHandler: Sendable {
             }
             return answer
         }
-        guard !searches.isEmpty, let coldReads = self.services.replication.coldReads else { return request.respond(response) }
+        guard !searches.isEmpty, let coldReads = self.services.replication.coldReads else {
+            return request.respond(response)
+        }
         self.complete(response, to: request, message, by: searches, in: coldReads)
     }
 
@@ -89,13 +91,17 @@ struct ListOffsetsHandler: Sendable {
         layers.dynamicDefault = image.configuration(of: .defaultBroker)
         layers.dynamicBroker = image.configuration(of: .broker(self.services.configuration.nodeID))
         let timeout =
-            message.timeoutMs > 0 ? .milliseconds(Int64(message.timeoutMs)) : TieringConfiguration(layers).listOffsetsTimeout
+            message.timeoutMs > 0
+            ? .milliseconds(Int64(message.timeoutMs)) : TieringConfiguration(layers).listOffsetsTimeout
         let results = Mutex<[TopicPartition: Result<TimestampedOffset, OffsetQueryError>]>([:])
         let count = searches.count
         for search in searches {
-            let target: ColdReads.SearchTarget = search.query.timestamp >= 0 ? .notOlderThan(search.query.timestamp) : .newest
+            let target: ColdReads.SearchTarget =
+                search.query.timestamp >= 0 ? .notOlderThan(search.query.timestamp) : .newest
             coldReads.search(target, in: search.partition, timeout: timeout) { outcome in
-                let result = outcome.flatMap { search.partition.offset(for: search.query, local: search.local, remote: $0) }
+                let result = outcome.flatMap {
+                    search.partition.offset(for: search.query, local: search.local, remote: $0)
+                }
                 let all = results.withLock { results in
                     results[search.name] = result
                     return results.count == count ? results : nil
@@ -106,7 +112,8 @@ struct ListOffsetsHandler: Sendable {
                     for (place, wanted) in topic.partitions.enumerated() {
                         guard let result = all[TopicPartition(topic: topic.name, partition: wanted.partitionIndex)]
                         else { continue }
-                        response.topics[index].partitions[place] = Self.answer(result, wanted, version: request.apiVersion)
+                        response.topics[index].partitions[place] = Self.answer(
+                            result, wanted, version: request.apiVersion)
                     }
                 }
                 request.respond(response)

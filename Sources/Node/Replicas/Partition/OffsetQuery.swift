@@ -76,7 +76,9 @@ extension Partition {
         let (start, localStart, remote) = self.withState { ($0.log.logStartOffset, $0.log.localStartOffset, $0.remote) }
         guard start < localStart else { return false }
         guard let remote, remote.endOffset >= localStart else { return true }
-        return remote.segments.contains { $0.endOffset > start && $0.baseOffset < localStart && $0.maxTimestamp >= least }
+        return remote.segments.contains {
+            $0.endOffset > start && $0.baseOffset < localStart && $0.maxTimestamp >= least
+        }
     }
 
     /// The result of a search in both tiers.
