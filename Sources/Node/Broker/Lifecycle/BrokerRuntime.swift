@@ -31,6 +31,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     let assigner: ReplicaAssigner
     private let fetchers: FetcherPool
     private let housekeeping: Housekeeping
+    private let cloudPartitions: CloudPartitions?
     private let components: NodeComponents
     private let log: Logger
     private let incarnationID: KafkaUUID
@@ -74,6 +75,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             loop: platform.storage, services: services.replication, store: store, fetchers: self.fetchers,
             observers: observers, seed: seed)
         self.housekeeping = Housekeeping(loop: platform.storage, services: services.replication, store: store)
+        self.cloudPartitions = CloudPartitions(services.replication, incarnationID: incarnationID)
         self.lifecycle = BrokerLifecycle(
             timing: BrokerLifecycle.Timing(
                 heartbeatInterval: configuration.liveness.heartbeatInterval,

@@ -373,7 +373,7 @@ struct ProduceCall {
         var waiting = waiter?.id
         if self.acks == 1, let end = reply.unflushedEnd {
             let waiter = AppendWaiter(id: produce.expect(place), deadline: self.deadline)
-            partition.awaitFlush(waiter, requiredOffset: end)
+            partition.awaitFlush(waiter, requiredOffset: end, appendEpoch: reply.leaderEpoch)
             waiting = waiter.id
         }
         produce.appended(place, waiter: waiting, outcome, to: partition)

@@ -112,7 +112,8 @@ extension LogStore {
         let online = self.directories.map(\.id)
         var missing: [(id: TopicIDPartition, name: TopicPartition, directory: KafkaUUID)] = []
         for topicID in image.topics.sortedKeys() {
-            guard let topic = image.topic(id: topicID) else { continue }
+            // The store has the records of a cloud topic.
+            guard let topic = image.topic(id: topicID), !image.isCloudTopic(topic.name) else { continue }
             for index in topic.partitionIndexes {
                 let name = TopicPartition(topic: topic.name, partition: index)
                 guard let directory = topic[index]?.directory(of: localID), !online.contains(directory),

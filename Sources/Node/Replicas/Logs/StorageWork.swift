@@ -65,10 +65,11 @@ package final class StorageWork: Sendable {
         }
     }
 
-    /// Starts the disk operations that an append requires.
+    /// Starts the writes that an append requires.
     package func follow(_ reply: AppendReply, of partition: Partition) {
         if reply.mustFlush { self.flush(partition) }
         if reply.mustStartDueFlush { self.performDueFlush(of: partition) }
+        reply.streamInbox?.add(partition.id)
         if reply.mustWriteOut { self.writeOut(partition) }
     }
 

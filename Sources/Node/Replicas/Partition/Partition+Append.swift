@@ -27,6 +27,8 @@ package struct AppendReply: Sendable {
     package var cachedByteCount = 0
     /// With `acks=1`, the response must wait until the log is durable up to this offset (`awaitFlush`).
     package var unflushedEnd: Offset?
+    /// For a cloud partition, the inbox that must be told of it.
+    var streamInbox: StreamInbox?
 
     /// The explanation of `error` for the client; nil if the code says everything.
     package var errorMessage: String? {
@@ -70,7 +72,7 @@ extension Partition {
     /// When this returns without an error, the batch is in the page cache and survives kill -9 of this process. If
     /// `flush.messages` requires a flush, the batch survives a power loss when the waiter is completed, or without a
     /// waiter, when `awaitFlush` is completed. With a waiter and without an error, there is exactly one completion,
-    /// immediately or later.
+    /// immediately or later. For a cloud partition, the flush is a write to the object store.
     ///
     /// - Parameter transaction: the result of the verification by the transaction coordinator, for a client's batch
     ///   that starts a transaction in this partition.
@@ -109,7 +111,11 @@ extension Partition {
                 }
                 state.policy.producerLimits.tally.add(state.log.trackedProducerCount - producerCount)
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
-                reply.mustStartDueFlush = state.noteDueFlush()
+                if state.stream == nil {
+                    reply.mustStartDueFlush = state.noteDueFlush()
+                } else {
+                    reply.streamInbox = state.noteStreamed(byteCount: batch.header.sizeInBytes)
+                }
                 effects.urgency = urgency
                 reply.mustFlush = result.rolled
                 (reply.mustWriteOut, reply.cachedByteCount) = state.noteCachedBytes()
@@ -148,7 +154,8 @@ extension Partition.State {
     fileprivate func admit(
         _ header: RecordBatchHeader, requiredAcks: Int16, coordinator: CoordinatorAppend?, time: Timestamp
     ) -> ErrorCode {
-        let error = self.replica.produceAdmission(requiredAcks: requiredAcks)
+        var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
+        if error == .noError, self.policy.log.storage == .cloud { error = self.streamAdmission(isMarker: coordinator != nil) }
         if let coordinator {
             if let idleSince = coordinator.idleSince,
                 self.log.producerStates[header.producerID]?.lastTimestamp != idleSince

@@ -28,8 +28,13 @@ extension Partition {
 
     /// Registers a produce request with `acks=1` that waits for a flush. There is exactly one completion, immediately or
     /// later.
-    package func awaitFlush(_ waiter: AppendWaiter, requiredOffset: Offset) {
+    ///
+    /// - Parameter appendEpoch: the leader epoch of the append. A cloud partition loses its unconfirmed records with it.
+    package func awaitFlush(_ waiter: AppendWaiter, requiredOffset: Offset, appendEpoch: LeaderEpoch = .unknown) {
         self.change { state, effects in
+            guard state.stream == nil || state.isStreaming(in: appendEpoch) else {
+                return effects.completedProduces.append(ProduceCompletion(waiter: waiter.id, error: .notLeaderOrFollower))
+            }
             state.replica.awaitFlush(
                 waiter.id, requiredOffset: requiredOffset, deadline: waiter.deadline, effects: &effects)
         }

@@ -58,6 +58,8 @@ package final class Partition: Sendable {
         var hold: LeaderHold?
         /// Whether this replica has led or followed since its log was opened.
         var hasHadLeader = false
+        /// Nil unless this broker has led the replica as a cloud partition.
+        var stream: StreamedLog?
         /// Whether the files of the log are being deleted.
         var isRetired = false
         /// The first I/O error of the log.

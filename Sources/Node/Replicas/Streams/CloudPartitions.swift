@@ -1,0 +1,126 @@
+package import ApusCore
+package import ClusterMetadata
+import Configuration
+import EventLoop
+package import StoredObjects
+import Streaming
+import Telemetry
+
+/// Follows the cloud partitions that this broker is elected for: takes each over, and then gives it to the stream.
+///
+/// | From | To | Cause |
+/// |---|---|---|
+/// | (none) | taking over | the metadata names this broker as leader in a new epoch |
+/// | taking over | taking over | a step has failed; it starts again after a pause |
+/// | taking over | served | the tail is uploaded, and the first manifest of the epoch is confirmed |
+/// | any | (none) | the metadata has another leader or epoch, or lacks the partition |
+package final class CloudPartitions: TierObserver, @unchecked Sendable {
+    // Unchecked: only the loop of the tier accesses the variables.
+
+    private let services: ReplicaServices
+    private let tier: RemoteTier
+    private let stream: WriteAheadStream
+    /// The epoch of each partition, with its takeover until it is served.
+    private var terms: [TopicIDPartition: (epoch: LeaderEpoch, takeover: Takeover?)] = [:]
+    /// The takeovers that start again together after the pause.
+    private var failed: [Takeover] = []
+    private var isCollecting = false
+
+    private static let retryPause = Interval.seconds(2)
+
+    private var now: Instant { self.tier.loop.clock.monotonic }
+
+    /// Nil without an object store.
+    ///
+    /// - Parameter incarnationID: the id of this process, which names its stream.
+    package init?(_ services: ReplicaServices, incarnationID: KafkaUUID) {
+        guard let tier = services.tier, let configuration = services.configuration.cloud else { return nil }
+        self.services = services
+        self.tier = tier
+        self.stream = WriteAheadStream(id: incarnationID, configuration: configuration, services: services, tier: tier)
+        tier.observer = self
+    }
+
+    package func applied(_ publication: MetadataPublication) {
+        let (image, delta) = (publication.image, publication.delta)
+        let deleted =
+            delta.deletedTopics.isEmpty ? [] : self.terms.keys.filter { delta.deletedTopics[$0.topicID] != nil }
+        var takeovers: [Takeover] = []
+        for id in (deleted + delta.changedPartitions).sorted() {
+            let epoch = self.ownEpoch(of: id, in: image)
+            guard epoch != self.terms[id]?.epoch else { continue }
+            self.end(id)
+            guard let epoch, let partition = self.services.replicas[id] else { continue }
+            let takeover = Takeover(partition, epoch: epoch, now: self.now)
+            self.terms[id] = (epoch, takeover)
+            takeovers.append(takeover)
+        }
+        self.start(takeovers)
+        if !self.isCollecting { self.collectLater() }
+    }
+
+    package func confirmed(_ manifest: Manifest) {
+        let id = manifest.partition
+        guard let term = self.terms[id], term.epoch == manifest.id.epoch else { return }
+        guard let takeover = term.takeover else { return self.stream.confirmed(manifest) }
+        self.terms[id]?.takeover = nil
+        guard self.stream.begin(takeover.partition, after: manifest) else { return }
+        self.services.log.debug(
+            "took over cloud partition",
+            [
+                "partition": LogValue(takeover.partition.topicPartition), "epoch": LogValue(term.epoch),
+                "endOffset": LogValue(manifest.endOffset), "ms": LogValue((self.now - takeover.beganAt).milliseconds),
+            ])
+    }
+
+    /// The leader epoch of a cloud partition that this broker leads.
+    private func ownEpoch(of id: TopicIDPartition, in image: MetadataImage) -> LeaderEpoch? {
+        guard let topic = image.topic(id: id.topicID), let state = topic[id.partition],
+            state.leader == self.services.configuration.nodeID, image.isCloudTopic(topic.name)
+        else { return nil }
+        return state.leaderEpoch
+    }
+
+    private func end(_ id: TopicIDPartition) {
+        guard let term = self.terms.removeValue(forKey: id) else { return }
+        guard let takeover = term.takeover else { return self.stream.end(LeaderTerm(id, epoch: term.epoch)) }
+        takeover.isCancelled = true
+        self.tier.report(problem: nil, of: id)
+    }
+
+    private func start(_ takeovers: [Takeover]) {
+        guard !takeovers.isEmpty else { return }
+        TakeoverGroup(takeovers, tier: self.tier, services: self.services) { [weak self] in
+            self?.rebuilt($0, problem: $1)
+        }.start()
+    }
+
+    private func rebuilt(_ takeover: Takeover, problem: String?) {
+        let (id, epoch) = (takeover.term.partition, takeover.term.epoch)
+        self.tier.report(problem: problem.map { "cannot take it over: \($0)" }, of: id)
+        guard problem != nil else {
+            return self.tier.lead(takeover.partition, epoch: epoch, from: takeover.manifest, stream: self.stream.id)
+        }
+        self.failed.append(takeover)
+        guard self.failed.count == 1 else { return }
+        _ = self.tier.loop.schedule(after: Self.retryPause) { [weak self] in
+            guard let self else { return }
+            let takeovers = self.failed.filter { !$0.isCancelled }
+            self.failed = []
+            self.start(takeovers)
+        }
+    }
+
+    // MARK: - Collection
+
+    private func collectLater() {
+        self.isCollecting = true
+        _ = self.tier.loop.schedule(after: self.tier.taskInterval) { [weak self] in
+            self?.stream.collect { [weak self] in
+                guard let self else { return }
+                guard self.tier.isCollector else { return self.collectLater() }
+                StreamCollector(tier: self.tier, log: self.services.log) { [weak self] in self?.collectLater() }.start()
+            }
+        }
+    }
+}

@@ -1,0 +1,174 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import ObjectStore
+import StoredObjects
+import Streaming
+import Synchronization
+import Telemetry
+
+/// Drives the `StreamWriter` of this process.
+///
+/// Records that it has confirmed survive the loss of this broker with its disks.
+final class WriteAheadStream: @unchecked Sendable {
+    // Unchecked: only the loop of the tier accesses the variables.
+
+    let id: KafkaUUID
+    private let services: ReplicaServices
+    private let tier: RemoteTier
+    private let pendingBytesMax: Int
+    private let inbox = StreamInbox()
+    private let errand = Errand()
+    private var writer: StreamWriter
+    /// The partitions whose terms the writer leads.
+    private var led: [TopicIDPartition: (partition: Partition, epoch: LeaderEpoch)] = [:]
+    private var timer: TimerID?
+    private var hasDeleted = false
+
+    private var now: Instant { self.tier.loop.clock.monotonic }
+
+    init(id: KafkaUUID, configuration: CloudConfiguration, services: ReplicaServices, tier: RemoteTier) {
+        self.id = id
+        self.services = services
+        self.tier = tier
+        self.pendingBytesMax = configuration.pendingBytesMax
+        self.writer = StreamWriter(
+            limits: StreamWriter.Limits(linger: configuration.linger, streamBytes: configuration.streamBytesMax))
+        self.inbox.observe { [weak self, loop = tier.loop] in loop.execute { [weak self] in self?.takeAppends() } }
+    }
+
+    // MARK: - Terms
+
+    /// Makes the replica leader. A confirmed manifest of the term names this stream, and ends where the log ends.
+    ///
+    /// - Returns: false if the replica no longer waits for this epoch.
+    func begin(_ partition: Partition, after manifest: Manifest) -> Bool {
+        let epoch = manifest.id.epoch
+        partition.beginStream(in: epoch, inbox: self.inbox, now: self.now)
+        guard partition.release(epoch, now: self.now) else { return false }
+        self.led[partition.id] = (partition, epoch)
+        self.writer.began(LeaderTerm(partition.id, epoch: epoch), at: manifest.endOffset)
+        return true
+    }
+
+    func end(_ term: LeaderTerm) {
+        self.forget(term)
+        self.execute(self.writer.advance(now: self.now))
+    }
+
+    func confirmed(_ manifest: Manifest) {
+        let term = LeaderTerm(manifest.partition, epoch: manifest.id.epoch)
+        self.execute(self.writer.manifestConfirmed(term, endOffset: manifest.endOffset, now: self.now))
+    }
+
+    private func partition(of term: LeaderTerm) -> Partition? {
+        self.led[term.partition].flatMap { $0.epoch == term.epoch ? $0.partition : nil }
+    }
+
+    private func forget(_ term: LeaderTerm) {
+        if self.partition(of: term) != nil { self.led[term.partition] = nil }
+        self.writer.ended(term)
+    }
+
+    // MARK: - Writing
+
+    private func takeAppends() {
+        for id in self.inbox.take() {
+            guard let (partition, epoch) = self.led[id] else { continue }
+            self.writer.appended(partition.takeAppends(of: epoch), in: LeaderTerm(id, epoch: epoch))
+        }
+        self.execute(self.writer.advance(now: self.now))
+    }
+
+    private func execute(_ effects: [StreamWriter.Effect]) {
+        self.tier.loop.assertInEventLoop()
+        self.inbox.isFull.store(self.writer.pendingByteCount >= self.pendingBytesMax, ordering: .relaxed)
+        for effect in effects {
+            switch effect {
+            case .put(let number, let chunks): self.put(chunks, as: number)
+            case .look(let number):
+                self.tier.look(for: self.errand) { [weak self] _ in self?.looked(through: number) }
+            case .confirm(let term, let end):
+                self.partition(of: term)?.streamed(upTo: end, in: term.epoch, now: self.now)
+            case .upload(let term, let end): self.tier.upload(term.partition, upTo: end)
+            case .delete(let numbers): self.delete(numbers.map { ObjectKeys.stream(self.id, number: $0) })
+            case .startTimer(let time):
+                if let timer = self.timer { self.tier.loop.cancel(timer) }
+                self.timer = self.tier.loop.schedule(at: time) { [weak self] in
+                    guard let self else { return }
+                    self.timer = nil
+                    self.execute(self.writer.timerFired(now: self.now))
+                }
+            }
+        }
+    }
+
+    private func put(_ chunks: [StreamChunk], as number: Int64) {
+        let sources = chunks.map { (chunk: $0, partition: self.partition(of: $0.term)) }
+        let (loop, metadataOffset) = (self.tier.loop, self.tier.image.lastOffset)
+        self.services.storageWork.perform { [weak self] in
+            let read = sources.map { $0.partition?.read($0.chunk) }
+            let parts = WriteAheadObject(metadataOffset: metadataOffset, chunks: read.flatMap { $0 ?? [] }).encoded()
+            loop.execute { [weak self] in
+                guard let self else { return }
+                // The object has a gap in these terms, so neither it nor a later one may confirm them.
+                for (chunk, read) in zip(chunks, read) where read == nil { self.end(chunk.term) }
+                let key = ObjectKeys.stream(self.id, number: number)
+                self.tier.objects.put(key, parts, lane: .writeAhead, for: self.errand) { [weak self] in
+                    guard let self else { return }
+                    self.execute(self.writer.stored(number))
+                }
+            }
+        }
+    }
+
+    /// The replicas have applied every election whose successor may have missed the objects up to `number`.
+    private func looked(through number: Int64) {
+        for term in self.writer.unconfirmedTerms(through: number)
+        where self.partition(of: term)?.isStreaming(in: term.epoch) != true {
+            self.forget(term)
+        }
+        self.execute(self.writer.looked(through: number, now: self.now))
+    }
+
+    // MARK: - Deleting
+
+    /// Releases the chunks that successors no longer need, and deletes objects that late puts have created again.
+    func collect(completion: @escaping @Sendable () -> Void) {
+        self.release(self.writer.orphanedTerms[...]) { [weak self] in
+            guard let self, self.hasDeleted else { return completion() }
+            self.tier.objects.list(prefix: ObjectKeys.stream(self.id), after: nil, lane: .bulk, for: self.errand) {
+                [weak self] entries in
+                guard let self else { return }
+                self.delete(
+                    entries.map(\.key).filter { key in
+                        guard case .stream(_, let number) = ObjectKeys.parse(key) else { return false }
+                        return self.writer.hasDeleted(number)
+                    })
+                completion()
+            }
+        }
+    }
+
+    private func release(_ terms: ArraySlice<LeaderTerm>, completion: @escaping @Sendable () -> Void) {
+        // This process has led the terms, so its image lacks only topics that were deleted.
+        let deleted = terms.prefix { self.tier.image.topic(id: $0.partition.topicID) == nil }
+        self.execute(deleted.flatMap { self.writer.superseded($0) })
+        let rest = terms.dropFirst(deleted.count)
+        guard let term = rest.first else { return completion() }
+        self.tier.readTrustedManifest(of: term.partition, for: self.errand) { [weak self] manifest in
+            guard let self else { return }
+            if let manifest, manifest.id.epoch > term.epoch { self.execute(self.writer.superseded(term)) }
+            self.release(rest.dropFirst(), completion: completion)
+        }
+    }
+
+    private func delete(_ keys: [String]) {
+        guard let first = keys.first else { return }
+        self.hasDeleted = true
+        self.services.log.debug(
+            "deleting write-ahead objects", ["first": LogValue(first), "count": LogValue(keys.count)])
+        self.tier.objects.delete(keys, for: self.errand) {}
+    }
+}
