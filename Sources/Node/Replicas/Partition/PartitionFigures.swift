@@ -19,6 +19,8 @@ package struct PartitionFigures: Equatable, Sendable {
     package let leaderEpoch: LeaderEpoch
     package let partitionEpoch: PartitionEpoch
     package let logStartOffset: Offset
+    /// The first offset of the local log. The object store has the records between `logStartOffset` and it.
+    package let localStartOffset: Offset
     package let logEndOffset: Offset
     /// All records below this offset are flushed.
     package let recoveryPoint: Offset
@@ -41,7 +43,7 @@ package struct PartitionFigures: Equatable, Sendable {
         partitionEpoch: PartitionEpoch, logStartOffset: Offset, logEndOffset: Offset, recoveryPoint: Offset,
         compactedEnd: Offset, highWatermark: Offset, isr: [NodeID], followers: [RemoteReplica],
         epochs: [LeaderEpochCache.Entry],
-        isLogFailed: Bool
+        isLogFailed: Bool, localStartOffset: Offset? = nil
     ) {
         self.id = id
         self.name = name
@@ -49,6 +51,7 @@ package struct PartitionFigures: Equatable, Sendable {
         self.leaderEpoch = leaderEpoch
         self.partitionEpoch = partitionEpoch
         self.logStartOffset = logStartOffset
+        self.localStartOffset = localStartOffset ?? logStartOffset
         self.logEndOffset = logEndOffset
         self.recoveryPoint = recoveryPoint
         self.compactedEnd = compactedEnd
@@ -72,7 +75,8 @@ extension Partition {
                 logStartOffset: state.log.logStartOffset, logEndOffset: state.log.logEndOffset,
                 recoveryPoint: state.log.recoveryPoint, compactedEnd: state.log.compactedEnd,
                 highWatermark: replica.highWatermark, isr: leader?.isr ?? [], followers: leader?.replicas ?? [],
-                epochs: state.log.epochs.entries, isLogFailed: state.log.isFailed)
+                epochs: state.log.epochs.entries, isLogFailed: state.log.isFailed,
+                localStartOffset: state.log.localStartOffset)
         }
     }
 

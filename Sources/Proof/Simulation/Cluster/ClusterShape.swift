@@ -42,6 +42,8 @@ package struct ClusterShape: Hashable, Sendable {
     package var isSecured = false
     /// Nil if the voters never change.
     package var voterPlan: VoterPlan?
+    /// Whether no record needs the disk of a broker, so that any number of them may be lost.
+    package var hasOnlyCloudTopics = false
 
     package init(nodes: [NodeShape], properties: [String: String] = [:], dataLoops: Int = 1) {
         precondition(nodes.contains(where: \.isController) && nodes.contains(where: \.isBroker))
@@ -74,6 +76,8 @@ package struct ClusterShape: Hashable, Sendable {
     package static let clientPort: UInt16 = 9092
     package static let controllerPort: UInt16 = 9093
     private static let internalPort: UInt16 = 9094
+    /// A cluster with this config has a simulated object store.
+    static let storeKey = "apus.cloud.store"
     static let logDirectory = "/logs"
     static let metadataDirectory = "/metadata"
 

@@ -22,7 +22,7 @@ package final class FaultModel {
         self.shape = shape
         let replication = min(3, shape.brokers.count)
         let minInsync = shape.properties["min.insync.replicas"].flatMap { Int($0) } ?? max(1, replication - 1)
-        self.damagedMax = minInsync - 1
+        self.damagedMax = shape.hasOnlyCloudTopics ? .max : minInsync - 1
         self.flushesEachRecord = shape.flushesEachRecord
     }
 

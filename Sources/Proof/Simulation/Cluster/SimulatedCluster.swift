@@ -11,6 +11,8 @@ package final class SimulatedCluster {
     package private(set) var nodes: [SimulatedNode] = []
     /// Limits the faults and tracks the damage that they have caused.
     package let faultModel: FaultModel
+    /// Nil without `apus.cloud.store`.
+    package let store: StoreConditions?
     /// The log levels of the nodes' logs in the trace.
     let logLevels: LogLevels
 
@@ -23,6 +25,7 @@ package final class SimulatedCluster {
         var generator = random.generator
         self.clusterID = KafkaUUID.random(using: &generator).description
         self.faultModel = FaultModel(shape: shape)
+        self.store = shape.properties[ClusterShape.storeKey] == nil ? nil : StoreConditions(in: world)
         for node in shape.nodes {
             let machine = world.network.addMachine(node.machineName, zone: node.zone)
             self.nodes.append(

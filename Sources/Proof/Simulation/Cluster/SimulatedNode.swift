@@ -8,6 +8,7 @@ import Networking
 package import NodeAssembly
 import Replicas
 import ServiceAssembly
+import ObjectStore
 package import Serving
 package import SimulatedStorage
 import StorageFormat
@@ -65,6 +66,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     private unowned let cluster: SimulatedCluster
     private var random: SeededRandom
     private var flipRandom: SeededRandom
+    /// The connection of the current process to the cluster's store.
+    private var objectStore: ObjectStore?
     private var isEnding = false
     /// Whether a planned crash has not happened yet.
     package private(set) var isCrashPlanned = false
@@ -167,7 +170,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         let pool = BlockingPool(host: host)
         let control = EventLoopGroup([host.makeLoop("control")])
         let data = EventLoopGroup((0..<self.cluster.shape.dataLoops).map { host.makeLoop("data-\($0)") })
-        return NodePlatform(
+        var platform = NodePlatform(
             control: Network(loops: control, blocking: pool, virtual: host.sockets),
             storage: host.makeLoop("storage"), largeRequests: host.makeLoop("large"),
             data: Network(loops: data, blocking: pool, virtual: host.sockets),
@@ -176,6 +179,9 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
             guard let self, let host else { return }
             self.halt(host, "exits")
         }
+        self.objectStore = self.cluster.store?.objects.connect(client: Int(self.id.rawValue))
+        platform.objectStore = self.objectStore
+        return platform
     }
 
     /// The node has shut down or was rejected by the controller. Closes its logs and ends the process.
@@ -199,6 +205,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         guard host === self.host, !self.isEnding else { return }
         self.isEnding = true
         host.halt()
+        self.objectStore?.stop()
         self.world.schedule(after: .zero, .fault, host: host.number, label: "\(self.machine.name) \(reason)") {
             guard host === self.host else { return }
             self.end(losingPower: losingPower)
@@ -375,6 +382,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     }
 
     private func endHost(losingPower: Bool) {
+        self.objectStore?.stop()
         self.host?.end(losingPower: losingPower)
         self.host = nil
         self.state = .stopped

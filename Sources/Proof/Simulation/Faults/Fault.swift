@@ -65,6 +65,13 @@ package enum Fault: Hashable, Sendable {
     case slowProcessor(NodeID, factor: Int64)
     /// The wall clock jumps.
     case jumpClock(NodeID, milliseconds: Int64)
+    /// A node cannot communicate with other nodes, but with clients and the object store.
+    case cutFromNodes(NodeID)
+    /// All requests to the object store fail, or those of one node.
+    case storeDown
+    case cutFromStore(NodeID)
+    /// The object store has delays, errors, lost responses and late effects, at rates that come from the seed.
+    case unreliableStore(seed: UInt64)
     /// Several faults in a certain order.
     case sequence(FaultSequence)
 

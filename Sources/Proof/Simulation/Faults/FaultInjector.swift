@@ -89,11 +89,14 @@ package final class FaultInjector {
             .losePowerEverywhereWithinWrite, .killZone, .pause, .shutDown, .replaceDisk, .exchangeDisk, .reinstall,
             .reconfigure:
             self.performOnProcess(fault)
-        case .cut, .cutOneWay, .isolate, .deafen, .silence, .cutZone, .slowLinks, .breakConnections:
+        case .cut, .cutOneWay, .isolate, .deafen, .silence, .cutZone, .slowLinks, .breakConnections, .cutFromNodes:
             self.performOnNetwork(fault, lasting: lasting)
         case .slowDisk, .failReads, .failWrites, .failSynchronizing, .fillDisk, .rot, .flipReads, .slowProcessor,
             .jumpClock:
             self.performOnMachine(fault)
+        case .storeDown: self.cluster.store?.takeDown()
+        case .cutFromStore(let id): self.cluster.store?.cut(id)
+        case .unreliableStore(let seed): self.cluster.store?.makeUnreliable(seed: seed)
         case .tamper(let id, let state):
             self.tamper(with: self.cluster.node(id), state)
         case .sequence(let sequence):
@@ -238,6 +241,8 @@ package final class FaultInjector {
         case .cutOneWay(let one, let two): return self.cut([(one, two)])
         case .isolate(let id):
             return self.cut(self.inbound(id) + self.outbound(id))
+        case .cutFromNodes(let id):
+            return self.cut(self.cluster.nodes.filter { $0.id != id }.flatMap { [(id, $0.id), ($0.id, id)] })
         case .deafen(let id): return self.cut(self.inbound(id))
         case .silence(let id): return self.cut(self.outbound(id))
         case .cutZone(let zone):

@@ -74,7 +74,7 @@ package final class ReplicationCheck: Check {
     /// A broker that has registered since its start and is in the committed ISR may be elected at any time.
     private func checkMember(_ node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
         let committed = memory.committedEnd(now.id)
-        guard now.logEndOffset < committed, memory.isRegistered(node),
+        guard now.logEndOffset < committed, memory.isRegistered(node), !memory.isCloud(now.id),
             memory.metadata.partition(now.id)?.isr.contains(node) ?? false
         else { return }
         throw Violation(
@@ -86,7 +86,7 @@ package final class ReplicationCheck: Check {
     private func checkEligible(_ node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
         let committed = memory.committedEnd(now.id)
         guard now.logEndOffset < committed, let registration = memory.metadata.brokers[node],
-            registration.epoch == memory.brokerEpochs[node],
+            registration.epoch == memory.brokerEpochs[node], !memory.isCloud(now.id),
             memory.metadata.partition(now.id)?.eligibleLeaders.contains(node) ?? false
         else { return }
         throw Violation(

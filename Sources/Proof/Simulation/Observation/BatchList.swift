@@ -64,6 +64,9 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
     /// The size in bytes, and the time of the newest record.
     var size = 0
     var timestamp = Timestamp(0)
+    var producer = ProducerID.none
+    var isTransactional = false
+    var isMarker = false
 
     package init(baseOffset: Offset, endOffset: Offset, epoch: LeaderEpoch, bytes: UInt64) {
         self.baseOffset = baseOffset
@@ -77,6 +80,8 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
             baseOffset: batch.header.baseOffset, endOffset: batch.header.nextOffset, epoch: batch.header.leaderEpoch,
             bytes: batch.bytes.withUnsafeBytes { UInt64.digest($0) })
         (self.size, self.timestamp) = (batch.header.sizeInBytes, batch.header.maxTimestamp)
+        self.producer = batch.header.producerID
+        (self.isTransactional, self.isMarker) = (batch.header.isTransactional, batch.header.isControl)
     }
 
     /// What compaction does not change.

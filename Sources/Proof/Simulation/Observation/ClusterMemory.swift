@@ -57,6 +57,17 @@ package final class ClusterMemory {
         return settings["cleanup.policy"] == "compact" && settings["internal.segment.bytes"] != nil
     }
 
+    /// Whether the topic of a partition has `cleanup.policy=compact`.
+    func mayCompact(_ partition: TopicIDPartition) -> Bool {
+        guard let name = self.metadata.topic(id: partition.topicID)?.name else { return false }
+        return self.metadata.configurations[.topic(name)]?["cleanup.policy"] == "compact"
+    }
+
+    /// Whether the partition exists and belongs to a cloud topic.
+    package func isCloud(_ partition: TopicIDPartition) -> Bool {
+        self.metadata.topic(id: partition.topicID).map { self.metadata.isCloudTopic($0.name) } ?? false
+    }
+
     /// Whether tombstones of a partition may be deleted soon. By default they stay for a day.
     func mayDeleteTombstones(of partition: TopicIDPartition) -> Bool {
         guard let name = self.metadata.topic(id: partition.topicID)?.name else { return true }
@@ -78,6 +89,8 @@ package final class ClusterMemory {
     /// event: the replica may become leader, commit records and become follower again.
     private func hasLed(_ now: PartitionFigures, of node: NodeID, since was: PartitionFigures?) -> Bool {
         if now.role == .leader { return true }
+        // The log of a cloud partition counts only after the takeover.
+        if self.isCloud(now.id) { return was?.role == .leader }
         guard let leaders = self.leaders[now.id], was != nil || now.isLogFailed else { return false }
         let since = was?.leaderEpoch ?? now.leaderEpoch
         return leaders.contains { $0.value == node && since <= $0.key && $0.key <= now.leaderEpoch }

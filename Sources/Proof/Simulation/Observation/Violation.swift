@@ -76,6 +76,14 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case keptFiles = "kept-files"
     /// A replica changes its log directory only after the committed metadata has named the new one.
     case agreedDirectories = "agreed-directories"
+    /// The current manifest of a cloud partition and its stream have every committed record.
+    case durableRecords = "durable-records"
+    /// The segments of the current manifest exist, cover its range and have only committed records. No key is overwritten.
+    case wholeManifest = "whole-manifest"
+    /// The leader epochs and producers of a manifest describe its end offset.
+    case exactSnapshot = "exact-snapshot"
+    /// An object or a local segment is deleted only if the store has its records elsewhere, or they have expired.
+    case justifiedDeletion = "justified-deletion"
     /// The cluster recovers in time after all faults have ended.
     case convergence = "convergence"
     /// The history of the clients has no anomalies.

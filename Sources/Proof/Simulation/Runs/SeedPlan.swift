@@ -37,6 +37,8 @@ package struct SeedPlan: Sendable {
     /// Whether these groups use the protocol of KIP-848.
     package var usesConsumerProtocol = false
     package var transactionalClients = 0
+    /// The configs of their topic.
+    package var transactionSettings: [String: String] = [:]
     /// The topic whose clients use it as a table, and internal topics with small segments. Empty if nothing is compacted.
     package var compactedTopics: [WorkloadTopic] = []
     /// The topic whose records expire and are deleted; nil if there is none.
@@ -103,6 +105,7 @@ package struct SeedPlan: Sendable {
             RandomTree(seed: seed).branch("tampering"), shape: &self.shape,
             reassigns: self.reassignmentPause != nil || self.balancerPause != nil, duration: self.durationMax)
         self.drawDirectoryMoves(RandomTree(seed: seed).branch("directory moves"))
+        self.drawStorage(RandomTree(seed: seed).branch("storage"))
     }
 
     // MARK: - The cluster
@@ -287,7 +290,7 @@ package struct SeedPlan: Sendable {
     var transactionTopic: WorkloadTopic {
         WorkloadTopic(
             name: "transactions", partitionCount: 3, replicationFactor: Int16(min(3, self.shape.brokers.count)),
-            discipline: .idempotent)
+            settings: self.transactionSettings, discipline: .idempotent)
     }
 
     private static let rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"

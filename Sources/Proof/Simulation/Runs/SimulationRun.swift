@@ -17,6 +17,8 @@ package final class SimulationRun {
     private let writing: WritingWorkload
     private let injector: FaultInjector
     private var workloads: [any Workload] = []
+    /// The kinds of topics in the object store, by which seeds can be selected like by workloads.
+    private var storageKinds: [String] = []
     private var phase = Outcome.Phase.starting
     private var faultyEvents: UInt64 = 0
     /// Partitions that cannot be read completely because too many replicas stay down.
@@ -72,6 +74,10 @@ package final class SimulationRun {
         if let topic = scenario.compactedTopics.first {
             self.workloads.append(CompactionWorkload(self.context, topic: topic))
         }
+        if let store = self.watch.store {
+            self.storageKinds = scenario.storageKinds
+            self.workloads.append(StorageWorkload(store, memory: self.watch.memory))
+        }
         if scenario.plan.steps.contains(where: \.fault.unregisters) {
             self.injector.unregister = BrokerRemoval(self.context).unregister
         }
@@ -80,7 +86,7 @@ package final class SimulationRun {
     }
 
     /// The names of the workloads.
-    package var workloadNames: Set<String> { Set(self.workloads.map(\.name)) }
+    package var workloadNames: Set<String> { Set(self.workloads.map(\.name) + self.storageKinds) }
 
     /// Runs the simulation to its end.
     package func run() -> Outcome { self.run(playing: nil) }

@@ -11,12 +11,16 @@ import Replicas
 extension ClusterWatch {
     /// Adds records that were just committed, and that no replica can have compacted yet.
     func keepRecords(of partition: Partition, from start: Offset, to end: Offset) {
+        self.keepRecords(of: partition.id, from: start) { try Self.stored(partition, from: start, to: end) }
+    }
+
+    func keepRecords(of id: TopicIDPartition, from start: Offset, read: () throws -> [ByteSlice]) {
         // Nil if earlier records are unknown.
-        let known = self.memory.keyed.removeValue(forKey: partition.id) ?? (start == 0 ? KeyedLog() : nil)
+        let known = self.memory.keyed.removeValue(forKey: id) ?? (start == 0 ? KeyedLog() : nil)
         guard var keyed = known else { return }
         do {
-            for batches in try Self.stored(partition, from: start, to: end) { try keyed.append(batches) }
-            self.memory.keyed[partition.id] = keyed
+            for batches in try read() { try keyed.append(batches) }
+            self.memory.keyed[id] = keyed
         } catch {
             // The disk fails. Without these records, the partition is not compared any more.
             return
@@ -29,10 +33,10 @@ extension ClusterWatch {
         // What is compacted is committed, also if the replica does not know the high watermark yet.
         let end = max(now.highWatermark, now.compactedEnd)
         do {
-            let found = try Self.stored(partition, from: now.logStartOffset, to: end).flatMap {
+            let found = try Self.stored(partition, from: now.localStartOffset, to: end).flatMap {
                 try KeyedLog.records(in: $0)
             }
-            self.judge(keyed, found, of: now.id, from: now.logStartOffset, to: end, "\(now.name) on node \(node)")
+            self.judge(keyed, found, of: now.id, from: now.localStartOffset, to: end, "\(now.name) on node \(node)")
         } catch {
             // An unreadable log is not compared.
             return

@@ -18,6 +18,9 @@ package final class ClusterWatch {
     /// The first violation.
     package private(set) var violation: Violation?
 
+    /// Nil if the cluster has no object store.
+    let store: ObservedStore?
+
     private var lives: [NodeID: Int] = [:]
     /// The value of `SimulatedNode.emptiedCount` at the start of each node's process.
     private var emptied: [NodeID: Int] = [:]
@@ -27,6 +30,8 @@ package final class ClusterWatch {
     package init(_ cluster: SimulatedCluster, checks: [any Check] = ClusterWatch.allChecks()) {
         self.cluster = cluster
         self.checks = checks
+        self.store = cluster.store.map { ObservedStore($0.objects) }
+        if let store = self.store { self.watch(store) }
     }
 
     /// New instances of the checks that apply to every simulation.
@@ -165,6 +170,7 @@ package final class ClusterWatch {
     /// leader has all of them.
     private func mayLose(_ topic: TopicID) -> Bool {
         guard let name = self.memory.metadata.topic(id: topic)?.name else { return true }
+        guard !self.memory.metadata.isCloudTopic(name) else { return false }
         let isAllowed =
             self.memory.metadata.dynamicValue(topic: name, key: "unclean.leader.election.enable") == "true"
         return isAllowed || self.cluster.faultModel.hasDamaged
@@ -201,10 +207,16 @@ package final class ClusterWatch {
         if let was, was.isSameForChecks(as: now) { return }
         self.memory.replicas[node, default: [:]][now.id] = now
         self.memory.claim(now, of: node, after: was)
+        if was?.role != .leader, self.memory.isCloud(now.id) {
+            // A takeover replaces the log, and it counts only afterwards.
+            self.memory.logs[node]?[now.id] = nil
+            guard now.role == .leader else { return }
+        }
         // For deleted partitions and after an unclean election, only the state of the replica is recorded.
         if self.memory.committed[now.id] != nil, !self.cluster.node(node).isRotten {
             if was == nil || was?.logEndOffset != now.logEndOffset || was?.epochs != now.epochs
-                || was?.logStartOffset != now.logStartOffset
+                || was?.localStartOffset != now.localStartOffset
+                || self.memory.isCloud(now.id) && was?.role != .leader
             {
                 self.follow(partition, now, of: node)
             }
@@ -218,9 +230,9 @@ package final class ClusterWatch {
 
     private func follow(_ partition: Partition, _ now: PartitionFigures, of node: NodeID) {
         let epochs = now.epochs.map { (epoch: $0.epoch, start: $0.startOffset) }
-        let fresh = ObservedLog(startingAt: now.logStartOffset)
+        let fresh = ObservedLog(startingAt: now.localStartOffset)
         self.memory.logs[node, default: [:]][now.id, default: fresh].follow(
-            start: now.logStartOffset, end: now.logEndOffset, epochs: epochs
+            start: now.localStartOffset, end: now.logEndOffset, epochs: epochs
         ) { (from, to, bytesMax) throws(LogError) in
             try partition.storedBatches(from: from, to: to, bytesMax: bytesMax)
         }
@@ -239,13 +251,15 @@ package final class ClusterWatch {
         {
             return
         }
+        if log.batches.startOffset > from { self.commitFromStore(now.id, upTo: min(end, log.batches.startOffset)) }
+        let localFrom = self.memory.committedEnd(now.id)
         for batch in log.batches.batches[log.batches.index(after: from)...] where batch.endOffset <= end {
             guard batch.baseOffset >= self.memory.committedEnd(now.id) else { continue }
             self.memory.committed[now.id]?.append(batch)
         }
         let reached = self.memory.committedEnd(now.id)
         guard reached > from else { return }
-        if isCompacted { self.keepRecords(of: partition, from: from, to: reached) }
+        if isCompacted { self.keepRecords(of: partition, from: localFrom, to: reached) }
         self.show(.committed(now.id, from: from, to: reached))
     }
 }
@@ -258,6 +272,6 @@ extension PartitionFigures {
             && self.role == other.role && self.leaderEpoch == other.leaderEpoch
             && self.partitionEpoch == other.partitionEpoch && self.logStartOffset == other.logStartOffset
             && self.compactedEnd == other.compactedEnd && self.isr == other.isr && self.epochs == other.epochs
-            && self.isLogFailed == other.isLogFailed
+            && self.isLogFailed == other.isLogFailed && self.localStartOffset == other.localStartOffset
     }
 }

@@ -35,6 +35,7 @@ struct Convergence {
             for index in topic.partitionIndexes {
                 guard let state = topic[index] else { continue }
                 let name = "\(topic.name)-\(index)"
+                if !state.hasLeader, metadata.isCloudTopic(topic.name) { return "\(name) has no owner" }
                 if let complaint = self.complaint(name, state, brokers) { return complaint }
                 if let better = zones.better(state, wanted: wanted, among: brokers) {
                     return "\(name) has leader \(state.leader), but its zone requires leader \(better)"

@@ -3,6 +3,7 @@ import ClusterMetadata
 import KafkaProtocol
 import NodeAssembly
 import Replicas
+import StoredObjects
 
 /// Checks the log start offsets of one topic: only records that have expired or that a client has deleted are removed,
 /// and a deletion is acknowledged only after the in-sync replicas have made it. The topic's configs must not change.
@@ -11,6 +12,8 @@ final class RetentionCheck: Check {
     private let topic: String
     private let bytes: Int?
     private let milliseconds: Int64?
+    /// Whether the records before a replica's local log are in the object store.
+    private let isRemote: Bool
     /// The offset of each partition below which records may be removed.
     private var removable: [PartitionIndex: Offset] = [:]
     /// The latest time that any node's wall clock has shown.
@@ -27,6 +30,7 @@ final class RetentionCheck: Check {
         self.topic = topic.name
         self.bytes = topic.settings["retention.bytes"].flatMap { Int($0) }
         self.milliseconds = topic.settings["retention.ms"].flatMap { Int64($0) }
+        self.isRemote = CloudConfigKey.needsObjectStore(topic.settings)
         watch.add(self)
     }
 
@@ -39,7 +43,7 @@ final class RetentionCheck: Check {
         else { return }
         self.latestTime = max(self.latestTime, self.time(on: node))
         if log.isUnreadable || self.watch.cluster.faultModel.hasDamaged { self.isBlind = true }
-        var removable = max(self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches))
+        var removable = max(self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches, after: committed))
         while let batch = committed.batch(at: removable), self.hasExpired(batch, at: self.latestTime) {
             removable = batch.endOffset
         }
@@ -60,9 +64,10 @@ final class RetentionCheck: Check {
     }
 
     /// The highest offset from which on a log still has `retention.bytes`.
-    private func surplusEnd(of log: BatchList) -> Offset {
+    private func surplusEnd(of log: BatchList, after committed: BatchList) -> Offset {
         guard var missing = self.bytes else { return 0 }
-        for batch in log.batches.reversed() {
+        let remote = self.isRemote ? committed.batches[..<committed.index(after: log.startOffset)] : []
+        for batch in (remote + log.batches).reversed() {
             missing -= batch.size
             if missing <= 0 { return batch.baseOffset }
         }
@@ -110,6 +115,7 @@ final class RetentionCheck: Check {
             if error == .noError, before != nil, before == self.membership(of: id) {
                 self.checkDeleted(id, before: offset, on: state.isr)
             }
+            if error == .noError, memory.isCloud(id) { self.checkDeletedInStore(id, before: offset) }
             completion(error)
         }
         call.send(to: state.leader)
@@ -124,6 +130,17 @@ final class RetentionCheck: Check {
             })
         else { return nil }
         return [Int(state.partitionEpoch.rawValue)] + state.isr.map { self.watch.cluster.node($0).starts }
+    }
+
+    /// The next owner of a cloud partition knows only the log start of the manifest.
+    private func checkDeletedInStore(_ id: TopicIDPartition, before offset: Offset) {
+        let start = Result { try self.watch.store?.manifest(of: id)?.logStartOffset ?? 0 }
+        guard case .success(let start) = start, start < offset else { return }
+        self.watch.report(
+            Violation(
+                .deletedRecords,
+                "the deletion of \(self.watch.memory.name(id)) before \(offset) was acknowledged, but its manifest starts "
+                    + "at \(start)"))
     }
 
     private func checkDeleted(_ id: TopicIDPartition, before offset: Offset, on isr: [NodeID]) {

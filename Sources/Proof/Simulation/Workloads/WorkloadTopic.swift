@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaClient
 
 /// A topic and the way in which producers write to it.
@@ -28,6 +29,7 @@ package struct WorkloadTopic: Hashable, Sendable {
     package var isEphemeral: Bool
     /// Whether its config allows unclean elections.
     package var allowsUncleanElection: Bool { self.settings["unclean.leader.election.enable"] == "true" }
+    package var isCloud: Bool { CloudConfigKey.isCloud(self.settings[CloudConfigKey.storage]) }
 
     package init(
         name: String, partitionCount: Int32, replicationFactor: Int16, settings: [String: String] = [:],

@@ -39,7 +39,8 @@ package final class World: @unchecked Sendable {
 
     private struct Action {
         let host: Int32
-        let label: String
+        /// Nil for an action that is neither traced nor changes the memory of a process.
+        let label: String?
         let perform: () -> Void
     }
 
@@ -94,6 +95,12 @@ package final class World: @unchecked Sendable {
         let (slot, generation) = self.actions.insert(Action(host: host, label: label, perform: action))
         self.queue.push(kind, at: (self.now + interval).nanoseconds, slot: slot, generation: generation)
         return ActionID(slot: slot, generation: generation)
+    }
+
+    /// Performs work that changes no process, such as a step of the object store. No node is inspected after it.
+    func schedule(outsideOfHosts work: @escaping () -> Void, after interval: Interval) {
+        let (slot, generation) = self.actions.insert(Action(host: -1, label: nil, perform: work))
+        self.queue.push(.check, at: (self.now + interval).nanoseconds, slot: slot, generation: generation)
     }
 
     /// Cancels an action, unless it was already performed.
@@ -160,7 +167,7 @@ package final class World: @unchecked Sendable {
             return self.network.deliver(event)
         case .fault, .client, .check:
             guard let action = self.actions.remove(event.slot, event.generation) else { return false }
-            (self.isActive, self.activeHost) = (true, -1)
+            (self.isActive, self.activeHost) = (action.label != nil, -1)
             self.trace.record(
                 Trace.Entry(
                     time: self.now, kind: event.kind, host: action.host, subject: event.slot, amount: 0,

@@ -71,6 +71,8 @@ package final class BalancingWorkload: Workload, @unchecked Sendable {
                     return "\(name) is led by \(state.leader), not by its preferred leader"
                 }
             }
+            // The controller places cloud partitions, also by their zone preference.
+            guard !image.isCloudTopic(topic.name) else { continue }
             if mode == "continuous", isWhole, let complaint = Self.unevenness(of: topic, on: living) {
                 return complaint
             }
@@ -112,7 +114,8 @@ final class BalancingCheck: Check {
                     + "\(state.addingReplicas) and removing \(state.removingReplicas)")
         }
         self.replicationFactors[id] = factor
-        if state.partitionEpoch == 0, !memory.metadata.brokers(in: .decommissioned).isDisjoint(with: state.replicas) {
+        // A cloud partition goes to a decommissioned broker if no other one is active.
+        if state.partitionEpoch == 0, !memory.isCloud(id), !memory.metadata.brokers(in: .decommissioned).isDisjoint(with: state.replicas) {
             throw Violation(.safeMoves, "\(memory.name(id)) was placed on \(state.replicas); one is decommissioned")
         }
     }

@@ -1,0 +1,212 @@
+import ApusCore
+import ClusterMetadata
+import LogStorage
+import Replicas
+import SimulatedStorage
+import StoredObjects
+
+/// Checks the object store after each of its changes, and the replicas that rely on it.
+final class StoreCheck: Check {
+    private let store: ObservedStore
+    /// The current manifest of each partition at its last check.
+    private var current: [TopicIDPartition: Manifest] = [:]
+    /// The end of the first manifest of each leader epoch. A takeover stores records that were never acknowledged.
+    private var takenOver: [TopicIDPartition: [LeaderEpoch: Offset]] = [:]
+
+    init(_ store: ObservedStore) {
+        self.store = store
+    }
+
+    func check(_ observation: ClusterObservation, in memory: ClusterMemory) throws(Violation) {
+        switch observation {
+        case .committed(let id, let from, _): try self.checkDurable(id, since: from, memory)
+        case .replica(let node, let was, let now):
+            if now.localStartOffset != was?.localStartOffset { try self.checkDropped(by: node, now, memory) }
+        case .started, .ended, .emptied, .quorum, .partition, .deleted, .removed, .served, .located, .acknowledged:
+            break
+        }
+    }
+
+    func check(_ change: SimulatedObjectStore.Change, in memory: ClusterMemory) throws(Violation) {
+        switch change {
+        case .overwritten(let key, let node):
+            throw Violation(.wholeManifest, "node \(node) has put other bytes as \(key)")
+        case .put(let key, _):
+            switch ObjectKeys.parse(key) {
+            case .partition(let id, .manifest, _): try self.checkManifest(of: id, memory)
+            case .stream: _ = try Self.read { () throws(DamagedObject) in try self.store.chunks(of: key) }
+            case .partition, .identity, .notice, nil: break
+            }
+        case .deleted(let key, let node):
+            do {
+                try self.checkDeletion(of: key, memory)
+            } catch {
+                throw Violation(.justifiedDeletion, "node \(node) has deleted \(key): \(error.detail)")
+            }
+        }
+    }
+
+    // MARK: - Deletions
+
+    private func checkDeletion(of key: String, _ memory: ClusterMemory) throws(Violation) {
+        switch ObjectKeys.parse(key) {
+        case .partition(let id, _, let object):
+            guard memory.metadata.partition(id) != nil, let manifest = self.current[id] else { return }
+            if manifest.id == object || manifest.segments.contains(where: { $0.id == object })
+                || manifest.pages.contains(where: { $0.id == object })
+            {
+                throw Violation(.justifiedDeletion, "\(manifest.key) is current and needs it")
+            }
+        case .stream:
+            let chunks = try Self.read { () throws(DamagedObject) in try self.store.chunks(of: key) }
+            for id in Set(chunks.map(\.partition)).sorted() { try self.checkDurable(id, since: nil, memory) }
+        case .notice:
+            guard self.store.objects.keys(prefix: ObjectKeys.notices).last.map({ $0 > key }) != true else { return }
+            throw Violation(.justifiedDeletion, "it was the newest notice")
+        case .identity, nil: break
+        }
+    }
+
+    /// The store has the records between the log start and the local start of a replica.
+    private func checkDropped(by node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
+        let end = self.current[now.id]?.endOffset ?? 0
+        guard now.localStartOffset > max(now.logStartOffset, end) else { return }
+        throw Violation(
+            .justifiedDeletion,
+            "\(now.name) on node \(node) has deleted its segments below \(now.localStartOffset), but the log starts at "
+                + "\(now.logStartOffset) and the store ends at \(end)")
+    }
+
+    // MARK: - Records
+
+    /// The current manifest of a cloud partition and its stream have all committed records.
+    ///
+    /// - Parameter start: the records from here on are also compared; nil for none.
+    private func checkDurable(_ id: TopicIDPartition, since start: Offset?, _ memory: ClusterMemory) throws(Violation) {
+        guard memory.isCloud(id), let committed = memory.committed[id] else { return }
+        let end = max(committed.endOffset, memory.claimed[id] ?? 0)
+        let manifest = self.current[id] ?? Manifest(partition: id)
+        let tail = try Self.read { () throws(DamagedObject) in try self.store.tail(after: manifest) }
+        guard tail.endOffset >= end else {
+            throw Violation(
+                .durableRecords,
+                "\(memory.name(id)) has committed \(end), but manifest \(manifest.id) and its stream end at "
+                    + "\(tail.endOffset)")
+        }
+        guard let start else { return }
+        try Self.compare(tail.batches[tail.index(after: start)...], of: manifest, .durableRecords, memory)
+    }
+
+    private func checkManifest(of id: TopicIDPartition, _ memory: ClusterMemory) throws(Violation) {
+        guard memory.metadata.partition(id) != nil,
+            let manifest = try Self.read({ () throws(DamagedObject) in try self.store.manifest(of: id) }),
+            manifest.id != self.current[id]?.id
+        else { return }
+        let before = self.current.updateValue(manifest, forKey: id)
+        try self.checkSegments(of: manifest, after: before, memory)
+        guard let committed = memory.committed[id] else { return }
+        var end = max(committed.endOffset, memory.claimed[id] ?? 0)
+        if memory.isCloud(id) {
+            let first = self.takenOver[id]?[manifest.id.epoch] ?? manifest.endOffset
+            self.takenOver[id, default: [:]][manifest.id.epoch] = first
+            end = max(end, first)
+        }
+        guard manifest.endOffset <= end else {
+            throw Violation(.wholeManifest, "\(manifest.key) ends at \(manifest.endOffset), committed is \(end)")
+        }
+        try self.checkDurable(id, since: manifest.endOffset, memory)
+        if manifest.endOffset <= committed.endOffset { try Self.checkState(of: manifest, committed, memory) }
+    }
+
+    /// The segments exist, cover the manifest's range, and have the committed batches.
+    private func checkSegments(of manifest: Manifest, after before: Manifest?, _ memory: ClusterMemory) throws(Violation) {
+        let id = manifest.partition
+        let known = Set(before?.segments.map(\.id) ?? [])
+        var covered = max(manifest.logStartOffset, memory.mayCompact(id) ? manifest.compactedEnd : 0)
+        var records: [KeyedLog.Record] = []
+        let keyed = manifest.compactedEnd > 0 && memory.committed[id] != nil ? memory.keyed[id] : nil
+        for entry in manifest.segments {
+            let segment = try Self.read { () throws(DamagedObject) in try self.store.segment(entry, of: id) }
+            for batch in segment.batches where batch.baseOffset <= covered { covered = max(covered, batch.endOffset) }
+            if !known.contains(entry.id) { try Self.compare(segment.batches[...], of: manifest, .wholeManifest, memory) }
+            guard keyed != nil else { continue }
+            do {
+                records += try KeyedLog.records(in: segment.bytes)
+            } catch {
+                throw Violation(.wholeManifest, "\(entry.key(of: id)) has invalid records: \(error)")
+            }
+        }
+        // Compaction continues in a segment that it has split, and a replica may have copied a compacted log.
+        guard covered >= manifest.endOffset || memory.mayCompact(id) else {
+            throw Violation(.wholeManifest, "\(manifest.key) ends at \(manifest.endOffset), but lacks offset \(covered)")
+        }
+        let difference = keyed?.difference(
+            of: records, from: manifest.logStartOffset, to: manifest.endOffset,
+            mayLackTombstones: memory.mayDeleteTombstones(of: id))
+        if let difference { throw Violation(.keptNewest, "\(manifest.key) \(difference)") }
+    }
+
+    private static func compare(
+        _ batches: ArraySlice<BatchDigest>, of manifest: Manifest, _ invariant: Invariant, _ memory: ClusterMemory
+    ) throws(Violation) {
+        let id = manifest.partition
+        let isCompacted = memory.mayCompact(id)
+        for batch in batches where batch.endOffset > manifest.logStartOffset {
+            guard let committed = memory.committed[id]?.batch(at: batch.baseOffset),
+                isCompacted ? committed.range != batch.range : committed != batch
+            else { continue }
+            throw Violation(invariant, "\(memory.name(id)) has \(batch) in the store, committed is \(committed)")
+        }
+    }
+
+    // MARK: - Epochs and producers
+
+    /// The leader epochs and the producers are those of the committed log at the manifest's end.
+    private static func checkState(of manifest: Manifest, _ log: BatchList, _ memory: ClusterMemory) throws(Violation) {
+        let batches = log.batches[..<log.index(after: manifest.endOffset)]
+        guard zip(batches, batches.dropFirst()).allSatisfy({ $0.endOffset == $1.baseOffset }),
+            batches.first?.baseOffset == 0, batches.last?.endOffset == manifest.endOffset
+        else { return }
+        for batch in batches where batch.baseOffset >= manifest.logStartOffset {
+            let epoch = manifest.epochs.last { $0.startOffset <= batch.baseOffset }?.epoch
+            // Compaction may have removed all batches of an epoch before a replica copied the log.
+            guard epoch != batch.epoch, !memory.mayCompact(manifest.partition) else { continue }
+            throw Violation(.exactSnapshot, "\(manifest.key) has the epochs \(manifest.epochs), but the batch \(batch)")
+        }
+        let table = try Self.read { () throws(DamagedObject) in try manifest.producerStates() }
+        var expected: [ProducerID: (last: BatchDigest?, transactionStart: Offset?)] = [:]
+        for batch in batches where batch.producer != .none {
+            var state = expected[batch.producer] ?? (nil, nil)
+            if batch.isMarker {
+                state = (nil, nil)
+            } else {
+                state = (batch, batch.isTransactional ? state.transactionStart ?? batch.baseOffset : nil)
+            }
+            expected[batch.producer] = state
+        }
+        for (producer, state) in expected.sorted(by: { $0.key < $1.key }) {
+            let entry = table[producer]
+            // A producer expires with its records, or when a clock jumps.
+            if entry == nil, state.transactionStart == nil { continue }
+            let lastOffset = entry?.batches.last?.lastOffset
+            let isLastRight = state.last.map { lastOffset == $0.endOffset - 1 } ?? (lastOffset ?? 0 < manifest.endOffset)
+            guard !isLastRight || entry?.transactionFirstOffset != state.transactionStart else { continue }
+            throw Violation(
+                .exactSnapshot,
+                "\(manifest.key) has producer \(producer) as \(entry.map { "\($0)" } ?? "nothing"), but its last batch is "
+                    + "\(state.last?.description ?? "a marker") and its transaction starts at "
+                    + (state.transactionStart?.description ?? "no offset"))
+        }
+        if let unknown = table.entries.first(where: { expected[$0.id] == nil }) {
+            throw Violation(.exactSnapshot, "\(manifest.key) has producer \(unknown.id), which wrote nothing before its end")
+        }
+    }
+
+    private static func read<Value>(_ body: () throws(DamagedObject) -> Value) throws(Violation) -> Value {
+        do {
+            return try body()
+        } catch {
+            throw Violation(.wholeManifest, "\(error)")
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaRecords
+import SimulatedStorage
+import StoredObjects
+
+/// Reads the simulated object store as a new leader would, but at one instant. Each object is decoded once.
+final class ObservedStore {
+    let objects: SimulatedObjectStore
+    private var manifests: [String: Manifest] = [:]
+    private var segments: [String: Segment] = [:]
+    private var writeAheads: [String: [Chunk]] = [:]
+
+    struct Segment {
+        let bytes: ByteSlice
+        let batches: [BatchDigest]
+    }
+
+    struct Chunk {
+        let partition: TopicIDPartition
+        let epoch: LeaderEpoch
+        let offsets: Range<Offset>
+        let batches: [BatchDigest]
+    }
+
+    init(_ objects: SimulatedObjectStore) {
+        self.objects = objects
+    }
+
+    /// The manifest with the highest key; nil if there is none.
+    func manifest(of id: TopicIDPartition) throws(DamagedObject) -> Manifest? {
+        guard let key = self.objects.keys(prefix: ObjectKeys.folder(.manifest, of: id)).last else { return nil }
+        if let known = self.manifests[key] { return known }
+        let stored = try StoredManifest(self.object(key), key: key)
+        let manifest = try stored.complete(pages: stored.pageKeys.map(self.object))
+        self.manifests[key] = manifest
+        return manifest
+    }
+
+    func segment(_ entry: RemoteSegment, of id: TopicIDPartition) throws(DamagedObject) -> Segment {
+        let key = entry.key(of: id)
+        let object = try self.object(key)
+        if let known = self.segments[key] { return known }
+        let bytes = try entry.batches(in: object, key: key)
+        let segment = Segment(bytes: bytes, batches: try Self.batches(in: bytes, key: key))
+        self.segments[key] = segment
+        return segment
+    }
+
+    /// The chunks of a write-ahead object that exists or was read before.
+    func chunks(of key: String) throws(DamagedObject) -> [Chunk] {
+        if let known = self.writeAheads[key] { return known }
+        let chunks = try WriteAheadObject(self.object(key), key: key).chunks.map { (chunk) throws(DamagedObject) in
+            Chunk(
+                partition: chunk.partition, epoch: chunk.leaderEpoch, offsets: chunk.offsets,
+                batches: try Self.batches(in: chunk.batches, key: key))
+        }
+        self.writeAheads[key] = chunks
+        return chunks
+    }
+
+    /// The batches that follow a manifest in its stream without a gap.
+    func tail(after manifest: Manifest) throws(DamagedObject) -> BatchList {
+        var tail = BatchList(startingAt: manifest.endOffset)
+        guard let stream = manifest.stream else { return tail }
+        for key in self.objects.keys(prefix: ObjectKeys.stream(stream)) {
+            for chunk in try self.chunks(of: key)
+            where chunk.partition == manifest.partition && chunk.epoch == manifest.id.epoch
+                && chunk.offsets.contains(tail.endOffset)
+            {
+                for batch in chunk.batches where batch.baseOffset == tail.endOffset { tail.append(batch) }
+            }
+        }
+        return tail
+    }
+
+    private func object(_ key: String) throws(DamagedObject) -> ByteSlice {
+        guard let bytes = self.objects.object(key) else { throw DamagedObject(key: key, reason: "it is missing") }
+        return bytes
+    }
+
+    private static func batches(in bytes: ByteSlice, key: String) throws(DamagedObject) -> [BatchDigest] {
+        var scanner = LogEntryScanner(bytes)
+        var batches: [BatchDigest] = []
+        do throws(RecordError) {
+            while case .batch(let batch)? = try scanner.next() { batches.append(BatchDigest(batch)) }
+        } catch {
+            throw DamagedObject(key: key, reason: error.message)
+        }
+        return batches
+    }
+}
