@@ -520,6 +520,12 @@ let targets: [Target] =
             .testTarget(name: "CFaultClockTests", dependencies: ["FaultClockProbe"], swiftSettings: settings),
             .testTarget(name: "CFaultDiskTests", dependencies: ["FaultDiskProbe"], swiftSettings: settings),
             tests("History", ["ApusCore"]),
+            .testTarget(
+                name: "StoreScenarioTests",
+                dependencies: [
+                    "ApusCore", "KafkaPrimitives", "ObjectStore", "Replicas", "SimulatedStorage", "Simulation",
+                    "StoredObjects", "NodeAssembly",
+                ], swiftSettings: settings),
             tests(
                 "Simulation",
                 [

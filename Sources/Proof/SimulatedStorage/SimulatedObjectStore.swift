@@ -11,6 +11,11 @@ package final class SimulatedObjectStore: Sendable {
     /// Runs work after a delay, in the event queue of the simulation.
     package typealias Schedule = @Sendable (Interval, @escaping @Sendable () -> Void) -> Void
 
+    /// Returns true to hold a request back until it calls `send`.
+    package typealias Interceptor = @Sendable (
+        ObjectRequest, _ client: Int, _ send: @escaping @Sendable () -> Void
+    ) -> Bool
+
     /// How the store misbehaves. Rates are shares of all requests, from 0 to 1.
     package struct Faults: Equatable, Sendable {
         /// The time of a request with its response.
@@ -57,6 +62,7 @@ package final class SimulatedObjectStore: Sendable {
         /// The keys of `objects` in ascending order.
         var keys: [String] = []
         var unreachable: Set<Int> = []
+        var interceptors: [Interceptor] = []
         var observers: [@Sendable (Change) -> Void] = []
 
         /// The position of the first key that is not less than `key`.
@@ -89,7 +95,9 @@ package final class SimulatedObjectStore: Sendable {
         let client: Int
 
         func perform(_ request: ObjectRequest, lane: ObjectLane, completion: @escaping Completion) {
-            self.store.send(request, from: self.client) { completion($0, 1) }
+            let send: @Sendable () -> Void = { self.store.send(request, from: self.client) { completion($0, 1) } }
+            let interceptors = self.store.state.withLock { $0.interceptors }
+            if !interceptors.contains(where: { $0(request, self.client, send) }) { send() }
         }
 
         func stop() {}
@@ -122,6 +130,11 @@ package final class SimulatedObjectStore: Sendable {
         self.state.withLock { state in
             if isReachable { state.unreachable.remove(client) } else { state.unreachable.insert(client) }
         }
+    }
+
+    /// Shows each request to `interceptor` before it is sent.
+    package func intercept(_ interceptor: @escaping Interceptor) {
+        self.state.withLock { $0.interceptors.append(interceptor) }
     }
 
     /// Calls `observer` after each change. It may read the store.

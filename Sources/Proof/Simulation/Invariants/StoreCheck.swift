@@ -122,7 +122,7 @@ final class StoreCheck: Check {
     private func checkSegments(of manifest: Manifest, after before: Manifest?, _ memory: ClusterMemory) throws(Violation) {
         let id = manifest.partition
         let known = Set(before?.segments.map(\.id) ?? [])
-        var covered = max(manifest.logStartOffset, memory.mayCompact(id) ? manifest.compactedEnd : 0)
+        var covered = manifest.logStartOffset
         var records: [KeyedLog.Record] = []
         let keyed = manifest.compactedEnd > 0 && memory.committed[id] != nil ? memory.keyed[id] : nil
         for entry in manifest.segments {
@@ -136,7 +136,7 @@ final class StoreCheck: Check {
                 throw Violation(.wholeManifest, "\(entry.key(of: id)) has invalid records: \(error)")
             }
         }
-        // Compaction continues in a segment that it has split, and a replica may have copied a compacted log.
+        // Compaction leaves gaps, so the newest record of each key is checked instead.
         guard covered >= manifest.endOffset || memory.mayCompact(id) else {
             throw Violation(.wholeManifest, "\(manifest.key) ends at \(manifest.endOffset), but lacks offset \(covered)")
         }

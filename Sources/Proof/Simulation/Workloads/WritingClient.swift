@@ -152,7 +152,7 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
         var baseOffset = Offset.unknown
         let outcome: OperationOutcome
         switch delivery.outcome {
-        case .stored(let offset) where self.behavior.discipline.isDurable:
+        case .stored(let offset) where self.behavior.discipline.isDurable || self.waitsForStore(delivery.topic):
             outcome = .ok
             baseOffset = offset
             self.acknowledge(delivery, at: offset)
@@ -167,6 +167,11 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
         self.context.record(process, from: first.began, outcome, .steps(steps))
         self.pending[key]?.removeFirst(ended.count)
         if self.pending[key]?.isEmpty ?? false { self.pending[key] = nil }
+    }
+
+    /// A cloud topic also keeps what it has acknowledged with `acks=1`.
+    private func waitsForStore(_ topic: String) -> Bool {
+        self.behavior.discipline == .plain(.leader) && self.context.topic(topic)?.isCloud == true
     }
 
     private func acknowledge(_ delivery: Delivery, at offset: Offset) {

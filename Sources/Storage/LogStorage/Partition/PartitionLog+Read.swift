@@ -71,9 +71,12 @@ extension PartitionLog {
                 endPosition: self.endPosition))
     }
 
+    /// The base offset of the first segment, which may be below the log start offset.
+    package var storedStartOffset: Offset { self.segments[0].baseOffset }
+
     /// A read of the batches as they are stored: also below the log start offset, and with `SpareHeaders`. Nil at the log
     /// end offset.
-    func planStoredRead(from offset: Offset, maxBytes: Int) -> DeferredRead? {
+    package func planStoredRead(from offset: Offset, maxBytes: Int) -> DeferredRead? {
         guard offset < self.logEndOffset, let index = self.segmentIndex(for: offset) else { return nil }
         let indexes = [index] + self.successors(of: index, maySkip: false)
         return DeferredRead(

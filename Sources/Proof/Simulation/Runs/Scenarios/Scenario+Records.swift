@@ -15,6 +15,12 @@ package enum PowerLossResult: Sendable {
     case misplacedLastBatch
 }
 
+/// A batch with one record.
+package struct ScenarioBatch {
+    let value: WrittenValue
+    var options = RecordBatchBuilder.Options()
+}
+
 // The steps of producers, and what disks do to their records.
 extension Scenario {
     /// With the header, a batch has about 200 bytes.
@@ -38,15 +44,30 @@ extension Scenario {
 
     /// Sends the batch of an idempotent producer, and sends it again when the leader has appended it.
     package func appendTwice(to partition: TopicPartition) throws(Violation) {
-        let value = self.context.makeValue()
-        var options = RecordBatchBuilder.Options()
-        (options.producerID, options.producerEpoch, options.baseSequence) = (ProducerID(value.rawValue), 0, 0)
+        let batch = self.idempotentBatch()
+        let (value, options) = (batch.value, batch.options)
         let request = ProduceRequest(
             value, padding: Self.padding, to: partition, at: self.client.host.wallClock, options: options)
         _ = try self.appending(to: partition) {
             self.send(request, newest: ProduceRequest.versionWithNames, to: $0) { _ in }
         }
         _ = try self.produce(value, nil, to: partition, at: self.leader(of: partition), options: options)
+    }
+
+    /// The first batch of a new idempotent producer, which can be sent more than once.
+    package func idempotentBatch() -> ScenarioBatch {
+        var batch = ScenarioBatch(value: self.context.makeValue())
+        (batch.options.producerID, batch.options.producerEpoch) = (ProducerID(batch.value.rawValue), 0)
+        batch.options.baseSequence = 0
+        return batch
+    }
+
+    /// Sends a batch, or a new record, to a broker that need not be the leader.
+    package func beginWrite(
+        _ batch: ScenarioBatch? = nil, to partition: TopicPartition, at broker: NodeID, acks: Int16 = -1
+    ) -> PendingRequest<ErrorCode> {
+        let batch = batch ?? ScenarioBatch(value: self.context.makeValue())
+        return self.produce(batch.value, nil, to: partition, at: broker, options: batch.options, acks: acks)
     }
 
     /// Sends a request to the leader, and waits until its log has grown.
@@ -69,11 +90,12 @@ extension Scenario {
 
     private func produce(
         _ value: WrittenValue?, _ key: String?, to partition: TopicPartition, at leader: NodeID,
-        options: RecordBatchBuilder.Options = RecordBatchBuilder.Options()
+        options: RecordBatchBuilder.Options = RecordBatchBuilder.Options(), acks: Int16 = -1
     ) -> PendingRequest<ErrorCode> {
         let context = self.context
-        let request = ProduceRequest(
+        var request = ProduceRequest(
             value, key: key, padding: Self.padding, to: partition, at: self.client.host.wallClock, options: options)
+        request.acks = acks
         let began = context.world.now
         let open = self.start { _ in OpenRequest() }
         return self.send(request, newest: ProduceRequest.versionWithNames, to: leader) { response in

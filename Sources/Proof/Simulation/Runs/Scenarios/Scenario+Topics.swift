@@ -45,7 +45,7 @@ extension Scenario {
     }
 
     /// Asks the controller directly, so that the faults of brokers do not matter.
-    private func askController<Message: KafkaRequest>(
+    func askController<Message: KafkaRequest>(
         _ message: Message, _ code: @escaping (Message.Response) -> ErrorCode?
     ) throws(Violation) {
         try self.insist(on: "\(Message.self)") { () throws(Violation) in

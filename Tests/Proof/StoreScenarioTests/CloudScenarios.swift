@@ -1,0 +1,302 @@
+import ApusCore
+import KafkaPrimitives
+import NodeAssembly
+import ObjectStore
+import Replicas
+import SimulatedStorage
+import Simulation
+import StoredObjects
+import Testing
+
+/// Changes of the owner at which a cloud partition could lose records, or acknowledge some that its next owner lacks.
+struct CloudScenarios {
+    /// Owners change only when the script or a failure asks for it.
+    private let cluster = ClusterShape.brokers(3).withObjectStore.with("auto.leader.rebalance.enable", "false")
+    private let cloud = ["apus.storage": "cloud", "file.delete.delay.ms": "100"]
+
+    private func end(of partition: TopicPartition, _ s: Scenario) throws -> Offset? {
+        s.replica(of: partition, on: try s.leader(of: partition))?.logEndOffset
+    }
+
+    @Test("A leader that was replaced acknowledges nothing, although its put succeeds", arguments: [Int16(-1), 1])
+    func deposedLeader(acks: Int16) throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(2, to: events)
+            try s.inflict(.cutFromNodes(1))
+            try s.move(events, to: 2)
+            try s.write(to: events)
+            let objects = s.store.keys(prefix: s.stream(of: 1))
+            let stale = s.beginWrite(to: events, at: 1, acks: acks)
+            try s.wait(until: "the put has succeeded") { s.store.keys(prefix: s.stream(of: 1)) != objects }
+            try s.pass(.milliseconds(200))
+            try s.heal()
+            #expect(try s.result(of: stale) == .notLeaderOrFollower)
+        }
+    }
+
+    @Test("A leader that is paused between its put and its look acknowledges nothing after a takeover")
+    func pausedLeader() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(to: events)
+            let put = s.hold(.put, ObjectKeys.streams, of: 1)
+            let stale = s.beginWrite(to: events, at: 1)
+            try s.wait(for: put)
+            try s.inflict(.pause(1))
+            try s.move(events, to: 2)
+            try s.write(to: events)
+            try s.release(put)
+            try s.heal()
+            #expect(try s.result(of: stale) == .notLeaderOrFollower)
+            #expect(try self.end(of: events, s) == 2)
+        }
+    }
+
+    @Test("What the old leader acknowledges until the notice is in the store, its successor has")
+    func lateNotice() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(to: events)
+            try s.inflict(.cutFromNodes(1))
+            let notice = s.hold(.put, ObjectKeys.notices, of: 2)
+            try s.move(events, to: 2)
+            try s.pass(.milliseconds(200))
+            #expect(try s.result(of: s.beginWrite(to: events, at: 1)) == .noError)
+            try s.release(notice)
+            #expect(try self.end(of: events, s) == 2)
+        }
+    }
+
+    @Test("An object after a missing one is neither acknowledged nor replayed, also when the missing one lands late")
+    func gap() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(to: events)
+            let put = s.hold(.put, ObjectKeys.streams, of: 1, countMax: 1)
+            try s.append(to: events)
+            try s.wait(for: put)
+            try s.append(to: events)
+            try s.wait(until: "the later object has landed") { s.store.keys(prefix: s.stream(of: 1)).count == 2 }
+            try s.pass(.milliseconds(200))
+            #expect(s.replica(of: events, on: 1)?.highWatermark == 1)
+            try s.inflict(.kill(1))
+            #expect(try self.end(of: events, s) == 1)
+            try s.write(to: events)
+            try s.release(put)
+            try s.heal()
+            try s.wait(until: "broker 1 is back") { s.node(1).node?.health.isServing == true }
+            try s.move(events, to: 1)
+            #expect(try self.end(of: events, s) == 2)
+        }
+    }
+
+    @Test("An object that a late put creates again after its deletion is deleted again")
+    func lateDuplicate() throws {
+        try Scenario.run(self.cluster.with("apus.cloud.stream.bytes", "1024")) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(to: events)
+            let key = try #require(s.store.keys(prefix: s.stream(of: 1)).first)
+            let bytes = s.store.object(key)
+            try s.write(8, to: events)
+            try s.wait(until: "the first object is freed") { s.store.object(key) == nil }
+            s.store.set(key, to: bytes)
+            try s.wait(until: "it is deleted again") { s.store.object(key) == nil }
+        }
+    }
+
+    @Test("A broker that gets a partition back ignores its old log, chunks and puts")
+    func thereAndBack() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(2, to: events)
+            let put = s.hold(.put, ObjectKeys.streams, of: 1)
+            let stale = s.beginWrite(to: events, at: 1)
+            try s.wait(for: put)
+            // Broker 1 learns of both moves at once, so it keeps its replica.
+            try s.inflict(.cutFromNodes(1))
+            try s.move(events, to: 2)
+            try s.leader(of: events)
+            try s.move(events, to: 1)
+            try s.heal()
+            #expect(try s.result(of: stale) == .notLeaderOrFollower)
+            #expect(try self.end(of: events, s) == 2)
+            try s.release(put)
+            try s.write(to: events)
+            try s.move(events, to: 3)
+            #expect(try self.end(of: events, s) == 3)
+        }
+    }
+
+    @Test("A new leader dies at a step of its takeover, and that request lands during the next one", arguments: 0..<7)
+    func interruptedTakeover(step: Int) throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(3, to: events)
+            let (manifests, segments) = (
+                ObjectKeys.folder(.manifest, of: s.id(of: events)), ObjectKeys.folder(.segment, of: s.id(of: events))
+            )
+            let steps: [(ObjectOperation, String)] = [
+                (.put, ObjectKeys.notices), (.get, manifests), (.list, s.stream(of: 1)), (.get, s.stream(of: 1)),
+                (.put, segments), (.put, manifests), (.list, ObjectKeys.notices),
+            ]
+            let held = s.hold(steps[step].0, steps[step].1, of: 2)
+            try s.move(events, to: 2)
+            try s.wait(for: held)
+            try s.inflict(.kill(2))
+            try s.move(events, to: 3)
+            try s.release(held)
+            #expect(try self.end(of: events, s) == 3)
+        }
+    }
+
+    @Test("The old leader frees its stream for other partitions, but keeps what the successor has not read")
+    func slowSuccessor() throws {
+        try Scenario.run(self.cluster.with("apus.cloud.stream.bytes", "4000")) { s in
+            let moving = try s.topic("moving", on: [1], self.cloud)
+            let staying = try s.topic("staying", on: [1], self.cloud)
+            try s.write(2, to: moving)
+            let reads = s.hold(.get, s.stream(of: 1), of: 2)
+            try s.move(moving, to: 2)
+            try s.wait(for: reads)
+            try s.write(30, to: staying)
+            try s.pass(.milliseconds(500))
+            #expect(s.manifest(of: staying)?.endOffset ?? 0 > 0)
+            try s.release(reads)
+            #expect(try self.end(of: moving, s) == 2)
+        }
+    }
+
+    @Test("The small tail of an idle partition is carried instead of uploaded, and a successor finds it")
+    func carriedTail() throws {
+        try Scenario.run(self.cluster.with("apus.cloud.stream.bytes", "4000")) { s in
+            let idle = try s.topic("idle", on: [1], self.cloud)
+            let busy = try s.topic("busy", on: [1], self.cloud)
+            try s.write(2, to: idle)
+            let first = try #require(s.store.keys(prefix: s.stream(of: 1)).first)
+            try s.write(20, to: busy)
+            try s.wait(until: "the first object is freed") { s.store.object(first) == nil }
+            try s.write(to: idle)
+            #expect(s.manifest(of: idle)?.endOffset == 0)
+            try s.inflict(.kill(1))
+            #expect(try [self.end(of: idle, s), self.end(of: busy, s)] == [3, 20])
+        }
+    }
+
+    @Test("The last manifest of a replaced leader frees no chunk", arguments: [false, true])
+    func untrustedManifest(isWriterDead: Bool) throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(2, to: events)
+            let manifest = s.hold(.put, ObjectKeys.folder(.manifest, of: s.id(of: events)), of: 2)
+            try s.move(events, to: 2)
+            try s.wait(for: manifest)
+            let listing = s.hold(.list, s.stream(of: 1), of: 3)
+            try s.move(events, to: 3)
+            try s.wait(for: listing)
+            if isWriterDead { try s.inflict(.kill(1)) }
+            try s.release(manifest)
+            try s.pass(.milliseconds(1500))
+            try s.release(listing)
+            #expect(try self.end(of: events, s) == 2)
+        }
+    }
+
+    @Test("The collector keeps the chunks of a topic that is newer than its metadata")
+    func newerTopic() throws {
+        try Scenario.run(self.cluster) { s in
+            try s.write(to: s.topic("old", on: [3], self.cloud))
+            try s.inflict(.cutFromNodes(1))
+            try s.strike(.kill(2))
+            try s.wait(until: "broker 2 is back") { s.node(2).node?.health.isServing == true }
+            let events = try s.topic("events", on: [2], self.cloud)
+            try s.write(to: events)
+            try s.pass(.milliseconds(500))
+            try s.heal()
+            try s.pass(.seconds(1))
+        }
+    }
+
+    @Test("A batch that was stored but not acknowledged exists once after its producer has repeated it")
+    func repeatedBatch() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.leader(of: events)
+            let look = s.hold(.list, ObjectKeys.notices, of: 1)
+            let batch = s.idempotentBatch()
+            _ = s.beginWrite(batch, to: events, at: 1)
+            try s.wait(until: "the batch is stored") { !s.store.keys(prefix: s.stream(of: 1)).isEmpty }
+            try s.inflict(.kill(1))
+            try s.release(look)
+            #expect(try s.result(of: s.beginWrite(batch, to: events, at: s.leader(of: events))) == .noError)
+            #expect(try self.end(of: events, s) == 1)
+        }
+    }
+
+    @Test("A transaction stays open through uploads and takeovers, and holds the last stable offset")
+    func openTransaction() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            let producer = try s.transactionalProducer(on: [3, 2])
+            try s.write(to: events)
+            try producer.write(to: events)
+            for owner: NodeID in [2, 1] {
+                try s.write(to: events)
+                try s.move(events, to: owner)
+                #expect(try s.lastStableOffset(of: events) == 1)
+            }
+            try producer.write(to: events)
+            try producer.commit()
+            try s.wait(until: "the marker is committed") { s.replica(of: events, on: 1)?.highWatermark == 6 }
+            #expect(try s.lastStableOffset(of: events) == 6)
+        }
+    }
+
+    @Test("Without the store, cloud topics wait and then refuse, local topics work, and brokers stop and start")
+    func absentStore() throws {
+        try Scenario.run(self.cluster.with("apus.cloud.pending.bytes", "1024")) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            let local = try s.topic("local", on: [1, 2, 3])
+            try s.write(to: events)
+            try s.inflict(.storeDown)
+            try s.append(6, to: events)
+            try s.pass(.milliseconds(50))
+            #expect(try s.result(of: s.beginWrite(to: events, at: 1)) == .notEnoughReplicas)
+            #expect(s.replica(of: events, on: 1)?.highWatermark == 1)
+            try s.write(to: local)
+            try s.restart(1)
+            try s.write(to: local)
+            try s.heal()
+            try s.write(to: events)
+        }
+    }
+
+    @Test("Nothing is lost with the disks of all brokers")
+    func wipedDisks() throws {
+        var cluster = self.cluster
+        cluster.hasOnlyCloudTopics = true
+        try Scenario.run(cluster) { s in
+            let events = try s.topic("events", on: [1], WorkloadTopic.cloud)
+            try s.write(25, to: events)
+            try s.inflict(.replaceDisk(1), .replaceDisk(2), .replaceDisk(3))
+            try s.heal()
+            #expect(try self.end(of: events, s) == 25)
+        }
+    }
+
+    @Test("A partition is not served while an object of its stream is damaged")
+    func damagedObject() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            try s.write(2, to: events)
+            let key = try #require(s.store.keys(prefix: s.stream(of: 1)).last)
+            let bytes = try #require(s.store.object(key))
+            s.store.set(key, to: bytes[0..<bytes.count - 1])
+            try s.move(events, to: 2)
+            try s.pass(.seconds(1))
+            #expect(s.replica(of: events, on: 2)?.role == .offline)
+            s.store.set(key, to: bytes)
+            #expect(try self.end(of: events, s) == 2)
+        }
+    }
+}
