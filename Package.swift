@@ -180,7 +180,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
                     "StateMachine", "Replication", "Transactions", "RequestChannels", "ObjectStore", "Lag",
-                    "StoredObjects", "Tiering",
+                    "StoredObjects", "Tiering", "Streaming",
                 ]),
             target(
                 "Serving",
@@ -341,6 +341,7 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft",
                     "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient",
                     "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly",
+                    "ObjectStore", "StoredObjects",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),

@@ -12,9 +12,10 @@ package final class SimulatedObjectStore: Sendable {
     package typealias Schedule = @Sendable (Interval, @escaping @Sendable () -> Void) -> Void
 
     /// Returns true to hold a request back until it calls `send`.
-    package typealias Interceptor = @Sendable (
-        ObjectRequest, _ client: Int, _ send: @escaping @Sendable () -> Void
-    ) -> Bool
+    package typealias Interceptor =
+        @Sendable (
+            ObjectRequest, _ client: Int, _ send: @escaping @Sendable () -> Void
+        ) -> Bool
 
     /// How the store misbehaves. Rates are shares of all requests, from 0 to 1.
     package struct Faults: Equatable, Sendable {

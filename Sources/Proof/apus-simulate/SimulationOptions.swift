@@ -16,7 +16,8 @@ enum SimulationOptions {
             .flag("--fresh", "Run new seeds until --seconds have passed."),
             OptionDeclaration(
                 "--events", value: "M", "The number of events before faults end; default: \(SeedPlan.eventsDefault)."),
-            OptionDeclaration("--with", value: "WORKLOAD", "Skip seeds without this workload, such as retention, tiered or cloud."),
+            OptionDeclaration(
+                "--with", value: "WORKLOAD", "Skip seeds without this workload, such as retention, tiered or cloud."),
             OptionDeclaration("--jobs", value: "N", "The number of processes; default: 2."),
             OptionDeclaration("--seconds", value: "N", "Start no new seed after this time."),
             OptionDeclaration(

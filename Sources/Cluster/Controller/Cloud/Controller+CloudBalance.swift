@@ -11,14 +11,23 @@ extension Controller {
         self.image.topics.forEach { _, topic in
             if self.image.isCloudTopic(topic.name) { topics.append(topic) }
         }
-        for topic in topics.sorted(by: { $0.name < $1.name }) where draft.records.count < Self.electionsMax {
+        topics.sort { $0.name < $1.name }
+        // Evening out each topic changes the totals, so they come afterwards.
+        self.place(topics, evensTotals: false, &draft)
+        if draft.records.isEmpty { self.place(topics, evensTotals: true, &draft) }
+        return draft.records.isEmpty
+    }
+
+    private func place(_ topics: [TopicImage], evensTotals: Bool, _ draft: inout RecordDraft) {
+        for topic in topics where draft.records.count < Self.electionsMax {
             let preference = self.image.leaderPreference(ofTopic: topic.name)
             let eligibility = draft.eligibility
             let candidates = draft.withOwners { $0.candidates(eligibility, preference) }
             self.evacuate(topic, to: candidates, preference, &draft)
-            if self.configuration.isLeaderBalancingEnabled { Self.even(topic.id, among: candidates, &draft) }
+            if self.configuration.isLeaderBalancingEnabled {
+                Self.even(topic.id, among: candidates, evensTotals: evensTotals, &draft)
+            }
         }
-        return draft.records.isEmpty
     }
 
     private func evacuate(
@@ -43,7 +52,9 @@ extension Controller {
         }
     }
 
-    private static func even(_ topic: TopicID, among candidates: [NodeID], _ draft: inout RecordDraft) {
+    private static func even(
+        _ topic: TopicID, among candidates: [NodeID], evensTotals: Bool, _ draft: inout RecordDraft
+    ) {
         var owned: [NodeID: [PartitionIndex]] = [:]
         if let topic = draft.image.topic(id: topic) {
             for (index, state) in zip(topic.partitionIndexes, topic.partitions) {
@@ -51,7 +62,7 @@ extension Controller {
             }
         }
         while draft.records.count < Self.electionsMax,
-            let move = draft.withOwners({ $0.evening(among: candidates, for: topic) }),
+            let move = draft.withOwners({ $0.evening(among: candidates, for: topic, evensTotals: evensTotals) }),
             let index = owned[move.from]?.popLast()
         {
             draft.give(TopicIDPartition(topicID: topic, partition: index), to: move.to)

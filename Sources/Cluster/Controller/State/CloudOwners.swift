@@ -54,14 +54,15 @@ struct CloudOwners {
         brokers.min { self.load(of: $0, topic) < self.load(of: $1, topic) }
     }
 
-    /// A move of one partition of the topic that makes the brokers more even; nil if there is none. The counts of the
-    /// topic come first, then those of all cloud topics.
-    func evening(among brokers: [NodeID], for topic: TopicID) -> (from: NodeID, to: NodeID)? {
+    /// A move of one partition of the topic that makes the brokers more even; nil if there is none.
+    ///
+    /// - Parameter evensTotals: also moves that only even out the counts of all cloud topics, and keep the topic as even.
+    func evening(among brokers: [NodeID], for topic: TopicID, evensTotals: Bool) -> (from: NodeID, to: NodeID)? {
         guard let to = self.lightest(of: brokers, for: topic),
             let from = brokers.max(by: { self.load(of: $0, topic) < self.load(of: $1, topic) })
         else { return nil }
         let (heavy, light) = (self.load(of: from, topic), self.load(of: to, topic))
-        return (heavy.count - light.count, heavy.total - light.total) > (1, 1) ? (from, to) : nil
+        return (heavy.count - light.count, evensTotals ? heavy.total - light.total : 0) > (1, 1) ? (from, to) : nil
     }
 
     private func load(of broker: NodeID, _ topic: TopicID) -> (count: Int, total: Int) {

@@ -155,7 +155,9 @@ extension Partition.State {
         _ header: RecordBatchHeader, requiredAcks: Int16, coordinator: CoordinatorAppend?, time: Timestamp
     ) -> ErrorCode {
         var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
-        if error == .noError, self.policy.log.storage == .cloud { error = self.streamAdmission(isMarker: coordinator != nil) }
+        if error == .noError, self.policy.log.storage == .cloud {
+            error = self.streamAdmission(isMarker: coordinator != nil)
+        }
         if let coordinator {
             if let idleSince = coordinator.idleSince,
                 self.log.producerStates[header.producerID]?.lastTimestamp != idleSince

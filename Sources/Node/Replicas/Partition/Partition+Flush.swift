@@ -33,7 +33,8 @@ extension Partition {
     package func awaitFlush(_ waiter: AppendWaiter, requiredOffset: Offset, appendEpoch: LeaderEpoch = .unknown) {
         self.change { state, effects in
             guard state.stream == nil || state.isStreaming(in: appendEpoch) else {
-                return effects.completedProduces.append(ProduceCompletion(waiter: waiter.id, error: .notLeaderOrFollower))
+                return effects.completedProduces.append(
+                    ProduceCompletion(waiter: waiter.id, error: .notLeaderOrFollower))
             }
             state.replica.awaitFlush(
                 waiter.id, requiredOffset: requiredOffset, deadline: waiter.deadline, effects: &effects)

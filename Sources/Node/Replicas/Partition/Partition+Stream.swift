@@ -48,13 +48,8 @@ extension Partition {
     private static let readAttempts = 3
 
     /// Makes the appends of `epoch` wait for the stream. Must be called before the replica becomes leader.
-    func beginStream(in epoch: LeaderEpoch, inbox: StreamInbox, now: Instant) {
-        self.change { state, effects in
-            guard !state.replica.isLeader else { return }
-            // The takeover has replaced the records that an earlier epoch was waiting for.
-            state.replica.flushed(upTo: Offset(.max), now: now, effects: &effects)
-            state.stream = StreamedLog(epoch: epoch, inbox: inbox)
-        }
+    func beginStream(in epoch: LeaderEpoch, inbox: StreamInbox) {
+        self.withState { if $0.isHeld(in: epoch) { $0.stream = StreamedLog(epoch: epoch, inbox: inbox) } }
     }
 
     /// Whether the replica leads in `epoch` and writes to the stream.

@@ -37,7 +37,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
         guard let tier = services.tier, let configuration = services.configuration.cloud else { return nil }
         self.services = services
         self.tier = tier
-        self.stream = WriteAheadStream(id: incarnationID, configuration: configuration, services: services, tier: tier)
+        self.stream = WriteAheadStream(id: incarnationID, configuration: configuration, tier: tier)
         tier.observer = self
     }
 
@@ -90,9 +90,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     private func start(_ takeovers: [Takeover]) {
         guard !takeovers.isEmpty else { return }
-        TakeoverGroup(takeovers, tier: self.tier, services: self.services) { [weak self] in
-            self?.rebuilt($0, problem: $1)
-        }.start()
+        TakeoverGroup(takeovers, tier: self.tier) { self.rebuilt($0, problem: $1) }.start()
     }
 
     private func rebuilt(_ takeover: Takeover, problem: String?) {
@@ -103,8 +101,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
         }
         self.failed.append(takeover)
         guard self.failed.count == 1 else { return }
-        _ = self.tier.loop.schedule(after: Self.retryPause) { [weak self] in
-            guard let self else { return }
+        self.tier.objects.after(Self.retryPause, for: self.tier.lifetime) {
             let takeovers = self.failed.filter { !$0.isCancelled }
             self.failed = []
             self.start(takeovers)
@@ -115,11 +112,10 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     private func collectLater() {
         self.isCollecting = true
-        _ = self.tier.loop.schedule(after: self.tier.taskInterval) { [weak self] in
-            self?.stream.collect { [weak self] in
-                guard let self else { return }
+        self.tier.objects.after(self.tier.taskInterval, for: self.tier.lifetime) {
+            self.stream.collect {
                 guard self.tier.isCollector else { return self.collectLater() }
-                StreamCollector(tier: self.tier, log: self.services.log) { [weak self] in self?.collectLater() }.start()
+                StreamCollector(tier: self.tier, log: self.services.log) { self.collectLater() }.start()
             }
         }
     }

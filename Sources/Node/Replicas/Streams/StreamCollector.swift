@@ -14,7 +14,8 @@ final class StreamCollector: @unchecked Sendable {
     private let reader: StreamReader
     private let log: Logger
     private let completion: @Sendable () -> Void
-    /// The objects that remain, the next one last.
+    /// The streams that remain, and the objects of the current one, each with the next one last.
+    private var streams: [String] = []
     private var objects: [ObjectEntry] = []
     private var garbage: [String] = []
     /// The trusted manifests that were read in this pass; nil for a partition without one.
@@ -29,18 +30,25 @@ final class StreamCollector: @unchecked Sendable {
     }
 
     func start() {
-        self.tier.objects.list(prefix: ObjectKeys.streams, after: nil, lane: .bulk, for: self.reader.errand) { entries in
-            let living = Set(self.tier.image.brokers.values.filter { !$0.isFenced }.map(\.incarnationID))
-            self.objects = entries.reversed().filter { entry in
-                guard case .stream(let id, _) = ObjectKeys.parse(entry.key) else { return false }
-                return !living.contains(id)
+        self.tier.objects.folders(prefix: ObjectKeys.streams, for: self.reader.errand) { streams in
+            let living = self.tier.image.brokers.values.filter { !$0.isFenced }.map {
+                ObjectKeys.stream($0.incarnationID)
             }
+            self.streams = Set(streams).subtracting(living).sorted(by: >)
+            self.next()
+        }
+    }
+
+    private func listNextStream() {
+        guard let stream = self.streams.popLast() else { return self.deleteGarbage() }
+        self.tier.objects.list(prefix: stream, for: self.reader.errand) { entries in
+            self.objects = entries.reversed().filter(\.isWriteAhead)
             self.next()
         }
     }
 
     private func next() {
-        guard let object = self.objects.popLast() else { return self.deleteGarbage() }
+        guard let object = self.objects.popLast() else { return self.listNextStream() }
         self.reader.table(of: object) { result in
             switch result {
             case .success(let read?): self.judge(read.table, from: 0, key: object.key)

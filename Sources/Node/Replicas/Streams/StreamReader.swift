@@ -37,7 +37,9 @@ struct StreamReader: Sendable {
             let range = first.range.lowerBound..<last.range.upperBound
             self.tier.objects.get(object.key, range: range, lane: self.lane, for: self.errand) { bytes in
                 guard let bytes else { return completion(.success(nil)) }
-                completion(Self.chunks(entries, in: bytes, at: range.lowerBound, key: object.key))
+                self.tier.offLoop(
+                    for: self.errand, { Self.chunks(entries, in: bytes, at: range.lowerBound, key: object.key) },
+                    then: completion)
             }
         }
     }

@@ -4,6 +4,7 @@ import KafkaPrimitives
 import LogStorage
 import ObjectStore
 import StoredObjects
+import Streaming
 
 /// Reads a stream once, and appends to the logs of several partitions what follows their manifests.
 ///
@@ -13,7 +14,6 @@ final class StreamReplay: @unchecked Sendable {
     // Unchecked: only the loop of the tier accesses the variables.
 
     private let reader: StreamReader
-    private let services: ReplicaServices
     /// Called once for each partition, with the reason if its log is not complete.
     private let completion: @Sendable (Takeover, _ problem: String?) -> Void
     private var members: [TopicIDPartition: (takeover: Takeover, tail: WriteAheadTail)] = [:]
@@ -28,11 +28,10 @@ final class StreamReplay: @unchecked Sendable {
     private static let window = (count: 64, bytes: 64 << 20)
 
     init(
-        _ takeovers: [(takeover: Takeover, manifest: Manifest)], reader: StreamReader, services: ReplicaServices,
+        _ takeovers: [(takeover: Takeover, manifest: Manifest)], reader: StreamReader,
         completion: @escaping @Sendable (Takeover, _ problem: String?) -> Void
     ) {
         self.reader = reader
-        self.services = services
         self.completion = completion
         for (takeover, manifest) in takeovers {
             self.members[manifest.partition] = (takeover, WriteAheadTail(after: manifest))
@@ -41,7 +40,7 @@ final class StreamReplay: @unchecked Sendable {
 
     func start(stream: KafkaUUID) {
         self.reader.tier.objects.list(
-            prefix: ObjectKeys.stream(stream), after: nil, lane: self.reader.lane, for: self.reader.errand
+            prefix: ObjectKeys.stream(stream), lane: self.reader.lane, for: self.reader.errand
         ) { entries in
             self.objects = entries.filter(\.isWriteAhead)
             self.advance()
@@ -95,8 +94,8 @@ final class StreamReplay: @unchecked Sendable {
 
     private func append(_ batches: [(takeover: Takeover, bytes: ByteSlice)], upTo end: Int) {
         self.isAppending = true
-        let (loop, time) = (self.reader.tier.loop, self.services.clock.wall)
-        self.services.storageWork.perform {
+        let time = self.reader.tier.loop.clock.wall
+        self.reader.tier.offLoop(for: self.reader.errand) {
             var failures: [TopicIDPartition: String] = [:]
             for (takeover, bytes) in batches where failures[takeover.term.partition] == nil {
                 do throws(LogError) {
@@ -105,11 +104,11 @@ final class StreamReplay: @unchecked Sendable {
                     failures[takeover.term.partition] = "cannot append the records of the stream: \(error.message)"
                 }
             }
-            loop.execute { [failures] in
-                (self.isAppending, self.appendedEnd) = (false, end)
-                for id in failures.keys.sorted() { self.finish([id], problem: failures[id]) }
-                self.advance()
-            }
+            return failures
+        } then: { failures in
+            (self.isAppending, self.appendedEnd) = (false, end)
+            for id in failures.keys.sorted() { self.finish([id], problem: failures[id]) }
+            self.advance()
         }
     }
 

@@ -37,7 +37,6 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private let takeovers: [Takeover]
     private let tier: RemoteTier
-    private let services: ReplicaServices
     /// Called for each takeover that is not cancelled, with the reason if its log is not complete.
     private let completion: @Sendable (Takeover, _ problem: String?) -> Void
     private let errand = Errand()
@@ -46,13 +45,12 @@ final class TakeoverGroup: @unchecked Sendable {
     private var restarted: [KafkaUUID: [(takeover: Takeover, manifest: Manifest)]] = [:]
 
     init(
-        _ takeovers: [Takeover], tier: RemoteTier, services: ReplicaServices,
+        _ takeovers: [Takeover], tier: RemoteTier,
         completion: @escaping @Sendable (Takeover, _ problem: String?) -> Void
     ) {
         self.takeovers = takeovers
         self.restartingCount = takeovers.count
         self.tier = tier
-        self.services = services
         self.completion = completion
     }
 
@@ -83,23 +81,22 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private func restart(_ takeover: Takeover, from manifest: Manifest?) {
         takeover.manifest = manifest
-        let (loop, time) = (self.tier.loop, self.services.clock.wall)
-        self.services.storageWork.perform {
-            let result = Result { () throws(LogError) in
+        let time = self.tier.loop.clock.wall
+        self.tier.offLoop(for: self.errand) {
+            Result { () throws(LogError) in
                 try takeover.partition.restart(from: manifest, heldIn: takeover.term.epoch, time: time)
             }
-            loop.execute {
-                switch (result, manifest, manifest?.stream) {
-                case (.success(true), let manifest?, let stream?):
-                    self.restarted[stream, default: []].append((takeover, manifest))
-                case (.success(true), _, _): self.finish(takeover, problem: nil)
-                // The replica has failed, or newer metadata is on its way.
-                case (.success(false), _, _): break
-                case (.failure(let error), _, _):
-                    self.finish(takeover, problem: "cannot restart the log: \(error.message)")
-                }
-                self.endStep()
+        } then: { result in
+            switch (result, manifest, manifest?.stream) {
+            case (.success(true), let manifest?, let stream?):
+                self.restarted[stream, default: []].append((takeover, manifest))
+            case (.success(true), _, _): self.finish(takeover, problem: nil)
+            // The replica has failed, or newer metadata is on its way.
+            case (.success(false), _, _): break
+            case (.failure(let error), _, _):
+                self.finish(takeover, problem: "cannot restart the log: \(error.message)")
             }
+            self.endStep()
         }
     }
 
@@ -109,7 +106,7 @@ final class TakeoverGroup: @unchecked Sendable {
         guard self.restartingCount == 0 else { return }
         let reader = StreamReader(tier: self.tier, lane: .writeAhead, errand: self.errand)
         for (stream, members) in self.restarted.sorted(by: { $0.key < $1.key }) {
-            StreamReplay(members, reader: reader, services: self.services) { self.finish($0, problem: $1) }
+            StreamReplay(members, reader: reader) { self.finish($0, problem: $1) }
                 .start(stream: stream)
         }
     }

@@ -15,7 +15,6 @@ final class WriteAheadStream: @unchecked Sendable {
     // Unchecked: only the loop of the tier accesses the variables.
 
     let id: KafkaUUID
-    private let services: ReplicaServices
     private let tier: RemoteTier
     private let pendingBytesMax: Int
     private let inbox = StreamInbox()
@@ -28,9 +27,8 @@ final class WriteAheadStream: @unchecked Sendable {
 
     private var now: Instant { self.tier.loop.clock.monotonic }
 
-    init(id: KafkaUUID, configuration: CloudConfiguration, services: ReplicaServices, tier: RemoteTier) {
+    init(id: KafkaUUID, configuration: CloudConfiguration, tier: RemoteTier) {
         self.id = id
-        self.services = services
         self.tier = tier
         self.pendingBytesMax = configuration.pendingBytesMax
         self.writer = StreamWriter(
@@ -45,7 +43,7 @@ final class WriteAheadStream: @unchecked Sendable {
     /// - Returns: false if the replica no longer waits for this epoch.
     func begin(_ partition: Partition, after manifest: Manifest) -> Bool {
         let epoch = manifest.id.epoch
-        partition.beginStream(in: epoch, inbox: self.inbox, now: self.now)
+        partition.beginStream(in: epoch, inbox: self.inbox)
         guard partition.release(epoch, now: self.now) else { return false }
         self.led[partition.id] = (partition, epoch)
         self.writer.began(LeaderTerm(partition.id, epoch: epoch), at: manifest.endOffset)
@@ -88,15 +86,14 @@ final class WriteAheadStream: @unchecked Sendable {
             switch effect {
             case .put(let number, let chunks): self.put(chunks, as: number)
             case .look(let number):
-                self.tier.look(for: self.errand) { [weak self] _ in self?.looked(through: number) }
+                self.tier.look(for: self.errand) { _ in self.looked(through: number) }
             case .confirm(let term, let end):
                 self.partition(of: term)?.streamed(upTo: end, in: term.epoch, now: self.now)
             case .upload(let term, let end): self.tier.upload(term.partition, upTo: end)
             case .delete(let numbers): self.delete(numbers.map { ObjectKeys.stream(self.id, number: $0) })
             case .startTimer(let time):
                 if let timer = self.timer { self.tier.loop.cancel(timer) }
-                self.timer = self.tier.loop.schedule(at: time) { [weak self] in
-                    guard let self else { return }
+                self.timer = self.tier.loop.schedule(at: time) {
                     self.timer = nil
                     self.execute(self.writer.timerFired(now: self.now))
                 }
@@ -106,19 +103,17 @@ final class WriteAheadStream: @unchecked Sendable {
 
     private func put(_ chunks: [StreamChunk], as number: Int64) {
         let sources = chunks.map { (chunk: $0, partition: self.partition(of: $0.term)) }
-        let (loop, metadataOffset) = (self.tier.loop, self.tier.image.lastOffset)
-        self.services.storageWork.perform { [weak self] in
+        let metadataOffset = self.tier.image.lastOffset
+        self.tier.offLoop(for: self.errand) {
             let read = sources.map { $0.partition?.read($0.chunk) }
-            let parts = WriteAheadObject(metadataOffset: metadataOffset, chunks: read.flatMap { $0 ?? [] }).encoded()
-            loop.execute { [weak self] in
-                guard let self else { return }
-                // The object has a gap in these terms, so neither it nor a later one may confirm them.
-                for (chunk, read) in zip(chunks, read) where read == nil { self.end(chunk.term) }
-                let key = ObjectKeys.stream(self.id, number: number)
-                self.tier.objects.put(key, parts, lane: .writeAhead, for: self.errand) { [weak self] in
-                    guard let self else { return }
-                    self.execute(self.writer.stored(number))
-                }
+            let object = WriteAheadObject(metadataOffset: metadataOffset, chunks: read.flatMap { $0 ?? [] })
+            return (parts: object.encoded(), unread: zip(chunks, read).filter { $1 == nil }.map(\.0.term))
+        } then: { object in
+            // The object has a gap in these terms, so neither it nor a later one may confirm them.
+            for term in object.unread { self.end(term) }
+            let key = ObjectKeys.stream(self.id, number: number)
+            self.tier.objects.put(key, object.parts, lane: .writeAhead, for: self.errand) {
+                self.execute(self.writer.stored(number))
             }
         }
     }
@@ -136,11 +131,9 @@ final class WriteAheadStream: @unchecked Sendable {
 
     /// Releases the chunks that successors no longer need, and deletes objects that late puts have created again.
     func collect(completion: @escaping @Sendable () -> Void) {
-        self.release(self.writer.orphanedTerms[...]) { [weak self] in
-            guard let self, self.hasDeleted else { return completion() }
-            self.tier.objects.list(prefix: ObjectKeys.stream(self.id), after: nil, lane: .bulk, for: self.errand) {
-                [weak self] entries in
-                guard let self else { return }
+        self.release(self.writer.orphanedTerms[...]) {
+            guard self.hasDeleted else { return completion() }
+            self.tier.objects.list(prefix: ObjectKeys.stream(self.id), for: self.errand) { entries in
                 self.delete(
                     entries.map(\.key).filter { key in
                         guard case .stream(_, let number) = ObjectKeys.parse(key) else { return false }
@@ -157,8 +150,7 @@ final class WriteAheadStream: @unchecked Sendable {
         self.execute(deleted.flatMap { self.writer.superseded($0) })
         let rest = terms.dropFirst(deleted.count)
         guard let term = rest.first else { return completion() }
-        self.tier.readTrustedManifest(of: term.partition, for: self.errand) { [weak self] manifest in
-            guard let self else { return }
+        self.tier.readTrustedManifest(of: term.partition, for: self.errand) { manifest in
             if let manifest, manifest.id.epoch > term.epoch { self.execute(self.writer.superseded(term)) }
             self.release(rest.dropFirst(), completion: completion)
         }
@@ -167,7 +159,7 @@ final class WriteAheadStream: @unchecked Sendable {
     private func delete(_ keys: [String]) {
         guard let first = keys.first else { return }
         self.hasDeleted = true
-        self.services.log.debug(
+        self.tier.parts.log.debug(
             "deleting write-ahead objects", ["first": LogValue(first), "count": LogValue(keys.count)])
         self.tier.objects.delete(keys, for: self.errand) {}
     }

@@ -12,7 +12,7 @@ package final class SimulatedCluster {
     /// Limits the faults and tracks the damage that they have caused.
     package let faultModel: FaultModel
     /// Nil without `apus.cloud.store`.
-    package let store: StoreConditions?
+    let store: StoreConditions?
     /// The log levels of the nodes' logs in the trace.
     let logLevels: LogLevels
 

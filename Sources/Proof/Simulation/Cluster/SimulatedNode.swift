@@ -6,9 +6,9 @@ import Glibc
 import KafkaPrimitives
 import Networking
 package import NodeAssembly
+import ObjectStore
 import Replicas
 import ServiceAssembly
-import ObjectStore
 package import Serving
 package import SimulatedStorage
 import StorageFormat

@@ -2,8 +2,8 @@ import ApusCore
 import SimulatedStorage
 
 /// The object store of a cluster with its current faults, which may overlap.
-package final class StoreConditions {
-    package let objects: SimulatedObjectStore
+final class StoreConditions {
+    let objects: SimulatedObjectStore
     private var outages = 0
     private var cuts: [NodeID: Int] = [:]
 

@@ -32,6 +32,7 @@ final class StoreCheck: Check {
         case .overwritten(let key, let node):
             throw Violation(.wholeManifest, "node \(node) has put other bytes as \(key)")
         case .put(let key, _):
+            self.store.notePut(of: key)
             switch ObjectKeys.parse(key) {
             case .partition(let id, .manifest, _): try self.checkManifest(of: id, memory)
             case .stream: _ = try Self.read { () throws(DamagedObject) in try self.store.chunks(of: key) }
@@ -119,7 +120,9 @@ final class StoreCheck: Check {
     }
 
     /// The segments exist, cover the manifest's range, and have the committed batches.
-    private func checkSegments(of manifest: Manifest, after before: Manifest?, _ memory: ClusterMemory) throws(Violation) {
+    private func checkSegments(of manifest: Manifest, after before: Manifest?, _ memory: ClusterMemory)
+        throws(Violation)
+    {
         let id = manifest.partition
         let known = Set(before?.segments.map(\.id) ?? [])
         var covered = manifest.logStartOffset
@@ -128,7 +131,9 @@ final class StoreCheck: Check {
         for entry in manifest.segments {
             let segment = try Self.read { () throws(DamagedObject) in try self.store.segment(entry, of: id) }
             for batch in segment.batches where batch.baseOffset <= covered { covered = max(covered, batch.endOffset) }
-            if !known.contains(entry.id) { try Self.compare(segment.batches[...], of: manifest, .wholeManifest, memory) }
+            if !known.contains(entry.id) {
+                try Self.compare(segment.batches[...], of: manifest, .wholeManifest, memory)
+            }
             guard keyed != nil else { continue }
             do {
                 records += try KeyedLog.records(in: segment.bytes)
@@ -138,7 +143,8 @@ final class StoreCheck: Check {
         }
         // Compaction leaves gaps, so the newest record of each key is checked instead.
         guard covered >= manifest.endOffset || memory.mayCompact(id) else {
-            throw Violation(.wholeManifest, "\(manifest.key) ends at \(manifest.endOffset), but lacks offset \(covered)")
+            throw Violation(
+                .wholeManifest, "\(manifest.key) ends at \(manifest.endOffset), but lacks offset \(covered)")
         }
         let difference = keyed?.difference(
             of: records, from: manifest.logStartOffset, to: manifest.endOffset,
@@ -189,7 +195,8 @@ final class StoreCheck: Check {
             // A producer expires with its records, or when a clock jumps.
             if entry == nil, state.transactionStart == nil { continue }
             let lastOffset = entry?.batches.last?.lastOffset
-            let isLastRight = state.last.map { lastOffset == $0.endOffset - 1 } ?? (lastOffset ?? 0 < manifest.endOffset)
+            let isLastRight =
+                state.last.map { lastOffset == $0.endOffset - 1 } ?? (lastOffset ?? 0 < manifest.endOffset)
             guard !isLastRight || entry?.transactionFirstOffset != state.transactionStart else { continue }
             throw Violation(
                 .exactSnapshot,
@@ -198,7 +205,8 @@ final class StoreCheck: Check {
                     + (state.transactionStart?.description ?? "no offset"))
         }
         if let unknown = table.entries.first(where: { expected[$0.id] == nil }) {
-            throw Violation(.exactSnapshot, "\(manifest.key) has producer \(unknown.id), which wrote nothing before its end")
+            throw Violation(
+                .exactSnapshot, "\(manifest.key) has producer \(unknown.id), which wrote nothing before its end")
         }
     }
 

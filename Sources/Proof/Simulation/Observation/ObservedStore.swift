@@ -7,6 +7,8 @@ import StoredObjects
 /// Reads the simulated object store as a new leader would, but at one instant. Each object is decoded once.
 final class ObservedStore {
     let objects: SimulatedObjectStore
+    /// The objects of partitions that were put after a later manifest. Leaders search for them only every few hours.
+    private(set) var latecomers: Set<String> = []
     private var manifests: [String: Manifest] = [:]
     private var segments: [String: Segment] = [:]
     private var writeAheads: [String: [Chunk]] = [:]
@@ -25,6 +27,14 @@ final class ObservedStore {
 
     init(_ objects: SimulatedObjectStore) {
         self.objects = objects
+    }
+
+    func notePut(of key: String) {
+        guard case .partition(let id, _, let object) = ObjectKeys.parse(key),
+            let newest = self.objects.keys(prefix: ObjectKeys.folder(.manifest, of: id)).last,
+            newest > ObjectKeys.key(.manifest, object, of: id)
+        else { return }
+        self.latecomers.insert(key)
     }
 
     /// The manifest with the highest key; nil if there is none.

@@ -29,7 +29,8 @@ package final class ReassignmentWorkload: Workload, @unchecked Sendable {
         else { return }
         // The replication factor stays, so that the fault model still knows how many copies may be lost.
         let replicas = Array(
-            self.brokers.shuffled(using: &self.requests.random).prefix(topic.isCloud ? 1 : Int(topic.replicationFactor)))
+            self.brokers.shuffled(using: &self.requests.random).prefix(topic.isCloud ? 1 : Int(topic.replicationFactor))
+        )
         if Int.random(in: 0..<5, using: &self.requests.random) == 0 {
             admin.reassign(partition, to: nil, self.requests.start("cancelling the reassignment of \(partition)"))
         } else {

@@ -144,6 +144,7 @@ struct CloudTopicTests {
         try test.tick()
         var record = PartitionChangeRecord()
         (record.topicId, record.leader, record.isr, record.replicas) = (topic, 1, [1], [1])
+        record.partitionId = 0
         record.directories = [TestController.directory(of: 1)]
         let changes = test.log[start...].filter { if case .partitionChange = $0 { true } else { false } }
         #expect(changes == [.partitionChange(record)])

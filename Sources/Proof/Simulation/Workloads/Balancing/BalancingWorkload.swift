@@ -115,7 +115,9 @@ final class BalancingCheck: Check {
         }
         self.replicationFactors[id] = factor
         // A cloud partition goes to a decommissioned broker if no other one is active.
-        if state.partitionEpoch == 0, !memory.isCloud(id), !memory.metadata.brokers(in: .decommissioned).isDisjoint(with: state.replicas) {
+        if state.partitionEpoch == 0, !memory.isCloud(id),
+            !memory.metadata.brokers(in: .decommissioned).isDisjoint(with: state.replicas)
+        {
             throw Violation(.safeMoves, "\(memory.name(id)) was placed on \(state.replicas); one is decommissioned")
         }
     }
