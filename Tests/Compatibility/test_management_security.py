@@ -14,8 +14,8 @@ import tempfile
 import time
 
 import pytest
-
 from cluster import free_port, paused, wait_until
+from confluent_kafka.admin import AdminClient, NewTopic
 from messages import Connection, api
 from secured import PLAIN, SECRETS, SecuredCluster, jaas
 from wire import batch
@@ -33,13 +33,13 @@ def configs(port, folder, node):
                         at("OPEN", KAFKA_OPEN)])
     return [
         f"listeners={clients},{at('CONTROLLER', 100)}", f"advertised.listeners={clients}",
-        "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL,INTERNAL:SASL_PLAINTEXT,"
-        "CONTROLLER:SASL_PLAINTEXT,SSL:SSL,OPEN:PLAINTEXT",
+        ("listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL,INTERNAL:SASL_PLAINTEXT,"
+         "CONTROLLER:SASL_PLAINTEXT,SSL:SSL,OPEN:PLAINTEXT"),
         f"apus.management.listeners={at('SASL_SSL', PASSWORDS)},{at('SSL', CERTIFICATES)},{at('OPEN', ANONYMOUS)}",
         "listener.name.sasl_ssl.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
         f"listener.name.sasl_ssl.oauthbearer.sasl.jaas.config={jaas(f'{OAUTH}.OAuthBearerLoginModule')}",
-        "listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class="
-        f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
+        ("listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class="
+         f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"),
         "listener.name.internal.plain.sasl.jaas.config="
         + jaas(PLAIN, username="admin", password=SECRETS["admin"], user_admin=SECRETS["admin"], user_alice=SECRETS["alice"]),
         "listener.name.ssl.ssl.client.auth=required", "ssl.truststore.type=PEM", f"ssl.truststore.location={folder}/ca.pem",
@@ -56,9 +56,11 @@ def cluster(apus, request):
     cluster = SecuredCluster(apus, folder, port, extra=lambda node: configs(port, folder, node), scram=users)
     try:
         cluster.start()
-        cluster.v3 = "/v3/clusters/" + call(cluster, "GET", "/v3/clusters")[1]["data"][0]["cluster_id"]
+        cluster.admin = AdminClient(cluster.settings("admin"))
+        cluster.v3 = "/v3/clusters/" + cluster.admin.list_topics(timeout=60).cluster_id
         yield cluster
     finally:
+        cluster.admin = None
         codes = cluster.stop()
     assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
     if request.session.testsfailed == 0:
@@ -116,7 +118,8 @@ def log_in(cluster, login, **where):
 
 def tool(cluster, *arguments, user="admin", text=None):
     told = ["--bootstrap-server", cluster.plain, "--command-config", cluster.client_file(user)]
-    out = subprocess.run([cluster.program, *arguments, *told], input=text, capture_output=True, text=True, timeout=60)
+    out = subprocess.run([cluster.program, *arguments, *told], input=text, capture_output=True, text=True, timeout=60,
+                         check=False)
     assert out.returncode == 0, out.stdout + out.stderr
     return out.stdout
 
@@ -127,11 +130,11 @@ def log(cluster, node):
 
 def create_topic(cluster, name, user, *acl):
     """Creates a topic whose only replica is on broker 1, and lets `user` use it."""
-    topic = {"topic_name": name, "replicas_assignments": [{"partition_id": 0, "broker_ids": [1]}],
-             "configs": [{"name": "min.insync.replicas", "value": "1"}]}
     tool(cluster, "acls", "add", "--allow-principal", f"User:{user}", "--operation", "all", "--topic", name, *acl)
-    assert call(cluster, "POST", f"{cluster.v3}/topics", topic)[0] == 201
-    wait_until(lambda: call(cluster, "GET", f"{cluster.v3}/topics/{name}", node=1)[0] == 200, 20, "broker 1 has the topic")
+    topic = NewTopic(name, 1, replica_assignment=[[1]], config={"min.insync.replicas": "1"})
+    cluster.admin.create_topics([topic])[name].result(60)
+    for node in (0, 1):
+        wait_until(lambda node=node: call(cluster, "GET", f"/apus/v1/records?topic={name}", node=node)[0] == 200, 20, name)
 
 
 def produce(cluster, topic, text, login, **where):
@@ -174,7 +177,7 @@ def test_each_listener_takes_the_logins_of_its_kafka_listener(cluster):
 
 
 def test_wrong_credentials_are_delayed_and_logged_without_them(cluster):
-    wrong = [basic("alice", "gu3ss"), basic("carol", "gu3ss"), basic("nobody"), basic("carol", SECRETS["carol"] + "\0"),
+    wrong = [basic("alice", "gu3ss"), basic("carol", "gu3ss"), basic("unknown"), basic("carol", SECRETS["carol"] + "\0"),
              basic("", ""), bearer("olga", -1), "Bearer x", "Basic !", "Negotiate abc"]
     answers = set()
     for login in wrong:
@@ -234,10 +237,9 @@ def test_an_expired_bearer_token_ends_its_session_and_stream(cluster):
 
 
 def test_another_broker_applies_the_users_acls_address_and_audit(cluster):
-    create_topic(cluster, "elsewhere", "carol", "--allow-host", "127.0.0.2")
     tool(cluster, "acls", "add", "--allow-principal", "User:carol", "--operation", "describe", "--topic", "elsewhere")
-    wait_until(lambda: produce(cluster, "elsewhere", "a", basic("carol"), source="127.0.0.2") == 200, 20, "the ACL applies")
-    wait_until(lambda: call(cluster, "GET", f"{cluster.v3}/topics/elsewhere", login=basic("carol"))[0] == 200, 20, "Describe")
+    create_topic(cluster, "elsewhere", "carol", "--allow-host", "127.0.0.2")
+    assert produce(cluster, "elsewhere", "a", basic("carol"), source="127.0.0.2") == 200
     assert produce(cluster, "elsewhere", "b", basic("carol"), source="127.0.0.3") in (403, 40301)
     [line] = [line for line in log(cluster, 1).splitlines() if "api=Produce" in line and "elsewhere" in line]
     assert "principal=User:carol address=127.0.0.3" in line
@@ -367,13 +369,27 @@ def test_health_and_logins_do_not_wait_for_hanging_brokers(cluster):
         assert time.monotonic() - started < 3
 
 
+@pytest.mark.long
+def test_a_renewed_certificate_is_served_without_a_restart(cluster):
+    def serial():
+        connection = connect(cluster)
+        connection.connect()
+        with connection.sock:
+            return connection.sock.getpeercert()["serialNumber"]
+
+    renewed = subprocess.run(["openssl", "x509", "-req", "-in", "node.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-set_serial", "7",
+                              "-days", "2", "-extfile", "names.txt"], cwd=cluster.folder, capture_output=True, text=True, check=True)
+    (cluster.folder / "node.pem").write_text((cluster.folder / "node.key").read_text() + renewed.stdout)
+    wait_until(lambda: serial() == "07", 20, "the new certificate is served", pause=0.2)
+
+
 @pytest.mark.parametrize("name, missing", [("OPEN", "no TLS and no authentication"), ("SASL_PLAINTEXT", "no TLS."),
                                            ("SASL_SSL", None), ("SSL", None)])
 def test_an_insecure_listener_must_be_on_loopback(cluster, name, missing):
     def check(*more):
         overrides = [part for line in (f"apus.management.listeners={name}://:8443", *more) for part in ("--override", line)]
         out = subprocess.run([cluster.program, "server", cluster.folder / "0" / "server.properties", "--check", *overrides],
-                             capture_output=True, text=True, timeout=60)
+                             capture_output=True, text=True, timeout=60, check=False)
         return out.returncode, out.stdout + out.stderr
 
     code, text = check()

@@ -35,9 +35,9 @@ import Testing
         ("HEAD / HTTP/1.1\r\nContent-Length: 0\r\n\r\n", ["HEAD /  "]),
     ]
 
-    @Test("requests are the same in pieces of any size", arguments: Self.valid)
-    func accepts(text: String, expected: [String]) {
-        for size in [1, 2, 7, 1000] { #expect(self.parse(text, pieceSize: size) == expected) }
+    @Test("requests are the same in pieces of any size", arguments: [1, 2, 7, 1000])
+    func accepts(size: Int) {
+        for (text, expected) in Self.valid { #expect(self.parse(text, pieceSize: size) == expected) }
     }
 
     private static let invalidHeaders = [
@@ -61,9 +61,9 @@ import Testing
         return heads.map { $0 + "\r\n\r\n" } + self.invalidChunks.map { self.chunked + $0 }
     }
 
-    @Test("what two programs could read differently is refused", arguments: Self.invalid)
-    func refuses(text: String) {
-        for size in [1, 1000] { #expect(self.parse(text, pieceSize: size) == ["400"]) }
+    @Test("what two programs could read differently is refused", arguments: [1, 1000])
+    func refuses(size: Int) {
+        #expect(Self.invalid.filter { self.parse($0, pieceSize: size) != ["400"] } == [])
     }
 
     @Test("a head has at most 16 KiB and 100 headers, and so do trailers")
