@@ -138,14 +138,13 @@ final class ManagementListener: Sendable {
             }
             headers.add("WWW-Authenticate", #"Bearer realm="Apus""#)
         }
-        exchange.respond(refusal.status, refusal.body, headers: headers)
+        headers["Content-Type"] = "application/json"
+        exchange.respond(refusal.status, headers: headers, body: refusal.body)
     }
 }
 
 extension HTTPExchange {
-    fileprivate func respond(_ status: Int, _ body: JSONValue, headers: HTTPHeaders = [:]) {
-        var headers = headers
-        headers["Content-Type"] = "application/json"
-        self.respond(status, headers: headers, body: Array(body.text.utf8))
+    fileprivate func respond(_ status: Int, _ body: JSONValue) {
+        self.respond(status, headers: ["Content-Type": "application/json"], body: Array(body.text.utf8))
     }
 }

@@ -92,11 +92,8 @@ package struct Refusal: Error, Hashable, Sendable {
     }
 
     /// In the shape of the API's errors, with Confluent's codes for a failed login and for a denial.
-    var body: JSONValue {
+    var body: [UInt8] {
         let code = self.status == 401 || self.status == 403 ? self.status * 100 + 1 : self.status
-        return .object([
-            "error_code": .integer(Int64(code)), "message": .string(self.message),
-            "error": self.status == 401 ? .string("SASL_AUTHENTICATION_FAILED") : .null, "field": .null,
-        ])
+        return HTTPResponseHead.errorBody(code: code, message: self.message)
     }
 }

@@ -121,6 +121,8 @@ final class GuardedNode {
         let others: Set<APIKey> = [
             .apiVersions, .saslHandshake, .saslAuthenticate, .describeCluster, .createDelegationToken,
             .renewDelegationToken, .expireDelegationToken, .describeDelegationToken,
+            // It requires CLUSTER_ACTION, which `test_management_security.py` tests.
+            .envelope,
         ]
         #expect(served.filter { !tested.contains(Substring($0.description)) } == others)
     }

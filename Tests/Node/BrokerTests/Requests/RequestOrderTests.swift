@@ -55,7 +55,8 @@ struct RequestOrderTests {
         let test = try OrderedNode(seed: 1)
         defer { test.node.kill() }
         let versions = try test.oneByOne([OrderedRequest(ApiVersionsRequest.self, 0)])[0] as? ApiVersionsResponse
-        let served = try #require(versions).apiKeys.map(\.apiKey)
+        // An envelope only contains one of the others.
+        let served = try #require(versions).apiKeys.map(\.apiKey).filter { $0 != APIKey.envelope.rawValue }
         #expect(served.sorted() == Set(OrderCases().subjects.joined().map(\.key.rawValue)).sorted())
     }
 
