@@ -28,12 +28,12 @@ from confluent_kafka.admin import (
 from kafka.partitioner.default import murmur2
 
 from cluster import Cluster, create_topic, free_port, paused, wait_until
-from secured import SECRETS, SecuredCluster
+from secured import PLAIN, SECRETS, SecuredCluster, jaas
 
 MANAGEMENT = 150
 NAMES = itertools.count()
 SETTINGS = ["apus.inspection.enable=false", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=1",
-            "group.initial.rebalance.delay.ms=0", "leader.imbalance.check.interval.seconds=86400"]
+            "group.initial.rebalance.delay.ms=0", "log.retention.ms=-1", "leader.imbalance.check.interval.seconds=86400"]
 
 
 @contextlib.contextmanager
@@ -57,7 +57,9 @@ def started(kind, apus, request, listener, extra=()):
 
 @pytest.fixture(scope="module")
 def cluster(apus, request):
-    acls = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin"]
+    acls = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
+            "listener.name.internal.plain.sasl.jaas.config="
+            + jaas(PLAIN, username="admin", password=SECRETS["admin"], user_admin=SECRETS["admin"], user_alice=SECRETS["alice"])]
     with started(SecuredCluster, apus, request, "SASL_PLAINTEXT", acls) as cluster:
         yield cluster
 
@@ -363,7 +365,7 @@ def test_a_user_sees_and_changes_only_what_its_acls_allow(cluster):
 
 @pytest.mark.long
 def test_a_search_reports_how_far_it_came_and_a_batch_cannot_expand_without_limit(cluster):
-    name = topic(cluster, config={"max.message.bytes": "10000000"})
+    name = topic(cluster, config={"max.message.bytes": "100000000"})
     large = {"compression.type": "zstd", "message.max.bytes": 100_000_000}
     produce(cluster, name, [{"value": bytes(1 << 20)}] * 150 + [{"value": "needle"}], **large, **{"batch.size": 4 << 20})
     for order in ("oldest", "newest"):
@@ -411,26 +413,26 @@ def test_a_hanging_broker_only_makes_figures_missing(own_cluster):
     wait_until(lambda: get(cluster, "groups")["missing_brokers"] == [], 20, "broker 2 reports")
 
 
-def exchange(port, key, version, body, source="127.0.0.1"):
-    """The body of the response to one request; None if the broker closes the connection."""
-    frame = struct.pack(">hhih", key, version, 1, -1) + body
-    with socket.create_connection(("127.0.0.1", port), 60, (source, 0)) as stream, stream.makefile("rb") as reader:
-        stream.sendall(struct.pack(">i", len(frame)) + frame)
-        size = reader.read(4)
-        return reader.read(struct.unpack(">i", size)[0])[4:] if size else None
+def exchange(port, key, version, body, user=None):
+    """The body of the response to one request, after a login with PLAIN; None if the broker closes the connection."""
+    with socket.create_connection(("127.0.0.1", port), 60) as stream, stream.makefile("rb") as reader:
+        def ask(frame):
+            stream.sendall(struct.pack(">i", len(frame)) + frame)
+            size = reader.read(4)
+            return reader.read(struct.unpack(">i", size)[0])[4:] if size else None
+
+        if user:
+            ask(struct.pack(">hhihh", 17, 0, 0, -1, 5) + b"PLAIN")
+            ask(f"\0{user}\0{SECRETS[user]}".encode())
+        return ask(struct.pack(">hhih", key, version, 1, -1) + body)
 
 
-@pytest.mark.long
-def test_the_private_api_is_only_for_brokers(apus, request):
+def test_the_private_api_is_only_for_brokers(cluster):
     private, pulse = 16720, struct.pack(">hi", 1, 0)
-    acls = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"]
-    with started(Cluster, apus, request, "PLAINTEXT", acls) as cluster:
-        clients, brokers = cluster.port, cluster.port + 200
-        assert [struct.pack(">hhh", private, 0, 0) in exchange(port, 18, 3, bytes([0, len(name) + 1]) + name + b"\x021\0")
-                for port, name in [(brokers, b"apus"), (brokers, b"apache-kafka-java"), (clients, b"apus")]] == [True, False, False]
-        assert exchange(clients, private, 0, pulse) is None
-        acl = AclBinding(ResourceType.BROKER, "kafka-cluster", ResourcePatternType.LITERAL, "User:*", "127.0.0.1",
-                         AclOperation.ALL, AclPermissionType.ALLOW)
-        cluster.admin.create_acls([acl])[acl].result(60)
-        wait_until(lambda: exchange(brokers, private, 0, pulse, "127.0.0.2")[:2] == struct.pack(">h", 31), 20, "it is refused")
-        assert exchange(brokers, private, 0, pulse)[:2] == bytes(2)
+    clients, brokers = cluster.port, cluster.port + 200
+    assert [struct.pack(">hhh", private, 0, 0) in exchange(port, 18, 3, bytes([0, len(name) + 1]) + name + b"\x021\0")
+            for port, name in [(brokers, b"apus"), (brokers, b"apache-kafka-java"), (clients, b"apus")]] == [True, False, False]
+    assert exchange(clients, private, 0, pulse, "admin") is None
+    assert exchange(brokers, private, 0, pulse, "alice") == struct.pack(">hi", 31, 0)
+    assert exchange(brokers, private, 0, pulse, "admin")[:2] == bytes(2)
+    assert exchange(brokers, private, 0, struct.pack(">hi", 999, 0), "admin") == struct.pack(">hi", 35, 0)

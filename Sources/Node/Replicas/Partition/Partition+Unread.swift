@@ -3,6 +3,7 @@ import KafkaPrimitives
 package import Lag
 import LogStorage
 import Replication
+import StoredObjects
 
 extension Partition {
     /// A scan reads this many bytes at a time, and gives up after this many reads of markers and aborted batches.
@@ -19,15 +20,15 @@ extension Partition {
             guard case .answer(let limit) = decision, !limit.isAwaitingHighWatermark else { return nil }
             return UnreadLog(
                 start: state.log.logStartOffset, end: limit.lastFetchableOffset, stableEnd: state.lastStableOffset,
-                logBytes: state.log.size)
+                logBytes: state.log.size + state.remoteBytes(from: state.log.logStartOffset))
         }
     }
 
     /// The size of the replica on the local disk.
     package var localLogBytes: Int64 { self.withState { $0.log.size } }
 
-    /// What the log contains from `committed` on; nil like `leaderLog`. Records that are not on the local disk have an
-    /// unknown size and age. May block on the disk.
+    /// What the log contains from `committed` on; nil like `leaderLog`. Size and age are estimates if the offset
+    /// is only in the object store. May block on the disk.
     package func unreadLog(from committed: Offset) -> UnreadLog? {
         guard var log = self.leaderLog else { return nil }
         let offset = max(committed, log.start)
@@ -36,7 +37,9 @@ extension Partition {
             return log
         }
         do throws(LogError) {
-            guard let read = try self.headers(from: offset, to: log.end) else { return log }
+            guard let read = try self.headers(from: offset, to: log.end) else {
+                return self.withState { [log] in $0.estimate(log, from: offset) }
+            }
             let end = try self.headers(from: log.end, to: Offset(.max))
             log.bytes = self.withState { state in
                 max(0, state.log.bytes(after: read.position) - (end.map { state.log.bytes(after: $0.position) } ?? 0))
@@ -79,5 +82,32 @@ extension Partition {
         case .ready(let read): return read
         case .deferred(let read): return try read.perform()
         }
+    }
+}
+
+extension Partition.State {
+    /// The bytes from `offset` on that are only in the object store. The offsets of a segment count as equally large.
+    fileprivate func remoteBytes(from offset: Offset) -> Int64 {
+        let localStart = self.log.firstSegmentOffset
+        guard let remote = self.remote, offset < localStart else { return 0 }
+        return remote.segments[remote.segmentIndex(endingAfter: offset)...].reduce(0) { sum, segment in
+            let count = min(segment.endOffset, localStart) - max(segment.baseOffset, offset)
+            guard count > 0 else { return sum }
+            return sum
+                + Int64(Double(segment.batchBytes) * Double(count) / Double(segment.endOffset - segment.baseOffset))
+        }
+    }
+
+    /// Adds what the manifest tells about an offset that is only in the object store. The age is never too great.
+    fileprivate func estimate(_ log: UnreadLog, from offset: Offset) -> UnreadLog {
+        guard let remote = self.remote, let segment = remote.segments[remote.segmentIndex(endingAfter: offset)...].first
+        else { return log }
+        var log = log
+        log.bytes = self.remoteBytes(from: offset) + self.log.size
+        // A single offset may be a transaction marker.
+        if log.end - offset > 1 {
+            log.first = .data(offset <= segment.baseOffset ? segment.firstTimestamp : segment.maxTimestamp)
+        }
+        return log
     }
 }

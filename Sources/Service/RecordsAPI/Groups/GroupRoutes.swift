@@ -17,6 +17,8 @@ struct GroupRoutes: Sendable {
 
     /// A list names this many topics of a group.
     private static let topicsMax = 20
+    /// Another broker replaces a coordinator that hangs after the default session timeout of 9 s.
+    private static let coordinatorTimeout = Interval.seconds(12)
 
     private struct Listing: Sendable {
         var page: Page<GroupSummary>
@@ -77,7 +79,8 @@ struct GroupRoutes: Sendable {
     }
 
     private func describe(group id: String, _ call: Call) async throws -> Details {
-        guard var group = try await call.admin.describeGroup(id) else {
+        let admin = Admin(call.admin.cluster, timeout: Self.coordinatorTimeout)
+        guard var group = try await admin.describeGroup(id) else {
             throw APIError(.groupIDNotFound, "group '\(id.excerpt)' does not exist")
         }
         // The assignments of classic groups are bytes that the coordinator does not filter.
@@ -89,7 +92,7 @@ struct GroupRoutes: Sendable {
             group.members[index].partitions.removeAll { !visible.contains($0.topic) || image.partition($0) == nil }
             for partition in group.members[index].partitions { owners[partition] = group.members[index].id }
         }
-        let offsets = try await call.admin.committedOffsets(of: id)
+        let offsets = try await admin.committedOffsets(of: id)
             .merging(owners.mapValues { _ in .unknown }) { committed, _ in committed }
         let coordinator = group.coordinator
         async let rebalances = self.reports.rebalances(of: id, coordinator: coordinator)

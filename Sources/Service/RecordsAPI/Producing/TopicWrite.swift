@@ -67,7 +67,7 @@ struct TopicWrite {
         let topic = try self.leaders.topic()
         let places = Dictionary(grouping: self.queues.indices) { topic[self.queues[$0].partition]?.leader ?? .none }
         let requests = try places.mapValues { try self.request(for: $0) }
-        var (outcomes, throttleMs) = (self.outcomes, Int32(0))
+        var (settled, throttleMs) = ([(index: Int, outcome: ProduceQueue.Outcome)](), Int32(0))
         for (leader, result) in await self.leaders.send(requests, timeout: Self.timeout + .seconds(5)) {
             var answers: [PartitionIndex: ProduceResponse.PartitionProduceResponse] = [:]
             var failure = TopicLeaders.Failure(error: .unavailable("broker \(leader) left it out"), wasSent: true)
@@ -79,13 +79,13 @@ struct TopicWrite {
             }
             for place in places[leader] ?? [] {
                 if let answer = answers[self.queues[place].partition] {
-                    self.queues[place].answered(answer, self.records, now: self.time) { outcomes[$0] = $1 }
+                    self.queues[place].answered(answer, self.records, now: self.time) { settled.append(($0, $1)) }
                 } else {
-                    self.queues[place].failed(failure) { outcomes[$0] = $1 }
+                    self.queues[place].failed(failure) { settled.append(($0, $1)) }
                 }
             }
         }
-        self.outcomes = outcomes
+        for (index, outcome) in settled { self.outcomes[index] = outcome }
         try await self.leaders.obey(throttleMs: throttleMs)
     }
 

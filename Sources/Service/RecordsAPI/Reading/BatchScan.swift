@@ -18,7 +18,7 @@ package struct BatchScan: Sendable {
     private(set) var records = 0
     /// Whether a position has moved. Until then, the limits do not end the read.
     var hasProgressed = false
-    /// Whether the read has to end because of the time, or because its client has left.
+    /// Whether the read has used up its time.
     var isLate: @Sendable () -> Bool = { false }
 
     /// The limit of a read, and of one batch when it is decompressed.
@@ -64,10 +64,9 @@ package struct BatchScan: Sendable {
 
     /// Passes the matching records of a batch that are in `range` to `take`, until it returns false.
     ///
-    /// - Parameter mayStop: whether the scan may end within the batch when the time is up.
-    /// - Returns: the offset after what was scanned.
+    /// - Returns: the offset after what was scanned. A slow filter ends within the batch when the time is up.
     mutating func scan(
-        _ batch: Batch, _ range: Range<Offset>, mayStop: Bool, _ scratch: CompressionScratch,
+        _ batch: Batch, _ range: Range<Offset>, _ scratch: CompressionScratch,
         take: (Record) -> Bool
     ) throws(APIError) -> Offset {
         let header = batch.view.header
@@ -87,12 +86,11 @@ package struct BatchScan: Sendable {
                 return end
             }
             var records = RecordIterator(header: header, uncompressedRecords: bytes)
-            let watchesTime = mayStop && self.filter.mayBeSlow
             while let record = try records.next(), record.offset < end {
                 guard record.offset >= range.lowerBound else { continue }
                 self.records += 1
                 if self.filter.matches(record), !take(record) { return record.offset + 1 }
-                if watchesTime, self.isLate() { return record.offset + 1 }
+                if self.filter.mayBeSlow, self.isLate() { return record.offset + 1 }
             }
             return end
         } catch {

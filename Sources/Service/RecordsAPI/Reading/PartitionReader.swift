@@ -117,7 +117,7 @@ package struct PartitionReader: Sendable {
         for batch in batches where batch.view.header.nextOffset > self.position {
             guard self.position < self.ceiling, !matches.isFull, !scan.isSpent else { return }
             let header = batch.view.header
-            self.position = try scan.scan(batch, self.position..<self.ceiling, mayStop: true, scratch) {
+            self.position = try scan.scan(batch, self.position..<self.ceiling, scratch) {
                 matches.append($0, epoch: header.leaderEpoch)
                 return !matches.isFull
             }
@@ -135,8 +135,9 @@ package struct PartitionReader: Sendable {
         }
         let top = min(self.position, end)
         guard last.nextOffset >= top else { return self.narrow(from: from, covered: last.nextOffset, top: top) }
-        // The first batch is decompressed anyway, so the window begins with it.
-        let window = min(top, max(self.lowest, min(from, first.baseOffset)))..<top
+        // The first batch is decompressed anyway, so the window begins with it, unless each record may take long.
+        let bottom = scan.filter.mayBeSlow ? from : max(self.lowest, min(from, first.baseOffset))
+        let window = min(top, bottom)..<top
         let bytesBefore = scan.bytes
         var (matches, size) = (Matches(scan, self.partition), 0)
         for batch in batches where batch.view.header.baseOffset < top {
@@ -144,10 +145,13 @@ package struct PartitionReader: Sendable {
             if header.baseOffset > from, scan.bytes - bytesBefore > Self.windowBytesMax || scan.isLate() {
                 return self.narrow(from: from, covered: header.baseOffset, top: top)
             }
-            _ = try scan.scan(batch, window, mayStop: false, scratch) {
+            let reached = try scan.scan(batch, window, scratch) {
                 matches.append($0, epoch: header.leaderEpoch)
                 matches.dropOldestIfFull()
                 return true
+            }
+            guard reached == min(header.nextOffset, top) else {
+                return self.narrow(from: from, covered: reached, top: top)
             }
             size += batch.view.sizeInBytes
         }
