@@ -11,11 +11,10 @@ import sys
 import time
 import urllib.parse
 
-import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
-
 import interfaces
+import pytest
 from cluster import PATIENCE, ROOT, paused, wait_until
+from confluent_kafka import Consumer, Producer, TopicPartition
 from managed import Client, managed_cluster
 from secured import SECRETS
 
@@ -389,7 +388,7 @@ def fuzz(api, folder, *options):
         [TOOLS / "schemathesis", "run", f"{api.url}/apus/v1/openapi.json", "--auth", f"admin:{SECRETS['admin']}", "--checks", checks,
          "--suppress-health-check", "all", "--generation-with-security-parameters", "false", "--warnings", "off", "--no-shrink",
          "--no-color", "--request-timeout", str(15 * PATIENCE), *options],
-        capture_output=True, text=True, cwd=folder, env=environment)
+        capture_output=True, text=True, check=False, cwd=folder, env=environment)
     assert done.returncode == 0, done.stdout[-20_000:] + done.stderr[-2000:]
 
 
@@ -411,7 +410,7 @@ def test_a_generated_client_does_a_days_work(api, tmp_path, monkeypatch):
     done = subprocess.run(
         [TOOLS / "openapi-python-client", "generate", "--path", write(tmp_path / "api.json", api.get("openapi.json")), "--meta", "none",
          "--config", write(tmp_path / "config.json", {"post_hooks": []}), "--output-path", tmp_path / "apus_client", "--fail-on-warning"],
-        capture_output=True, text=True)
+        capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     monkeypatch.syspath_prepend(tmp_path)
     package, models = importlib.import_module("apus_client"), importlib.import_module("apus_client.models")
@@ -463,9 +462,9 @@ def write(path, value):
 
 
 def test_the_examples_of_the_manual_work(api):
-    blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/api.md").read_text(), re.S | re.M)
+    blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/api.md").read_text(), re.DOTALL | re.MULTILINE)
     script = "".join(blocks).replace("http://localhost:8080", api.url).replace("admin:PASSWORD", f"admin:{SECRETS['admin']}")
-    done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], capture_output=True, text=True, timeout=30 * PATIENCE)
+    done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], capture_output=True, text=True, check=False, timeout=30 * PATIENCE)
     assert done.returncode == 0, done.stdout[-2000:] + done.stderr
     assert '"reason":"acl"' in done.stdout
 

@@ -6,7 +6,7 @@ import ManagementAPI
 import Serving
 
 extension Call {
-    /// For figures that a page can do without.
+    /// For reads that a hanging broker must not hold up for long.
     var impatient: Admin { Admin(self.admin.cluster, timeout: .seconds(3)) }
 
     func mayDescribe(_ topic: String) -> Bool { self.allows(.describe, on: .topic, topic) }
@@ -56,7 +56,7 @@ extension Call {
 
     /// The configs of one owner, with synonyms and documentation.
     func settings(of owner: SettingOwner) async throws -> [DescribedSetting] {
-        try await self.admin.settings(of: [try self.checked(owner)], isDetailed: true).first?.result.get() ?? []
+        try await self.impatient.settings(of: [try self.checked(owner)], isDetailed: true).first?.result.get() ?? []
     }
 
     func alter(_ owner: SettingOwner, _ changes: [SettingChange], validateOnly: Bool = false) async throws {

@@ -51,7 +51,7 @@ enum LogDirectoryRoutes {
     private static func declareBroker(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> BrokerDirectories
     {
         let broker = r.path("broker", .node)
-        return { call in try await call.admin.describeLogDirectories(of: try call.runningBroker(call[broker])) }
+        return { call in try await call.impatient.describeLogDirectories(of: try call.runningBroker(call[broker])) }
     }
 
     private static let list = V1.route(.get, "/log-dirs", id: "listLogDirs", tag: "Brokers", "List log directories.") {

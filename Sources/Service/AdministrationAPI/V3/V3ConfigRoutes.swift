@@ -10,6 +10,9 @@ struct V3ConfigRoutes: Sendable {
     private typealias Config = (owner: SettingOwner, setting: DescribedSetting)
     private typealias FindOwner = @Sendable (Call) -> SettingOwner
 
+    /// Their configs take about a megabyte.
+    private static let topicsAtOnce = 100
+
     private static let source = Output<String>.string.from { (source: DescribedSetting.Source) in
         switch source {
         case .unknown: "UNKNOWN"
@@ -146,11 +149,17 @@ struct V3ConfigRoutes: Sendable {
         V3.route(
             .get, "/topics/-/configs", id: "listKafkaAllTopicConfigs", tag: "Configs", "List the configs of all topics."
         ) { r in
-            r.returnsList(of: Self.ofTopic) { call in
+            r.returnsList(V3.listHead(Self.ofTopic.kind), of: Self.ofTopic.output) {
+                call -> (String, [[SettingOwner]]) in
                 let names = self.censuses.census(for: call).topics.map(\.name).filter { !InternalTopic.isInternal($0) }
+                let starts = stride(from: 0, to: names.count, by: Self.topicsAtOnce)
+                return (call.url, starts.map { names[$0...].prefix(Self.topicsAtOnce).map { .topic($0) } })
+            } load: { call, owners in
+                let cluster = V3Location(call)
                 // Topics whose configs the caller may not describe are left out, like those deleted meanwhile.
-                let outcomes = try await call.admin.settings(of: names.map { .topic($0) }, isDetailed: true)
-                return outcomes.flatMap { outcome in (outcome.value ?? []).map { (outcome.subject, $0) } }
+                return try await call.admin.settings(of: owners, isDetailed: true).flatMap { outcome in
+                    (outcome.value ?? []).map { V3Item<Config>(cluster: cluster, value: (outcome.subject, $0)) }
+                }
             }
         }
     }

@@ -229,6 +229,20 @@ package struct RouteDeclaration: Sendable {
         _ head: Output<Head>, of item: Output<Item>,
         _ make: @escaping @Sendable (Call) async throws -> (head: Head, items: [Item])
     ) -> Route.Handler {
+        self.returnsList(
+            head, of: item,
+            inParts: { call in
+                let list = try await make(call)
+                return (list.head, [list.items])
+            }, load: { $1 })
+    }
+
+    /// Like the other `returnsList`, for items that are loaded part by part while the response is being sent.
+    package mutating func returnsList<Head, Part, Item>(
+        _ head: Output<Head>, of item: Output<Item>,
+        inParts make: @escaping @Sendable (Call) async throws -> (head: Head, parts: [Part]),
+        load: @escaping @Sendable (Call, Part) async throws -> [Item]
+    ) -> Route.Handler {
         guard case .object(let name, let properties, _) = head.schema else { preconditionFailure("not an object") }
         let schema = Schema.object(name: name, properties + [.init("data", item.list.schema)], isClosed: false)
         self.responses.append(Response(status: 200, content: (Self.jsonType, schema)))
@@ -240,11 +254,13 @@ package struct RouteDeclaration: Sendable {
             head.writeMembers(of: list.head, to: &writer)
             writer.key("data")
             writer.beginArray()
-            for value in list.items {
-                item.write(value, &writer)
-                guard writer.bytes.count >= Call.pieceSize else { continue }
-                if !call.hasBegun { try await call.begin(reply) }
-                try await call.write(writer.take())
+            for part in list.parts {
+                for value in try await load(call, part) {
+                    item.write(value, &writer)
+                    guard writer.bytes.count >= Call.pieceSize else { continue }
+                    if !call.hasBegun { try await call.begin(reply) }
+                    try await call.write(writer.take())
+                }
             }
             writer.endArray()
             writer.endObject()
