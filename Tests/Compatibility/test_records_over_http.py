@@ -14,6 +14,7 @@ import time
 import urllib.parse
 
 import pytest
+from cluster import Cluster, create_topic, free_port, paused, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import (
     AclBinding,
@@ -26,8 +27,6 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 from kafka.partitioner.default import murmur2
-
-from cluster import Cluster, create_topic, free_port, paused, wait_until
 from secured import PLAIN, SECRETS, SecuredCluster, jaas
 
 MANAGEMENT = 150
