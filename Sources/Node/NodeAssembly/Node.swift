@@ -10,6 +10,7 @@ import Logins
 import Networking
 import Replicas
 package import Serving
+import StoreKeeping
 package import Telemetry
 
 /// A node: its log directories, its replica of the metadata log, and the roles from its configuration. It runs on a
@@ -104,6 +105,9 @@ package final class Node: @unchecked Sendable {
             nodeID: self.configuration.nodeID, isServing: self.isServing(snapshot), controller: snapshot.controller,
             metadataOffset: snapshot.endOffset)
     }
+
+    /// Why the node cannot use its object store; nil if it can, or has none. Thread-safe.
+    package var storeProblem: String? { self.parts.broker?.storeMonitor?.problem }
 
     /// A registration of an earlier process of this node does not count.
     private func isServing(_ snapshot: PublishedMetadata.Snapshot) -> Bool {

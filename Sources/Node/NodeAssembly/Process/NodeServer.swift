@@ -6,7 +6,6 @@ import Glibc
 import Networking
 import ObjectStore
 package import Serving
-import StoreKeeping
 import Synchronization
 package import Telemetry
 
@@ -180,7 +179,7 @@ package final class NodeServer: Sendable {
     package var standing: NodeStanding { self.watch.standing }
 
     /// Why the broker's object store does not work; nil if it does, or if there is none. Thread-safe.
-    package var storeProblem: String? { self.node.parts.broker?.storeMonitor?.problem }
+    package var storeProblem: String? { self.node.storeProblem }
 
     private func receive(_ signal: ProcessSignal) {
         switch signal {

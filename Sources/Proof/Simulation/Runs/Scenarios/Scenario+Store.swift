@@ -79,16 +79,21 @@ extension Scenario {
 
     /// Has the controller give a cloud partition to a broker, and waits until that is committed.
     package func move(_ partition: TopicPartition, to owner: NodeID) throws(Violation) {
+        try self.reassign(partition, to: [owner])
+        try self.wait(until: "\(owner) owns \(partition)") {
+            self.context.watch.memory.metadata.partition(partition)?.leader == owner
+        }
+    }
+
+    /// Has the controller begin a reassignment.
+    package func reassign(_ partition: TopicPartition, to replicas: [NodeID]) throws(Violation) {
         var entry = AlterPartitionReassignmentsRequest.ReassignablePartition()
-        (entry.partitionIndex, entry.replicas) = (partition.partition, [owner])
+        (entry.partitionIndex, entry.replicas) = (partition.partition, replicas)
         var topic = AlterPartitionReassignmentsRequest.ReassignableTopic()
         (topic.name, topic.partitions) = (partition.topic, [entry])
         var request = AlterPartitionReassignmentsRequest()
         request.topics = [topic]
         try self.askController(request) { $0.responses.first?.partitions.first?.errorCode }
-        try self.wait(until: "\(owner) owns \(partition)") {
-            self.context.watch.memory.metadata.partition(partition)?.leader == owner
-        }
     }
 
     /// Asks the leader for the last stable offset; nil if it answers with an error.
