@@ -310,11 +310,27 @@ let targets: [Target] =
                     "KafkaClient", "ManagementAPI", "Metering", "Serving", "Telemetry", "Throughput",
                 ]),
             target(
+                "Inspector",
+                [
+                    "Alerts", "ApusCore", "Authorization", "Broker", "BrokerReports", "CCurl", "ClusterMetadata",
+                    "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
+                    "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
+                    "Telemetry", "TimeZones", "Transactions",
+                ]),
+            target(
+                "InspectionAPI",
+                [
+                    "Alerts", "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Inspection",
+                    "Inspector", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Serving", "TimeZones",
+                ]),
+            target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
-                    "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI",
+                    "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI", "Coordinators", "Inspection",
+                    "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore",
                 ]),
             target(
                 "StoreAdministration",
@@ -377,7 +393,7 @@ let targets: [Target] =
                     "ClusterMetadata", "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat",
                     "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
                     "Logins", "ServiceAssembly", "Lag", "ObjectStore", "StoreAdministration", "StoredObjects",
-                    "Elasticity", "ManagementAPI", "Throughput", "ThroughputAPI",
+                    "Elasticity", "ManagementAPI", "Throughput", "ThroughputAPI", "Alerts", "Inspection", "Serving",
                 ]),
             program("apus", ["Commands"]),
         ])

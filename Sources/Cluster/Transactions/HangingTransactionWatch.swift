@@ -70,6 +70,12 @@ package struct HangingTransactionWatch: Sendable {
         }
     }
 
+    /// Whether the last searches have found no coordinator for the transaction.
+    package func isHanging(_ transaction: LateTransaction) -> Bool {
+        guard let suspect = self.suspects[transaction.partition] else { return false }
+        return suspect.firstOffset == transaction.firstOffset && suspect.misses >= Self.missesMin
+    }
+
     /// - Parameter isKnown: whether a coordinator will end the transaction; nil if one did not respond.
     package mutating func searched(_ transaction: LateTransaction, isKnown: Bool?, now: Timestamp) -> Verdict {
         guard var suspect = self.suspects[transaction.partition], suspect.firstOffset == transaction.firstOffset else {

@@ -7,6 +7,7 @@ package import Replicas
 package import Serving
 import Synchronization
 package import Telemetry
+package import Transactions
 
 /// The coordinators of a broker: the state machines of the internal topics, and their APIs.
 package final class BrokerCoordinators: NodeComponent {
@@ -57,6 +58,10 @@ package final class BrokerCoordinators: NodeComponent {
             InternalTopic.management: self.management.observer,
         ]
     }
+
+    /// The partitions' oldest transactions that have been open for longer than any timeout. It takes the lock of each
+    /// partition.
+    package var lateTransactions: [(transaction: LateTransaction, isHanging: Bool)] { self.hangingTransactions.current }
 
     package func apis(at place: APIPlace) -> [ServedAPI] {
         guard place == .broker else { return [] }

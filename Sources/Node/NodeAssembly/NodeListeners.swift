@@ -42,7 +42,8 @@ final class NodeListeners: NodeComponent {
         let node = self.node
         try self.bind(credentials: ScramCredentials(metadata: node.metadata, tokens: node.tokens)) { name in
             let isForNodes = name == node.configuration.listeners.interBrokerName
-            let apis = node.components.apis(at: .broker).filter { isForNodes || $0.key != .nodeCall }
+            let takesCalls = isForNodes || node.configuration.inspection.isEnabled
+            let apis = node.components.apis(at: .broker).filter { takesCalls || $0.key != .nodeCall }
             // The dispatcher opens envelopes.
             let table = Self.table(apis + (isForNodes ? [ServedAPI(.envelope, 0...0) { _ in }] : []))
             let metrics = RequestMetrics(registry: node.metrics, listener: name, keys: table.apis.map(\.key))

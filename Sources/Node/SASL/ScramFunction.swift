@@ -45,7 +45,7 @@ package enum ScramFunction: Int8, Hashable, Sendable, CaseIterable {
     }
 
     /// HMAC (RFC 2104). OpenSSL's function looks up its algorithms by name in each call, which takes longer than hashing.
-    func authenticationCode(key: [UInt8], _ message: [UInt8]) -> [UInt8] {
+    package func authenticationCode(key: [UInt8], _ message: [UInt8]) -> [UInt8] {
         let key = key.count > self.blockBytes ? self.hash(key) : key
         func hash(padding: UInt8, _ text: [UInt8]) -> [UInt8] {
             var input = [UInt8](repeating: padding, count: self.blockBytes + text.count)

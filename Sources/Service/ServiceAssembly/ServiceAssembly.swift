@@ -3,10 +3,14 @@ import Broker
 import Configuration
 import Elasticity
 package import EventLoop
+import Inspection
+import InspectionAPI
+import Inspector
 import Logins
 import ManagementAPI
 import ManagementServer
 package import NodeAssembly
+import ObjectStore
 import RecordsAPI
 import ServiceContext
 package import Serving
@@ -47,20 +51,56 @@ package struct ServiceAssembly {
                 configuration: self.host.configuration, gate: self.host.broker.throughput, calls: self.host.calls,
                 metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
                 metrics: self.host.metrics))
+        let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
+        guard inspector != nil || self.host.configuration.management.isEnabled else { return }
+        // Commands reach these routes over their Kafka connection too.
+        let commandRoutes = InspectionRoutes(inspector).all
+        if inspector != nil {
+            CommandExchange.serve(
+                on: self.host.calls, with: Router(node: self.node, routes: commandRoutes), clients: try self.clients())
+        }
         guard self.host.configuration.management.isEnabled else { return }
-        var routes = AdministrationRoutes.all(reports: self.host.reports, notes: nil)
-        routes += SessionRoutes.all
+        var routes = AdministrationRoutes.all(reports: self.host.reports, notes: inspector)
+        routes += SessionRoutes.all + commandRoutes
         routes += RecordsRoutes(reports: self.host.reports).all
         routes += ThroughputRoutes(leases: leases).all
         try self.addManagementServer(routes)
     }
 
+    private var node: APINode {
+        APINode(
+            id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
+            metadata: self.host.metadata)
+    }
+
+    private mutating func addInspector() throws(StartError) -> InspectorService {
+        let (host, clients) = (self.host, try self.clients())
+        let meter: VitalsMeter
+        do {
+            meter = try VitalsMeter(
+                broker: host.broker, coordinators: host.coordinators, store: host.store,
+                files: host.platform.fileSystem,
+                reports: host.reports, metrics: host.metrics)
+        } catch {
+            throw StartError(.system, "cannot create the node's threads: \(error)")
+        }
+        let surroundings = try InspectorParts.Surroundings(
+            configuration: host.configuration, clusterID: host.clusterID, meter: meter, reports: host.reports,
+            metadata: host.metadata, loop: clients.loop)
+        let inspector = self.add(InspectorService(on: host, clients: clients, surroundings: surroundings))
+        if let store = host.platform.objectStore {
+            let pace = Pace(interval: host.configuration.inspection.interval)
+            inspector.add(
+                local: StoreProbe(
+                    store, broker: host.configuration.nodeID, pace: pace, loop: clients.loop, metrics: host.metrics))
+        }
+        return inspector
+    }
+
     private mutating func addManagementServer(_ routes: [Route]) throws(StartError) {
         let host = self.host
-        let node = APINode(
-            id: host.configuration.nodeID, clusterID: host.clusterID, authorizer: host.access.authorizer,
-            metadata: host.metadata)
-        let content = ManagementServer.Content(router: Router(node: node, routes: routes), clients: try self.clients())
+        let content = ManagementServer.Content(
+            router: Router(node: self.node, routes: routes), clients: try self.clients())
         let loop = try self.addLoop("management")
         self.add(
             try ManagementServer(

@@ -4,6 +4,7 @@
 // Swift cannot call functions with variable arguments, so each type of option has a function.
 
 #include <curl/curl.h>
+#include <stdint.h>
 
 static inline CURLcode apus_curl_set_number(CURL *transfer, CURLoption option, long value) {
     return curl_easy_setopt(transfer, option, value);
@@ -34,6 +35,13 @@ static inline long apus_curl_status(CURL *transfer) {
     long status = 0;
     curl_easy_getinfo(transfer, CURLINFO_RESPONSE_CODE, &status);
     return status;
+}
+
+/// The seconds that the response's `Retry-After` asks for; 0 without that header.
+static inline int64_t apus_curl_retry_after(CURL *transfer) {
+    curl_off_t seconds = 0;
+    curl_easy_getinfo(transfer, CURLINFO_RETRY_AFTER, &seconds);
+    return seconds;
 }
 
 /// Sets how many idle connections stay open.

@@ -2,7 +2,7 @@ package import ApusCore
 import Inspection
 
 /// How one attempt to send a notification ended.
-package enum DeliveryOutcome: Hashable, Sendable {
+package enum PostOutcome: Hashable, Sendable {
     case delivered
     /// The reason has no part of the URL or of the response, which may repeat the URL.
     case failed(reason: String, retryAfter: Interval? = nil)
@@ -91,7 +91,7 @@ package struct Courier: Sendable {
         return (parcels, next)
     }
 
-    package mutating func finished(_ parcel: Parcel, _ outcome: DeliveryOutcome, now: Instant) {
+    package mutating func finished(_ parcel: Parcel, _ outcome: PostOutcome, now: Instant) {
         var lane = self.lanes[parcel.receiver.name] ?? Lane()
         lane.isSending = false
         switch outcome {

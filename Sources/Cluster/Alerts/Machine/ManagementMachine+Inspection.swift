@@ -1,6 +1,7 @@
 package import ApusCore
 package import Inspection
 package import StateMachine
+package import TimeZones
 
 extension ManagementMachine {
     /// What one command of an inspection has stored.
@@ -138,6 +139,13 @@ extension ManagementMachine {
     /// These resolved findings are in `__apus_history`.
     package func archived(_ ids: [String]) -> Outcome<NoResponse> {
         Outcome(records: ids.map { Record(deleting: .resolvedFinding, $0) }, response: NoResponse(), isAtomic: false)
+    }
+
+    /// The reports up to this day are in `__apus_history`.
+    package func reported(through date: CivilDate) -> Outcome<NoResponse> {
+        var progress = self.progress
+        progress.reportedThrough = date
+        return Outcome(records: [Record(.progress, "", progress)], response: NoResponse())
     }
 
     /// Deletes the notes of deleted topics, and responds with their ids.

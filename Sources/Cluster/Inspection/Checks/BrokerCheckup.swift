@@ -54,7 +54,7 @@ package struct BrokerCheckup: Sendable {
         let clients =
             vitals.topClients.isEmpty ? "" : " The most connections are from \(Wording.list(vitals.topClients))."
         func observation(_ check: String, _ use: BrokerVitals.Use?, cause: String, remedy: String) -> Observation? {
-            guard let use, use.share >= 0.8 else { return nil }
+            guard let use, use.isNearLimit else { return nil }
             let amounts = [use.used, use.limit].map { check == "memory" ? Wording.bytes($0) : Wording.digits($0) }
             return Observation(
                 check: check, subject: self.subject, severity: use.share >= 0.95 ? .critical : .warning,

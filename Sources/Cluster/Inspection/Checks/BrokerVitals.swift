@@ -27,6 +27,9 @@ package struct BrokerVitals: Sendable {
             self.limit = limit
         }
 
+        /// Whether it is worth a finding.
+        package var isNearLimit: Bool { self.share >= 0.8 }
+
         var share: Double { self.limit > 0 ? Double(self.used) / Double(self.limit) : 0 }
     }
 

@@ -7,6 +7,13 @@ package struct ClusterChecks {
     private let pace: Pace
     private let partitions: PartitionTally
 
+    /// The checks of this type and of `BrokerCheckup`.
+    package static let names = [
+        ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
+        "memory",
+        "event-loops", "transaction", "certificate", "clock", "group",
+    ]
+
     /// A voter that keeps up fetches at least twice a second.
     private static let voterBehindMilliseconds: Int64 = 3000
     private static let shrinksMax = 5
@@ -174,7 +181,7 @@ package struct ClusterChecks {
         }
     }
 
-    /// The groups that rebalance too often. The start of a group takes one rebalance for each member, which is no problem.
+    /// The groups that rebalance too often. The start of a group takes one rebalance for each member, which is not a problem.
     package static func sighting(of view: GroupsView) -> Sighting {
         let restless = view.groups.filter { $0.rebalances >= Self.rebalancesMax && $0.rebalances > $0.members }
         var sighting = Sighting(

@@ -13,7 +13,7 @@ struct DiskCheck: Sendable {
     private var topicSizes: [(time: Instant, bytes: [String: Int64])] = []
 
     private static let spacing = Interval.seconds(300)
-    /// A forecast needs this much time, so that a burst or the time between two deletions of segments is no trend.
+    /// A forecast needs this much time, so that a burst or the time between two deletions of segments is not a trend.
     private static let shortWindow = Interval.seconds(1800)
     private static let longWindow = Interval.seconds(6 * 3600)
     private static let silenceMax = Interval.seconds(30)

@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 
 /// The client traffic of one broker since its previous sample.
 package struct TrafficSample: Hashable, StoredValue {
@@ -91,7 +91,7 @@ package struct Adviser: Sendable {
     }
 
     /// - Parameter endOffsets: the sum of a topic's end offsets; nil if a leader has not reported.
-    package mutating func outlook(of view: ClusterView, endOffsets: (TopicID) -> Int64?) -> Outlook {
+    package mutating func outlook(of view: ClusterView, endOffsets: (TopicImage) -> Int64?) -> Outlook {
         let (image, healths) = (view.image, view.healths)
         var leaders = Dictionary(uniqueKeysWithValues: image.brokerIDs.filter(image.isActive).map { ($0, Int64(0)) })
         var (single, idle, ends): ([String], [String], [TopicID: (sum: Int64, since: Timestamp)]) = ([], [], [:])
@@ -102,7 +102,7 @@ package struct Adviser: Sendable {
             if image.brokers.count > 1, isLocal, topic.partitions.contains(where: { $0.replicas.count == 1 }) {
                 single.append(topic.name)
             }
-            let (before, sum) = (self.ends[id], endOffsets(id))
+            let (before, sum) = (self.ends[id], endOffsets(topic))
             ends[id] = if let sum, sum != before?.sum { (sum, view.time) } else { before }
             if let since = ends[id]?.since, view.time - since >= Self.idleMilliseconds { idle.append(topic.name) }
         }

@@ -22,7 +22,7 @@ package final class BrokerServices: Sendable {
     package let throughput = ThroughputGate()
     package let usage: UsageMeter
     let threads: RequestThreads
-    let topicCreation: AutoTopicCreation
+    package let topicCreation: AutoTopicCreation
     /// By the index of the serving loop.
     let admissions: [ProduceAdmissions]
     private let local: LocalReplicas

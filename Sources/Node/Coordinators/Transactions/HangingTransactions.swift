@@ -35,10 +35,20 @@ final class HangingTransactions: Sendable {
         self.watch = Mutex(HangingTransactionWatch(abortAfter: abortAfter < 0 ? nil : .milliseconds(abortAfter)))
     }
 
+    /// The transactions that are late now, and whether they are known to hang.
+    var current: [(transaction: LateTransaction, isHanging: Bool)] {
+        let late = self.late(at: self.services.clock.wall)
+        return self.watch.withLock { watch in late.map { ($0, watch.isHanging($0)) } }
+    }
+
+    private func late(at now: Timestamp) -> [LateTransaction] {
+        self.replicas.all.compactMap { $0.lateTransaction(now: now, timeoutMax: self.timeoutMax) }
+    }
+
     /// Checks all partitions that this broker is leader of.
     func look() {
         let now = self.services.clock.wall
-        let late = self.replicas.all.compactMap { $0.lateTransaction(now: now, timeoutMax: self.timeoutMax) }
+        let late = self.late(at: now)
         self.watch.withLock { $0.look(at: late) }
         for transaction in late.prefix(Self.searchesMax) {
             self.search.begin(transaction.producer.id, transaction.partition) { isKnown in

@@ -42,12 +42,17 @@ package enum NodeCallError: Error, Equatable, Sendable, CustomStringConvertible 
 
 /// The private API between brokers: components serve their kinds of calls, and call other brokers. Thread-safe.
 ///
-/// It is served on the inter-broker listener only, and requires CLUSTER_ACTION on the cluster. Each kind has its own
+/// Calls are served on the inter-broker listener only, and require CLUSTER_ACTION on the cluster; only a `CommandRequest`
+/// may come from any client. Each kind has its own
 /// connection to a broker, which the first call opens. Calls of different kinds therefore never wait for each other.
 package final class NodeCalls: NodeComponent {
     package typealias Reply = @Sendable (Result<ByteSlice, NodeCallError>) -> Void
     /// Called on any thread, also on a data loop, so it must not block. It calls `reply` once, on any thread.
     package typealias Handler = @Sendable (_ payload: ByteSlice, _ reply: @escaping Reply) -> Void
+
+    /// Answers a command with the rights of its caller. It must not block.
+    package typealias CommandHandler =
+        @Sendable (CommandRequest, Caller, _ reply: @escaping @Sendable (CommandResponse) -> Void) -> Void
 
     private struct Line: Hashable {
         var kind: Int16
@@ -56,6 +61,7 @@ package final class NodeCalls: NodeComponent {
 
     private struct State {
         var handlers: [Int16: Handler] = [:]
+        var commands: CommandHandler?
         var links: [Int16: BrokerLinks] = [:]
         var pendingCounts: [Line: Int] = [:]
         var isStopped = false
@@ -80,6 +86,9 @@ package final class NodeCalls: NodeComponent {
         let replaced = self.state.withLock { $0.handlers.updateValue(handler, forKey: kind.number) }
         precondition(replaced == nil, "the kind \(kind.number) has two handlers")
     }
+
+    /// Registers the handler of commands.
+    package func serveCommands(_ handler: @escaping CommandHandler) { self.state.withLock { $0.commands = handler } }
 
     /// Calls a broker once. `completion` is called once, on any thread, at the latest after `timeout`. A call of this
     /// broker uses no connection.
@@ -135,10 +144,13 @@ package final class NodeCalls: NodeComponent {
     }
 
     private func handle(_ received: Request) throws(DecodeError) {
-        guard received.envelope == nil, received.allows(.clusterAction, on: .cluster, ResourceType.clusterName) else {
+        let call = try received.decode(NodeCallRequest.self)
+        guard call.kind != CommandRequest.kind else { return try self.handle(command: received) }
+        guard received.envelope == nil, received.caller.listener == self.access.listener,
+            received.allows(.clusterAction, on: .cluster, ResourceType.clusterName)
+        else {
             return received.respond(NodeCallResponse(errorCode: .clusterAuthorizationFailed))
         }
-        let call = try received.decode(NodeCallRequest.self)
         var request = received.withoutBytes()
         request.throttle = nil
         self.handle(call.kind, call.payload) { [request] result in
@@ -149,6 +161,14 @@ package final class NodeCalls: NodeComponent {
             case .failure(.refused(let code)): request.respond(NodeCallResponse(errorCode: code))
             }
         }
+    }
+
+    private func handle(command received: Request) throws(DecodeError) {
+        guard let handler = self.state.withLock({ $0.commands }) else {
+            return received.respond(NodeCallResponse(errorCode: .unsupportedVersion))
+        }
+        let (command, request) = (try received.decode(CommandRequest.self), received.withoutBytes())
+        handler(command, request.caller) { request.respond($0) }
     }
 
     // MARK: - The component

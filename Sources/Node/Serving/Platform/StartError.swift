@@ -5,7 +5,7 @@ package struct StartError: Error, Equatable, CustomStringConvertible {
         case listener
         /// A log directory is not formatted, corrupt, or in use.
         case storage
-        /// Threads or file descriptors cannot be created.
+        /// Threads or file descriptors cannot be created, or the system lacks something else.
         case system
     }
 

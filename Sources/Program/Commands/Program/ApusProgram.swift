@@ -13,7 +13,8 @@ package enum ApusProgram {
     package static var commands: [Command] {
         [
             ServerCommand.command, HealthCommand.command, SettingsCommand.command, StorageCommand.command,
-            ClusterCommand.command, TopCommand.command, TopicsCommand.command, ConfigsCommand.command,
+            ClusterCommand.command, TopCommand.command, InspectCommand.command, ReportCommand.command,
+            AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
             ThroughputCommand.command,

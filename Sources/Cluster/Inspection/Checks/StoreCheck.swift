@@ -1,0 +1,43 @@
+package import ApusCore
+
+/// Judges the object store as one broker sees it.
+package struct StoreCheck: Sendable {
+    private let broker: NodeID
+    private let pace: Pace
+    /// The upload lag when it was last zero or falling, and the latest one.
+    private var low: (bytes: Int64, at: Instant)?
+    private var lag: Int64 = 0
+
+    package init(broker: NodeID, pace: Pace) {
+        self.broker = broker
+        self.pace = pace
+    }
+
+    /// An unreachable store has the same subject on all brokers, so it is one finding.
+    ///
+    /// - Parameters:
+    ///   - failure: nil if the store works.
+    ///   - uploadLag: the bytes of closed segments that are not uploaded yet.
+    package mutating func take(store: String, failure: String?, uploadLag: Int64, now: Instant) -> [Observation] {
+        if self.low == nil || uploadLag == 0 || uploadLag < self.lag { self.low = (uploadLag, now) }
+        self.lag = uploadLag
+        if let failure {
+            var seen = Observation(
+                check: "store", subject: "object store", severity: .critical, value: "\(store) is not reachable",
+                cause: "On broker \(self.broker), \(failure).",
+                remedy: "Check the store, its credentials and the network. apus cloud status shows each broker's view.",
+                after: self.pace.minutes(1))
+            seen.consequences = ["Cloud topics take no records, and tiered topics keep their segments on local disks"]
+            return [seen]
+        }
+        guard let low = self.low, uploadLag > low.bytes, now - low.at >= self.pace.minutes(10) else { return [] }
+        var seen = Observation(
+            check: "store", subject: "uploads of broker \(self.broker)", severity: .warning,
+            value: "\(Wording.bytes(uploadLag)) wait for their upload",
+            cause:
+                "The upload lag has not fallen for \(Wording.duration(milliseconds: (now - low.at).milliseconds)), so local disks fill.",
+            remedy: "Raise remote.log.manager.copy.max.bytes.per.second, or the bandwidth to the store.")
+        seen.witness = self.broker
+        return [seen]
+    }
+}

@@ -1,0 +1,70 @@
+import ApusCore
+import CommandLineArguments
+import Inspection
+
+/// `apus inspect`: what is wrong with the cluster.
+enum InspectCommand {
+    static var command: Command {
+        Command(
+            CommandDeclaration(
+                "inspect", "Show what is wrong with the cluster, why, and what to do.",
+                discussion: """
+                    The cluster inspects itself each minute if it has a management listener or \
+                    apus.inspection.enable=true. The exit status is 1 if an open finding is critical, or if the cluster \
+                    does not answer.
+                    """,
+                options: [
+                    .flag("--all", "Also show the findings that were resolved."),
+                    OptionDeclaration("--days", value: "NUMBER", "How far back --all goes; default: 7."),
+                ] + RouteCall.options,
+                examples: ["apus inspect", "apus inspect --all --days 30 --json"])
+        ) { try self.run($0, $1) }
+    }
+
+    private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let (days, isAll) = (try parsed.integer("--days", least: 1, most: 100), parsed.has("--all"))
+        guard isAll || days == nil else { throw parsed.misuse("--days needs --all") }
+        let result = try RouteCall.run(parsed) {
+            try await $0.json("GET", "/findings", query: ["state": isAll ? "all" : nil, "days": days.map(String.init)])
+        }
+        let open = result.rows.filter { $0.text("state") == "firing" }
+        let critical = open.count { $0.text("severity") == "critical" }
+        if parsed.has("--json") {
+            terminal.write(result.indentedText + "\n")
+        } else {
+            for finding in result.rows { terminal.write(self.text(of: finding) + "\n") }
+            let counts =
+                open.isEmpty
+                ? "No open findings." : "\(Wording.count(open.count, "open finding")), \(critical) critical."
+            let time = result.text("inspected_at").map {
+                " Broker \(result.shown("inspector")) inspected the cluster at \(self.time($0))."
+            }
+            terminal.line(counts + (time ?? (open.isEmpty ? " The first inspection has not ended yet." : "")))
+            let others = (result["not_inspected"]?.array ?? []).map(\.text)
+            if !others.isEmpty { terminal.line("These brokers are not inspected: \(others.joined(separator: ", ")).") }
+        }
+        return critical > 0 ? 1 : 0
+    }
+
+    /// `2026-11-21 10:00:00 UTC`.
+    static func time(_ iso: String) -> String { "\(iso.prefix(10)) \(iso.dropFirst(11).prefix(8)) UTC".printable }
+
+    /// The lines of a finding.
+    static func text(of finding: JSONValue) -> String {
+        let isOpen = finding.text("state") == "firing"
+        let label = isOpen ? finding.shown("severity").uppercased() : "resolved"
+        let origin = finding.text("rule").map { "rule \($0.printable)" } ?? "check \(finding.shown("check"))"
+        var details = [
+            (
+                "Since",
+                "\(self.time(finding.shown("since"))) (\(isOpen ? "" : "lasted ")\(finding.duration("duration_seconds")))"
+            ),
+            ("Cause", finding.shown("cause")),
+        ]
+        details += finding.texts("consequences").map { ("Effect", $0.printable) }
+        if isOpen { details.append(("Remedy", finding.shown("remedy"))) }
+        let title =
+            "\(label)  \(finding.shown("subject")): \(finding.shown("value")) [\(origin)\(finding.flag("silenced") ? ", silenced" : "")]"
+        return title + "\n" + details.map { "  \($0):\(String(repeating: " ", count: 8 - $0.count))\($1)\n" }.joined()
+    }
+}

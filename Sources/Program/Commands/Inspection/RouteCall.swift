@@ -1,0 +1,83 @@
+import ApusCore
+import CommandLineArguments
+import Inspection
+import KafkaClient
+import KafkaPrimitives
+import ManagementAPI
+import Serving
+
+/// Calls routes under `/apus/v1` over the Kafka connection of a command, as its user.
+struct RouteCall: Sendable {
+    let admin: Admin
+
+    static let options = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
+
+    /// Runs `body` in the session that the options describe.
+    static func run<Value: Sendable>(
+        _ parsed: ParsedCommand, _ body: @escaping @Sendable (RouteCall) async throws -> Value
+    ) throws -> Value {
+        try ClientSession.administer(parsed) { try await body(RouteCall(admin: $0)) }
+    }
+
+    /// The response as JSON; null if it has no body. Members of `body` and `query` that are null are left out.
+    func json(
+        _ method: String, _ path: String, query: KeyValuePairs<String, String?> = [:],
+        body: KeyValuePairs<String, JSONValue>? = nil
+    ) async throws -> JSONValue {
+        let members = body?.filter { $0.value != .null }.map { JSONValue.Member(name: $0.key, value: $0.value) }
+        let bytes = try await self.bytes(
+            method, path, query: query, body: members.map { Array(JSONValue.object($0).text.utf8) } ?? [])
+        guard let json = bytes.isEmpty ? .null : JSONValue(bytes) else {
+            throw CommandFailure("the broker's answer is not JSON")
+        }
+        return json
+    }
+
+    /// - Throws: the broker's message if the status is not one of success.
+    func bytes(_ method: String, _ path: String, query: KeyValuePairs<String, String?> = [:], body: [UInt8] = [])
+        async throws -> [UInt8]
+    {
+        var request = CommandRequest()
+        (request.method, request.path, request.body) = (method, "/apus/v1" + path, ByteSlice(body))
+        request.query = query.compactMap { name, value in value.map { "\(name)=\($0.percentEncoded)" } }.joined(
+            separator: "&")
+        guard request.path.utf8.count + request.query.utf8.count < Int16.max else {
+            throw CommandFailure("an argument is too long")
+        }
+        let disabled = CommandFailure(
+            "this broker does not inspect its cluster; it must be one of Apus with apus.inspection.enable=true")
+        let response: CommandResponse
+        do throws(ClientError) {
+            response = try await self.admin.cluster.request(request, timeout: self.admin.timeout)
+        } catch {
+            if error.code == .unsupported { throw disabled }
+            throw error
+        }
+        guard response.errorCode == .noError else { throw disabled }
+        guard (200..<300).contains(response.status) else {
+            throw CommandFailure(
+                JSONValue(response.body.array)?["message"]?.string
+                    ?? "the broker answered with status \(response.status)")
+        }
+        return response.body.array
+    }
+}
+
+extension JSONValue {
+    /// A member as text for a terminal; empty if it is null or missing.
+    func shown(_ member: String) -> String {
+        switch self[member] {
+        case nil, .null: ""
+        case .string(let text): text.printable
+        case let value?: value.text
+        }
+    }
+
+    /// The elements of `data`.
+    var rows: [JSONValue] { self["data"]?.array ?? [] }
+
+    /// A member in seconds, such as `3 min 20 s`.
+    func duration(_ member: String) -> String {
+        Wording.duration(milliseconds: Int64(exactly: ((self[member]?.number ?? 0) * 1000).rounded()) ?? 0)
+    }
+}

@@ -1,0 +1,73 @@
+import Alerts
+import ApusCore
+import Authorization
+package import Inspection
+import Inspector
+package import ManagementAPI
+import Serving
+
+extension InspectorError: APIErrorConvertible {
+    package var apiError: APIError {
+        switch self.code {
+        case .unavailable: .unavailable(self.message)
+        case .invalid: .invalid(self.message, field: self.field)
+        case .notFound: .notFound(self.message, field: self.field)
+        case .conflict: APIError(status: 409, self.message, field: self.field)
+        case .denied: .denied(self.message)
+        }
+    }
+}
+
+extension InspectorService? {
+    /// The service; 404 if inspection is off.
+    var running: InspectorService {
+        get throws(APIError) {
+            guard let service = self else {
+                throw .notFound("inspection is off on this broker; set apus.inspection.enable=true")
+            }
+            return service
+        }
+    }
+}
+
+extension Call {
+    /// Operators define receivers, use all of them, and silence the cluster's own checks.
+    var isOperator: Bool { self.allows(.alterConfigs, on: .cluster) }
+
+    var owner: AlertRule.Owner {
+        AlertRule.Owner(principal: self.caller.principal.description, host: self.caller.address.bytes)
+    }
+
+    /// An account uses the receivers that have its name, or begin with its name and a dot.
+    func mayUse(receiver name: String) -> Bool {
+        self.isOperator || "\(name).".utf8.starts(with: "\(self.caller.principal.name).".utf8)
+    }
+
+    func maySee(_ rule: AlertRule) -> Bool {
+        self.allows(.read, on: .group, rule.group) && rule.topic.map { self.allows(.describe, on: .topic, $0) } ?? true
+    }
+
+    func redacted(_ finding: Finding) -> Finding? {
+        finding.redacted {
+            self.allows(.describe, on: .group, $0)
+        } mayDescribeTopic: {
+            self.allows(.describe, on: .topic, $0)
+        }
+    }
+
+    func redacted(_ report: DailyReport) -> DailyReport {
+        report.redacted {
+            self.allows(.describe, on: .group, $0)
+        } mayDescribeTopic: {
+            self.allows(.describe, on: .topic, $0)
+        }
+    }
+
+    /// The findings that the caller may see, as they are at `now`.
+    func shown(_ findings: [Finding], silences: [Silence], at now: Timestamp) -> [ShownFinding] {
+        findings.compactMap { finding in
+            let isSilenced = finding.resolvedAt == nil && silences.contains { $0.covers(finding.observation, at: now) }
+            return self.redacted(finding).map { ShownFinding(finding: $0, isSilenced: isSilenced, now: now) }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+package import Alerts
+import ApusCore
+import ClusterMetadata
+import EventLoop
+import Serving
+import Telemetry
+
+/// Makes one attempt to deliver a notification. The completion is called once, on any thread.
+package typealias Post = @Sendable (Notification, Destination, @escaping @Sendable (PostOutcome) -> Void) -> Void
+
+/// The holder of unsent notifications. Its functions and their completions run on the service loop.
+protocol Outbox: AnyObject, Sendable {
+    /// Completes with nil if the mail cannot be read now.
+    func pickUp(for receivers: [Receiver], completion: @escaping @Sendable (Mail?) -> Void)
+
+    /// Completes with whether the notification was removed.
+    func delivered(_ notification: Notification, completion: @escaping @Sendable (Bool) -> Void)
+}
+
+/// Drives a `Courier` with the mail of one outbox. Runs on the service loop.
+final class PostOffice: @unchecked Sendable {
+    // Unchecked: mutable state is accessed on the service loop only.
+
+    weak var outbox: (any Outbox)?
+    private let loop: EventLoop
+    private let metadata: PublishedMetadata
+    private let post: Post
+    private let log: Logger
+    private let delivered: Counter
+    private let failed: Counter
+    private(set) var courier = Courier()
+    private var destinations: [Destination] = []
+    private var timer: TimerID?
+    private var isPickingUp = false
+    private var isWantedAgain = false
+
+    init(loop: EventLoop, metadata: PublishedMetadata, post: @escaping Post, log: Logger, metrics: MetricRegistry) {
+        self.loop = loop
+        self.metadata = metadata
+        self.post = post
+        self.log = log
+        let help = "Attempts of this broker to send a notification."
+        self.delivered = metrics.counter("apus_notification_attempts_total", help, ["result": "delivered"])
+        self.failed = metrics.counter("apus_notification_attempts_total", help, ["result": "failed"])
+    }
+
+    /// Sends what is due. Call it when there may be new mail.
+    func work() {
+        guard !self.isPickingUp else { return self.isWantedAgain = true }
+        let destinations = Destination.all(in: self.metadata.current.image)
+        for changed in destinations where !self.destinations.contains(changed) {
+            self.courier.retry(changed.receiver.name, at: self.loop.now)
+        }
+        guard let outbox = self.outbox else { return }
+        (self.destinations, self.isPickingUp, self.isWantedAgain) = (destinations, true, false)
+        outbox.pickUp(for: destinations.map(\.receiver)) { mail in
+            self.isPickingUp = false
+            if let mail { self.dispatch(mail, to: destinations) }
+            if self.isWantedAgain { self.work() }
+        }
+    }
+
+    private func dispatch(_ mail: Mail, to destinations: [Destination]) {
+        let (parcels, next) = self.courier.dispatch(
+            mail, to: destinations.map(\.receiver), now: self.loop.now, time: self.loop.clock.wall)
+        if let timer = self.timer.take() { self.loop.cancel(timer) }
+        if next != .distantFuture {
+            self.timer = self.loop.schedule(at: next) {
+                self.timer = nil
+                self.work()
+            }
+        }
+        for destination in destinations {
+            guard let parcel = parcels.first(where: { $0.receiver == destination.receiver }) else { continue }
+            self.post(parcel.notification, destination) { outcome in
+                self.loop.execute { self.finished(parcel, outcome) }
+            }
+        }
+    }
+
+    private func finished(_ parcel: Courier.Parcel, _ outcome: PostOutcome) {
+        let name = parcel.receiver.name
+        let lastError = self.courier.lastError(of: name)
+        self.courier.finished(parcel, outcome, now: self.loop.now)
+        if case .failed(let reason, _) = outcome {
+            self.failed.increment()
+            if reason != lastError {
+                self.log.warn(
+                    "cannot notify a receiver; trying again", ["receiver": LogValue(name), "error": LogValue(reason)])
+            }
+            return self.work()
+        }
+        self.delivered.increment()
+        guard !parcel.isRefresh else { return self.work() }
+        self.outbox?.delivered(parcel.notification) { isRemoved in
+            if !isRemoved { self.courier.retry(name, at: self.loop.now + .seconds(5)) }
+            self.work()
+        }
+    }
+}

@@ -1,0 +1,200 @@
+import Alerts
+package import ApusCore
+package import ClusterMetadata
+import Configuration
+package import Coordinators
+import EventLoop
+package import Inspection
+import KafkaClient
+import KafkaPrimitives
+package import ServiceContext
+package import Serving
+import StateMachine
+import Synchronization
+
+/// Inspection on one broker: its probes and checks, the inspector while it is here, and the way to the inspector.
+package final class InspectorService: NodeComponent, @unchecked Sendable {
+    // Unchecked: mutable state is accessed on the service loop only.
+
+    let parts: InspectorParts
+    let topics: OwnTopics
+    let history: HistoryLog
+    let reports: ReportMaker
+    let watch: BrokerWatch
+    let inspector: Inspector
+    /// The receivers with a test under way.
+    let tested = Mutex<Set<String>>([])
+    private let prober: Prober
+    private let clients: [ClusterClient]
+    private var previous: MetadataImage?
+    private var isServing = false
+
+    /// How often a broker looks for missing topics, a new role and overdue inspections.
+    private static let lookInterval = Interval.seconds(5)
+
+    /// - Parameter coordinator: the place for the machine of `__apus_management`.
+    package init(
+        _ parts: InspectorParts, clients: ServiceClients, coordinator: HostedCoordinator,
+        topicCreation: AutoTopicCreation
+    ) {
+        // The requests of a connection are answered in order, so each kind of work has its own client.
+        self.clients = (0..<4).map { _ in clients.makeClient(id: InternalTopic.writerID) }
+        let requests = self.clients.map { LeaderRequests(client: $0, metadata: parts.metadata) }
+        self.parts = parts
+        self.topics = OwnTopics(configuration: parts.configuration, creation: topicCreation, log: parts.log)
+        self.history = HistoryLog(writes: requests[0], reads: requests[1])
+        self.prober = Prober(
+            configuration: parts.configuration, requests: requests[2], history: self.history, metrics: parts.metrics)
+        self.reports = ReportMaker(
+            calendar: parts.surroundings.calendar, history: self.history, loop: parts.loop, clusterID: parts.clusterID,
+            probeInterval: parts.configuration.inspection.probeInterval)
+        self.watch = BrokerWatch(parts, prober: self.prober, history: self.history, network: clients.runtime.network)
+        self.inspector = Inspector(
+            parts, shard: ManagementShard(coordinator, loop: parts.loop), history: self.history, reports: self.reports,
+            quorum: self.clients[3])
+        self.serve(.health) { service, _, reply in reply(service.watch.health.json) }
+        self.serve(.inspected) { service, time, reply in
+            if let time = time.integer { service.watch.inspected(at: Timestamp(time)) }
+            reply(.null)
+        }
+        for kind in [NodeCallKind.inspectorRead, .inspectorWrite] {
+            self.serve(kind) { service, call, reply in service.answer(InspectorCall(json: call), reply: reply) }
+        }
+    }
+
+    /// Adds checks that the inspector runs.
+    package func add(_ source: any FindingSource) { self.inspector.sources.add(source) }
+
+    /// Adds checks that every broker runs. Equal observations of several brokers are one finding.
+    package func add(local source: any FindingSource) { self.watch.sources.add(source) }
+
+    /// The leader of `__apus_management`; nil if there is none.
+    package var inspectorID: NodeID? { self.parts.inspectorID }
+
+    package var isInspector: Bool { self.inspectorID == self.parts.configuration.nodeID }
+
+    package var availabilityTarget: AvailabilityTarget? {
+        self.inspector.sources.all.lazy.compactMap(\.availabilityTarget).first
+    }
+
+    /// The names of all checks, in ascending order.
+    package var checks: [String] {
+        Set(
+            ClusterChecks.names + [AlertRule.check]
+                + (self.inspector.sources.all + self.watch.sources.all).flatMap(\.checks)
+        ).sorted()
+    }
+
+    package var calendar: ReportCalendar { self.reports.calendar }
+
+    package var now: Timestamp { self.parts.loop.clock.wall }
+
+    // MARK: - The component
+
+    package func brokerServes() {
+        self.parts.loop.execute {
+            self.isServing = true
+            self.watch.begin()
+            self.prober.run()
+            self.every(self.parts.pace.interval) {
+                self.watch.examine()
+                self.inspector.inspect()
+            }
+            self.every(min(Self.lookInterval, self.parts.pace.interval)) {
+                self.topics.complete(self.parts.image)
+                self.watch.listen(
+                    reason: self.obstacle
+                        ?? "the inspector on broker \(self.inspectorID ?? .none) is down or cannot commit")
+                self.reports.forgetIfIdle()
+            }
+        }
+    }
+
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        self.parts.loop.execute { self.take(publication) }
+    }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        for client in self.clients { client.close() }
+        self.parts.loop.execute {
+            self.isServing = false
+            completion()
+        }
+    }
+
+    private func every(_ interval: Interval, _ work: @escaping () -> Void) {
+        guard self.isServing else { return }
+        _ = self.parts.loop.schedule(after: interval) { self.every(interval, work) }
+        work()
+    }
+
+    private func take(_ publication: MetadataPublication) {
+        let (image, delta, before) = (publication.image, publication.delta, self.previous)
+        self.previous = image
+        if let before { self.inspector.events.take(publication, after: before, at: self.now) }
+        guard self.isServing else { return }
+        if !delta.changedBrokers.isEmpty { self.topics.complete(image) }
+        func leader(_ image: MetadataImage?) -> NodeID? {
+            image?.topic(named: InternalTopic.management)?.partitions.first?.leader
+        }
+        guard leader(image) != leader(before) else { return }
+        self.parts.metadata.whenPublished(upTo: image.lastOffset + 1, on: self.parts.loop) {
+            self.parts.loop.execute { self.inspector.inspect() }
+        }
+    }
+
+    /// Why there is no inspector; nil if the metadata has one.
+    var obstacle: String? {
+        guard self.inspectorID == nil else { return nil }
+        let image = self.parts.image
+        return image.topic(named: InternalTopic.management) == nil
+            ? self.topics.obstacle(in: image) : "\(InternalTopic.management) has no leader"
+    }
+
+    // MARK: - Calls of other brokers
+
+    /// - Parameter handler: called on the service loop.
+    private func serve(
+        _ kind: NodeCallKind,
+        _ handler: @escaping @Sendable (InspectorService, JSONValue, @escaping @Sendable (JSONValue) -> Void) -> Void
+    ) {
+        self.parts.calls.serve(kind) { payload, reply in
+            let bytes = payload.array
+            let isAccepted = self.parts.loop.execute {
+                handler(self, JSONValue(stored: bytes) ?? .null) { reply(.success(ByteSlice($0.stored))) }
+            }
+            if !isAccepted { reply(.failure(.unreachable("the broker stops"))) }
+        }
+    }
+
+    private func answer(_ call: InspectorCall?, reply: @escaping @Sendable (JSONValue) -> Void) {
+        @Sendable func finish(_ result: Result<JSONValue, InspectorError>) {
+            switch result {
+            case .success(let value): reply(.object(["value": value]))
+            case .failure(let error): reply(.object(["error": error.json]))
+            }
+        }
+        let shard = self.inspector.shard
+        func change(_ command: @escaping @Sendable (ManagementMachine) -> ManagementMachine.Outcome<InspectorError?>) {
+            shard.run({ machine, _ in command(machine) }) { result in
+                finish(result.flatMap { $0.map { .failure($0) } ?? .success(.null) })
+            }
+        }
+        switch call {
+        case nil:
+            finish(.failure(InspectorError(.invalid, "the inspector runs an older release, which lacks this call")))
+        case .state: shard.read { finish($0.map { self.inspector.state(of: $0).json }) }
+        case .notes(let ids):
+            shard.read { result in
+                finish(
+                    result.map { machine in (ids?.compactMap { machine.notes[$0] } ?? Array(machine.notes.values)).json
+                    })
+            }
+        case .setNote(let note): change { $0.set(note).replacing(response: nil) }
+        case .addRule(let rule, let isOperator): change { $0.add(rule, isOperator: isOperator) }
+        case .removeRule(let rule): change { $0.remove(rule).replacing(response: nil) }
+        case .addSilence(let silence, let isOperator): change { $0.add(silence, isOperator: isOperator) }
+        case .removeSilence(let id): change { $0.removeSilence(id).replacing(response: nil) }
+        }
+    }
+}

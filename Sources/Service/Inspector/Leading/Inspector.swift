@@ -1,0 +1,313 @@
+import Alerts
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import Inspection
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import Serving
+import StateMachine
+import Telemetry
+import TimeZones
+
+/// Runs the inspections while this broker leads `__apus_management`. Runs on the service loop.
+///
+/// One inspection: gather -> check -> commit the transitions -> tell the brokers -> send the mail -> archive and report.
+final class Inspector: @unchecked Sendable {
+    // Unchecked: mutable state is accessed on the service loop only.
+
+    /// All that is asked for at the start of an inspection.
+    private struct Gathered: Sendable {
+        var answers: [NodeID: ClusterView.Answer] = [:]
+        var voters: [ClusterView.Voter]?
+        var figures = ReportedFigures(groups: GroupsView([], isComplete: false))
+        var others = Sighting()
+    }
+
+    /// What is forgotten when another broker becomes the inspector.
+    private struct Term {
+        var rules: RuleCheck
+        var adviser = Adviser()
+        var inspections = 0
+        var outlookAt: Instant?
+    }
+
+    let sources = FindingSources()
+    let shard: ManagementShard
+    let postOffice: PostOffice
+    var events: MetadataEvents
+    private let parts: InspectorParts
+    private let history: HistoryLog
+    private let reports: ReportMaker
+    private let quorum: ClusterClient
+    private let gauges: InspectorMetrics
+    private var term: Term
+    private var isInspecting = false
+    private var isAskingQuorum = false
+    private var isTidying = false
+
+    private static let callTimeout = Interval.seconds(2)
+    /// The reports of the brokers take longest, if one of them hangs.
+    private static let patience = Interval.seconds(10)
+    /// A new inspector lets probers store the rounds that they have kept before it closes a day.
+    private static let inspectionsBeforeReport = 3
+    private static let historyDays = 100
+
+    init(
+        _ parts: InspectorParts, shard: ManagementShard, history: HistoryLog, reports: ReportMaker,
+        quorum: ClusterClient
+    ) {
+        self.parts = parts
+        self.shard = shard
+        self.history = history
+        self.reports = reports
+        self.quorum = quorum
+        self.events = MetadataEvents(pace: parts.pace)
+        self.term = Term(rules: RuleCheck(pace: parts.pace))
+        self.gauges = InspectorMetrics(parts.metrics)
+        self.postOffice = PostOffice(
+            loop: parts.loop, metadata: parts.metadata, post: parts.surroundings.post, log: parts.log,
+            metrics: parts.metrics)
+        self.postOffice.outbox = self
+    }
+
+    private var isLeader: Bool { self.parts.inspectorID == self.parts.configuration.nodeID && !self.quorum.isClosed }
+    private var receivers: [Receiver] { Destination.all(in: self.parts.image).map(\.receiver) }
+
+    func state(of machine: ManagementMachine) -> InspectorState {
+        InspectorState(
+            machine, on: self.parts.configuration.nodeID, receivers: self.receivers.map(\.name),
+            courier: self.postOffice.courier,
+            at: self.parts.loop.clock.wall)
+    }
+
+    /// Begins an inspection if this broker is the inspector and the last one has ended.
+    func inspect() {
+        guard self.isLeader else {
+            if self.term.inspections > 0 { self.term = Term(rules: RuleCheck(pace: self.parts.pace)) }
+            return self.gauges.show(nil)
+        }
+        guard !self.isInspecting else { return }
+        self.isInspecting = true
+        self.shard.read { result in
+            guard case .success(let machine) = result else {
+                // The log is being loaded.
+                self.isInspecting = false
+                _ = self.parts.loop.schedule(after: .milliseconds(200)) { self.inspect() }
+                return
+            }
+            let began = self.parts.loop.now
+            // The mail of the previous inspector need not wait for this inspection.
+            if self.term.inspections == 0 { self.postOffice.work() }
+            let (rules, progress) = (machine.rules.values.sorted { $0.name < $1.name }, machine.progress)
+            self.gather { self.judge($0, rules: rules, progress: progress, began: began) }
+        }
+    }
+
+    // MARK: - Gathering
+
+    private func gather(completion: @escaping @Sendable (Gathered) -> Void) {
+        let (loop, image) = (self.parts.loop, self.parts.image)
+        let gathering = Gathering(Gathered(), on: loop)
+        for broker in image.brokerIDs where image.brokers[broker]?.isFenced == false {
+            let (part, asked) = (gathering.expect(), loop.clock.wall)
+            self.parts.calls.call(.health, ByteSlice([0]), to: broker, timeout: Self.callTimeout) { result in
+                let answer: ClusterView.Answer =
+                    switch result.map({ BrokerHealth(stored: $0.array) }) {
+                    case .success(let health?): .health(health, asked: asked, answered: loop.clock.wall)
+                    case .success(nil), .failure(.unsupported): .notInspected
+                    case .failure(let error): .silent(reason: error.description)
+                    }
+                part { $0.answers[broker] = answer }
+            }
+        }
+        let (voters, figures, others) = (gathering.expect(), gathering.expect(), gathering.expect())
+        self.describeQuorum { found in voters { $0.voters = found } }
+        self.parts.surroundings.collect { found in figures { $0.figures = found } }
+        self.sources.observe(on: loop) { found in others { $0.others = found } }
+        gathering.finish(within: Self.patience, completion: completion)
+    }
+
+    /// Completes with nil if no controller answers in time.
+    private func describeQuorum(completion: @escaping @Sendable ([ClusterView.Voter]?) -> Void) {
+        guard !self.isAskingQuorum else { return completion(nil) }
+        self.isAskingQuorum = true
+        var topic = DescribeQuorumRequest.TopicData()
+        (topic.topicName, topic.partitions) = ("__cluster_metadata", [DescribeQuorumRequest.PartitionData()])
+        var request = DescribeQuorumRequest()
+        request.topics = [topic]
+        let gathering = Gathering<[ClusterView.Voter]?>(nil, on: self.parts.loop)
+        let part = gathering.expect()
+        self.quorum.ask(
+            request, of: .broker(self.parts.configuration.nodeID), deadline: self.parts.loop.now + Self.callTimeout
+        ) { result in
+            self.isAskingQuorum = false
+            let voters: [ClusterView.Voter]? =
+                if case .success(let response) = result { Self.voters(in: response) } else { nil }
+            part { $0 = voters }
+        }
+        gathering.finish(within: Self.callTimeout, completion: completion)
+    }
+
+    private static func voters(in response: DescribeQuorumResponse) -> [ClusterView.Voter]? {
+        // A controller has answered, although brokers may not describe the cluster.
+        if response.errorCode == .clusterAuthorizationFailed { return [] }
+        guard let quorum = response.topics.first?.partitions.first, quorum.errorCode == .noError else { return nil }
+        let now = quorum.currentVoters.map(\.lastCaughtUpTimestamp).max() ?? .none
+        return quorum.currentVoters.map {
+            ClusterView.Voter(
+                id: $0.replicaId,
+                behindMilliseconds: $0.lastCaughtUpTimestamp < 0 ? nil : now - $0.lastCaughtUpTimestamp)
+        }
+    }
+
+    // MARK: - Judging
+
+    private func judge(_ gathered: Gathered, rules: [AlertRule], progress earlier: InspectionProgress, began: Instant) {
+        let (image, time, groups) = (self.parts.image, self.parts.loop.clock.wall, gathered.figures.groups)
+        var view = ClusterView(
+            image: image, events: self.events, time: time,
+            minInsyncReplicas: self.parts.configuration.topicDefaults.minInsyncReplicas)
+        (view.answers, view.voters) = (gathered.answers, gathered.voters)
+        let rights = OwnersRights(image, authorizer: self.parts.authorizer, configuration: self.parts.configuration)
+        var sighting = ClusterChecks(view, pace: self.parts.pace).sighting
+        sighting.add(ClusterChecks.sighting(of: groups))
+        sighting.add(self.term.rules.sighting(rules, of: groups, rights, at: time))
+        sighting.add(gathered.others)
+        self.noteOutlook(view, gathered.figures)
+        var origins = earlier.origins
+        origins.take(
+            view.healths.compactMap { broker, health in health.firstGoodRound.map { (image.brokers[broker]?.rack, $0) }
+            }, zones: image.zones)
+        let receivers = self.receivers
+        self.shard.run { [sighting, origins, others = view.notInspected] machine, context in
+            var progress = machine.progress
+            (progress.inspectedAt, progress.origins, progress.notInspected) = (time, origins, others)
+            return machine.inspect(sighting, progress: progress, receivers: receivers, context)
+        } completion: {
+            self.committed($0, receivers: receivers, time: time, began: began)
+        }
+    }
+
+    private func noteOutlook(_ view: ClusterView, _ figures: ReportedFigures) {
+        self.term.adviser.take(figures.groups)
+        let now = self.parts.loop.now
+        guard self.term.outlookAt.map({ now - $0 >= self.parts.pace.minutes(5) }) ?? true else { return }
+        let outlook = self.term.adviser.outlook(of: view, endOffsets: figures.endOffsets)
+        // The first answers of brokers that have just started have no disks yet.
+        if !outlook.disks.isEmpty { self.term.outlookAt = now }
+        self.history.keep(HistoryRecord(kind: .outlook, time: view.time, value: outlook.json))
+    }
+
+    private func committed(
+        _ result: Result<ManagementMachine.Step, InspectorError>, receivers: [Receiver], time: Timestamp, began: Instant
+    ) {
+        guard case .success(let step) = result else { return self.isInspecting = false }
+        for finding in step.transitions { self.log(finding) }
+        guard !step.hasMore else {
+            return self.shard.run({ $0.proceed(receivers: receivers, $1) }) {
+                self.committed($0, receivers: receivers, time: time, began: began)
+            }
+        }
+        self.isInspecting = false
+        self.term.inspections += 1
+        self.gauges.inspected(in: self.parts.loop.clock.monotonic - began)
+        let image = self.parts.image
+        for broker in image.brokerIDs where image.brokers[broker]?.isFenced == false {
+            self.parts.calls.call(
+                .inspected, ByteSlice(Stored.time(time).stored), to: broker, timeout: Self.callTimeout
+            ) { _ in }
+        }
+        self.postOffice.work()
+        self.shard.read { result in
+            guard case .success(let machine) = result, self.isLeader else { return }
+            self.gauges.show(machine)
+            self.tidy(machine)
+        }
+    }
+
+    private func log(_ finding: Finding) {
+        let seen = finding.observation
+        let fields: LogFields = [
+            "check": LogValue(seen.rule ?? seen.check), "subject": LogValue(seen.subject),
+            "severity": LogValue(finding.severity.rawValue), "value": LogValue(seen.value),
+        ]
+        if finding.resolvedAt == nil {
+            self.parts.log.warn("finding", fields)
+        } else {
+            self.parts.log.info("finding resolved", fields)
+        }
+    }
+
+    // MARK: - Tidying
+
+    /// Moves resolved findings to the history, closes one day that is over, and deletes the notes of deleted topics.
+    private func tidy(_ machine: ManagementMachine) {
+        let image = self.parts.image
+        if !machine.notes.isEmpty {
+            self.shard.run({ machine, _ in
+                machine.forgetNotes(metadataOffset: image.lastOffset) { image.topic(id: $0) != nil }
+            }) { result in
+                guard case .success(let topics) = result, !topics.isEmpty else { return }
+                self.parts.log.info(
+                    "deleted the remarks and tags of deleted topics", ["topics": LogValue(topics.count)])
+            }
+        }
+        guard !self.isTidying else { return }
+        self.isTidying = true
+        let records = machine.resolved.sorted { $0.key < $1.key }.map { id, finding in
+            HistoryRecord(kind: .finding, time: finding.resolvedAt ?? finding.since, key: id, value: finding.json)
+        }
+        self.history.append(records) { result in
+            if case .success = result, !records.isEmpty {
+                self.shard.run({ machine, _ in machine.archived(records.map(\.key)) }) { _ in }
+            }
+            self.closeDay(after: machine) { self.isTidying = false }
+        }
+    }
+
+    private func closeDay(after machine: ManagementMachine, completion: @escaping () -> Void) {
+        let (calendar, now) = (self.reports.calendar, self.parts.loop.clock.wall)
+        guard let origin = machine.progress.origins.cluster, self.term.inspections >= Self.inspectionsBeforeReport
+        else { return completion() }
+        let oldest = calendar.date(at: now).adding(days: -Self.historyDays)
+        let date = max(oldest, machine.progress.reportedThrough?.adding(days: 1) ?? calendar.date(at: origin))
+        guard now - calendar.start(of: date.adding(days: 1)) >= max(10_000, self.parts.pace.minutes(2).milliseconds)
+        else { return completion() }
+        let target = self.sources.all.lazy.compactMap(\.availabilityTarget).first
+        self.reports.make(date, state: self.state(of: machine), target: target) { result in
+            guard case .success(let report) = result else { return completion() }
+            self.history.append([HistoryRecord(kind: .report, time: report.start, value: report.json)]) { result in
+                completion()
+                guard case .success = result else { return }
+                self.shard.run({ machine, _ in machine.reported(through: date) }) { _ in }
+            }
+        }
+    }
+}
+
+extension Inspector: Outbox {
+    func pickUp(for receivers: [Receiver], completion: @escaping @Sendable (Mail?) -> Void) {
+        guard self.isLeader else { return completion(nil) }
+        self.shard.run({ $0.pickUp(receivers: receivers, $1) }) { result in
+            guard case .success(let pickup) = result else { return completion(nil) }
+            self.gauges.dropped.increment(by: pickup.dropped.count)
+            for (receiver, dropped) in Dictionary(grouping: pickup.dropped, by: \.receiver).sorted(by: {
+                $0.key < $1.key
+            }) {
+                self.parts.log.warn(
+                    "gave up notifications, because their receiver was removed, has failed for a day or has too many waiting",
+                    ["receiver": LogValue(receiver), "count": LogValue(dropped.count)])
+            }
+            completion(pickup.mail)
+        }
+    }
+
+    func delivered(_ notification: Notification, completion: @escaping @Sendable (Bool) -> Void) {
+        self.shard.run({ machine, _ in machine.delivered(notification) }) { result in
+            if case .success = result { completion(true) } else { completion(false) }
+        }
+    }
+}

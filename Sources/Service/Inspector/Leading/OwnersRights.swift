@@ -1,0 +1,47 @@
+import Alerts
+import Authorization
+import ClusterMetadata
+import Configuration
+
+/// The ACLs and the topics of one metadata image, for the evaluation of rules.
+final class OwnersRights: RuleContext {
+    private let image: MetadataImage
+    private let authorizer: Authorizer?
+    private var layers: ConfigLayers
+    private var retentions: [String: Retention] = [:]
+
+    init(_ image: MetadataImage, authorizer: Authorizer?, configuration: BrokerConfiguration) {
+        self.image = image
+        self.authorizer = authorizer
+        self.layers = configuration.layers
+        self.layers.dynamicDefault = image.configuration(of: .defaultBroker)
+    }
+
+    func mayRead(_ owner: AlertRule.Owner, group: String) -> Bool { self.allows(.read, owner, .group, group) }
+
+    func mayDescribe(_ owner: AlertRule.Owner, topic: String) -> Bool { self.allows(.describe, owner, .topic, topic) }
+
+    private func allows(_ operation: AccessOperation, _ owner: AlertRule.Owner, _ type: ResourceType, _ name: String)
+        -> Bool
+    {
+        guard let authorizer = self.authorizer else { return true }
+        guard let principal = Principal(owner.principal), let host = HostAddress(bytes: owner.host) else {
+            return false
+        }
+        let subject = Authorizer.Subject(principal: principal, host: host)
+        return authorizer.operations(allowedTo: subject, on: type, name, in: self.image.accessControl).allows(operation)
+    }
+
+    func retention(of topic: String) -> Retention {
+        if let known = self.retentions[topic] { return known }
+        let configuration = TopicConfiguration(
+            layers: self.layers, overrides: self.image.configuration(of: .topic(topic)))
+        func limit(_ value: Int64) -> Int64? {
+            configuration.cleanupPolicy.contains(.delete) && value >= 0 ? value : nil
+        }
+        let retention = Retention(
+            milliseconds: limit(configuration.retentionMs), bytes: limit(configuration.retentionBytes))
+        self.retentions[topic] = retention
+        return retention
+    }
+}

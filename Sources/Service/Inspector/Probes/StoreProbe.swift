@@ -1,0 +1,74 @@
+package import ApusCore
+package import EventLoop
+package import Inspection
+import KafkaPrimitives
+package import ObjectStore
+import Synchronization
+package import Telemetry
+
+/// Writes, reads and deletes one small object for each inspection, and judges the store together with its metrics.
+package final class StoreProbe: Sendable {
+    private struct State {
+        var check: StoreCheck
+        var began: Instant?
+        var failure: String?
+    }
+
+    private let store: ObjectStore
+    private let key: String
+    private let loop: EventLoop
+    private let metrics: MetricRegistry
+    private let state: Mutex<State>
+
+    private static let content = ByteSlice([0] + "apus probe".utf8)
+
+    package init(_ store: ObjectStore, broker: NodeID, pace: Pace, loop: EventLoop, metrics: MetricRegistry) {
+        self.store = store
+        self.key = "probes/\(broker)"
+        self.loop = loop
+        self.metrics = metrics
+        self.state = Mutex(State(check: StoreCheck(broker: broker, pace: pace)))
+    }
+
+    /// Begins a probe unless one is under way, and judges by the last one that has ended.
+    func observations() -> [Observation] {
+        func sum(_ name: MetricName) -> Double { self.metrics.samples(of: name).reduce(0) { $0 + $1.value } }
+        let (isFailing, lag) = (
+            sum("apus_cloud_store_failing") > 0, Int64(exactly: sum("apus_cloud_upload_lag_bytes").rounded()) ?? 0
+        )
+        let now = self.loop.clock.monotonic
+        let (observations, isIdle) = self.state.withLock { state in
+            let silence = state.began.flatMap { now - $0 > ProbeResult.timeout ? "a probe gets no answer" : nil }
+            let failure =
+                silence ?? state.failure ?? (isFailing ? "its requests fail; the broker's log has the error" : nil)
+            defer { state.began = state.began ?? now }
+            return (
+                state.check.take(store: self.store.name, failure: failure, uploadLag: lag, now: now), state.began == nil
+            )
+        }
+        if isIdle { self.probe() }
+        return observations
+    }
+
+    private func probe() {
+        @Sendable func end(_ failure: String?) { self.state.withLock { ($0.began, $0.failure) = (nil, failure) } }
+        self.store.put(self.key, [Self.content], lane: .read, on: self.loop) { result in
+            if case .failure(let error) = result { return end("a probe cannot write: \(error.reason)") }
+            self.store.get(self.key, lane: .read, on: self.loop) { result in
+                let failure: String? =
+                    switch result {
+                    case .success(let bytes):
+                        bytes == Self.content ? nil : "a probe reads other bytes than it has written"
+                    case .failure(let error): "a probe cannot read: \(error.reason)"
+                    }
+                self.store.delete([self.key], lane: .read, on: self.loop) { result in
+                    if case .failure(let error) = result {
+                        end(failure ?? "a probe cannot delete: \(error.reason)")
+                    } else {
+                        end(failure)
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package import ApusCore
+import ClusterMetadata
+package import Configuration
+package import EventLoop
+package import Inspection
+package import Reporting
+package import Serving
+import TimeZones
+
+extension InspectorParts.Surroundings {
+    /// Those of a real process.
+    ///
+    /// - Throws: if the configured time zone cannot be read.
+    package init(
+        configuration: BrokerConfiguration, clusterID: String, meter: VitalsMeter, reports: ReportKeeper,
+        metadata: PublishedMetadata, loop: EventLoop
+    ) throws(StartError) {
+        let web = WebPost(allowedURLs: configuration.inspection.allowedURLs, clusterID: clusterID)
+        self.init(calendar: try Self.calendar(named: configuration.inspection.timeZone)) {
+            web.send($0, to: $1, completion: $2)
+        } measure: {
+            meter.measure(on: loop, completion: $0)
+        } collect: { completion in
+            Task { completion(await ReportedFigures(collecting: reports, image: metadata.current.image)) }
+        }
+    }
+
+    private static func calendar(named name: String) throws(StartError) -> ReportCalendar {
+        guard name != "UTC" else { return ReportCalendar(name: name, rules: .utc) }
+        let refusal = StartError(
+            .system,
+            "apus.inspection.time.zone=\(name): this system has no such time zone; use a name such as Europe/Berlin, and install tzdata"
+        )
+        guard let path = TimeZoneRules.path(of: name) else { throw refusal }
+        do {
+            return ReportCalendar(
+                name: name,
+                rules: try TimeZoneRules(file: try InputFile.contents(of: path, bytesMax: TimeZoneRules.fileBytesMax)))
+        } catch {
+            throw refusal
+        }
+    }
+}
+
+extension StoreProbe: FindingSource {
+    package var checks: [String] { ["store"] }
+
+    package func observe(at time: Timestamp) async -> [Observation]? { self.observations() }
+}

@@ -1,0 +1,51 @@
+import ApusCore
+import BrokerReports
+package import ClusterMetadata
+package import Inspection
+import Lag
+package import Reporting
+
+/// What the brokers' reports tell an inspection.
+package struct ReportedFigures: Sendable {
+    var groups: GroupsView
+    /// The sum of a topic's end offsets; nil if a leader has not reported.
+    var endOffsets: @Sendable (TopicImage) -> Int64? = { _ in nil }
+
+    package init(groups: GroupsView) { self.groups = groups }
+
+    /// Asks all brokers.
+    package init(collecting reports: ReportKeeper, image: MetadataImage) async {
+        let figures = await reports.collect()
+        let coordinators = Set((image.topic(named: InternalTopic.offsets)?.partitions ?? []).map(\.leader))
+        let isComplete = !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.survey.missingBrokers)
+        self.groups = GroupsView(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
+        self.endOffsets = { topic in
+            let ends = topic.partitionIndexes.compactMap {
+                figures.partition(TopicIDPartition(topicID: topic.id, partition: $0))?.end
+            }
+            return ends.count == topic.partitions.count ? ends.reduce(0) { $0 &+ $1.rawValue } : nil
+        }
+    }
+}
+
+extension GroupsView.Group {
+    fileprivate init(_ summary: GroupSummary) {
+        self.init(
+            id: summary.id,
+            positions: summary.positions.map {
+                GroupsView.Position(partition: $0.partition, committed: $0.committed, unread: GroupsView.Unread($0))
+            })
+        (self.members, self.rebalances) = (summary.members, summary.rebalances)
+        self.lastRebalance = summary.lastRebalance?.reason
+    }
+}
+
+extension GroupsView.Unread {
+    fileprivate init?(_ position: GroupPositionLag) {
+        guard let log = position.log, let records = position.lag.records else { return nil }
+        self.init(records: records, bytes: position.lag.bytes, milliseconds: position.lag.milliseconds)
+        self.logStart = log.start
+        self.openTransaction = log.stableEnd < log.end ? log.stableEnd : nil
+        if case .data(let time) = log.first, time >= 0 { self.firstAt = time }
+    }
+}
