@@ -43,7 +43,8 @@ def produce(api, topic, count):
 
 
 def commit(api, group, topic, offset):
-    api("POST", "group/offsets", {"offsets": [{"topic": topic, "partition": 0, "offset": offset}]}, id=group)
+    body = {"offsets": [{"topic": topic, "partition": 0, "offset": offset}]}
+    wait_until(lambda: api.request("POST", "group/offsets", body, id=group)[0] == 204, 10, "the coordinator knows the topic")
 
 
 def acl(user, operation, kind, name, **more):
@@ -221,7 +222,7 @@ def test_users_tokens_accounts_and_why_access_is_denied(cluster, api):
     denial = acl("acme.reports", "READ", "TOPIC", "acme.pay", pattern_type="LITERAL", host="*", permission="DENY")
     api("POST", "acls", {"acls": [acl("acme.reports", "READ", "TOPIC", "acme.", pattern_type="PREFIXED"), denial]})
     api("PUT", "address-lists", {"allow": ["127.0.0.0/8"]}, account="acme")
-    token = api("POST", "tokens", {"owner": "User:acme.reports", "lifetime_seconds": 3600})
+    token = api("POST", "tokens", {"owner": "User:acme.reports", "renewers": ["User:admin"], "lifetime_seconds": 3600})
     assert Client(cluster, token["id"], password=token["hmac"]).get("session")["principal"] == "User:acme.reports"
     assert api.list("tokens") == [{name: value for name, value in token.items() if name != "hmac"}]
     assert api.list("accounts", search="acme") == [
@@ -328,11 +329,15 @@ def test_bad_input_is_refused_with_its_field(api, method, path, body, status, fi
 #: The operation for each command that acts on a running cluster.
 COMMANDS = {
     "acls": {"add": "createAcls", "explain": "explainAccess", "list": "listAcls", "remove": "deleteAcls"},
+    "alerts": {"add": "createAlertRule", "list": "listAlertRules", "remove": "deleteAlertRule", "silence": "createSilence",
+               "test": "testReceiver"},
+    "alerts receivers": {"add": "setReceiver", "list": "listReceivers", "remove": "deleteReceiver", "test": "testReceiver"},
     "balancer": {"plan": "getBalancerPlan", "set": "changeBalancer", "status": "getBalancer"},
     "brokers": {"decommission": "decommissionBrokers", "list": "listBrokers", "recommission": "recommissionBroker",
                 "unregister": "unregisterBroker"},
     "configs": {"delete": "changeConfigs", "describe": "listConfigs", "set": "changeConfigs"},
-    "consume": "readRecords", "produce": "produceRecord", "top": "getOverview",
+    "consume": "readRecords", "produce": "produceRecord", "top": "getOverview", "inspect": "listFindings", "report": "getReport",
+    "usage": "getUsage",
     "features": {"describe": "listFeatures", "disable": "changeFeatures", "downgrade": "changeFeatures", "upgrade": "changeFeatures"},
     "groups": {"delete": "deleteGroup", "delete-offsets": "deleteOffsets", "describe": "describeGroup", "list": "listGroupSummaries",
                "reset-offsets": "resetOffsets"},
@@ -344,6 +349,7 @@ COMMANDS = {
     "quotas": {"list": "listQuotas", "remove": "changeQuotas", "set": "changeQuotas"},
     "reassign": {"cancel": "cancelReassignments", "execute": "startReassignment", "generate": "planReassignment",
                  "list": "listReassignments", "verify": "verifyReassignment"},
+    "throughput": {"schedule": "addThroughputSchedule", "set": "setThroughput", "show": "getThroughput"},
     "tokens": {"create": "createToken", "expire": "expireToken", "list": "listTokens", "renew": "renewToken"},
     "topics": {"alter": "growTopic", "create": "createTopic", "delete": "deleteTopic", "delete-records": "deleteRecords",
                "describe": "listPartitions", "list": "listTopics"},
@@ -353,14 +359,14 @@ COMMANDS = {
 }
 
 
-def test_each_command_for_a_running_cluster_has_an_operation(apus, description):
+def test_each_command_for_a_running_cluster_has_an_operation(description):
     operations = {each["operationId"] for path in description["paths"].values() for each in path.values()}
     missing = []
-    for line in interfaces.commands(apus):
+    for line in interfaces.listed():
         if not line.endswith(" --bootstrap-server VALUE"):
             continue
         words = line.split()[2:-2]
-        entry = COMMANDS.get(words[0], {})
+        entry = COMMANDS.get(" ".join(words[:-1]) or words[0], {})
         if (entry if isinstance(entry, str) else entry.get(words[-1])) not in operations:
             missing.append(" ".join(words))
     assert missing == []
@@ -393,7 +399,7 @@ def fuzz(api, folder, *options):
 
 
 def test_responses_to_generated_queries_match_the_description(api, tmp_path):
-    fuzz(api, tmp_path, "--include-method", "GET", "--phases", "fuzzing", "--max-examples", "2")
+    fuzz(api, tmp_path, "--include-name-regex", "^GET /apus/", "--phases", "fuzzing", "--max-examples", "2")
 
 
 @pytest.mark.long
@@ -416,14 +422,14 @@ def test_a_generated_client_does_a_days_work(api, tmp_path, monkeypatch):
     package, models = importlib.import_module("apus_client"), importlib.import_module("apus_client.models")
     client = package.AuthenticatedClient(api.url, api.credentials, prefix="Basic")
 
-    def call(name, *arguments, **options):
+    def call(name, /, *arguments, **options):
         [file] = (tmp_path / "apus_client/api").glob(f"*/{name}.py")
         module = importlib.import_module(f"apus_client.api.{file.parent.name}.{name}")
         response = module.sync_detailed(*arguments, client=client, **options)
         assert response.status_code < 300, response.content
         return response.parsed
 
-    def send(name, model, body, *arguments, **options):
+    def send(name, model, body, /, *arguments, **options):
         return call(name, *arguments, body=getattr(models, model).from_dict(body), **options)
 
     cluster_id = call("get_overview").cluster_id
