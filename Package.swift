@@ -442,12 +442,12 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration", "FileSystem",
                     "SimulatedStorage", "KafkaRecords", "LogStorage",
                 ]),
-            tests(
-                "RemoteLog",
-                [
+            .testTarget(
+                name: "RemoteLogTests",
+                dependencies: [
                     "ApusCore", "FileSystem", "KafkaPrimitives", "KafkaRecords", "LogStorage", "SimulatedStorage",
                     "StoredObjects",
-                ]),
+                ], swiftSettings: settings),
         ])
     + room(
         "Cluster",
