@@ -281,10 +281,20 @@ let targets: [Target] =
                     "Serving",
                 ]),
             target(
+                "Inspector",
+                [
+                    "Alerts", "ApusCore", "Authorization", "Broker", "BrokerReports", "CCurl", "ClusterMetadata",
+                    "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
+                    "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
+                    "Telemetry", "TimeZones", "Transactions",
+                ]),
+            target(
                 "Elasticity",
                 [
                     "ApusCore", "Broker", "ByteSlices", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
-                    "KafkaPrimitives", "Serving", "Telemetry", "Throughput", "TimeZones",
+                    "KafkaPrimitives", "Serving", "Telemetry", "Throughput", "TimeZones", "Inspection", "Inspector",
+                    "Lag", "Metering", "Replicas",
                 ]),
             target(
                 "ManagementServer",
@@ -307,16 +317,7 @@ let targets: [Target] =
                 "ThroughputAPI",
                 [
                     "ApusCore", "Authorization", "Configuration", "Elasticity", "EventLoop", "FileSystem",
-                    "KafkaClient", "ManagementAPI", "Metering", "Serving", "Telemetry", "Throughput",
-                ]),
-            target(
-                "Inspector",
-                [
-                    "Alerts", "ApusCore", "Authorization", "Broker", "BrokerReports", "CCurl", "ClusterMetadata",
-                    "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
-                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
-                    "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
-                    "Telemetry", "TimeZones", "Transactions",
+                    "KafkaClient", "ManagementAPI", "Metering", "Serving", "Telemetry", "Throughput", "Inspector",
                 ]),
             target(
                 "InspectionAPI",
@@ -394,6 +395,7 @@ let targets: [Target] =
                     "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
                     "Logins", "ServiceAssembly", "Lag", "ObjectStore", "StoreAdministration", "StoredObjects",
                     "Elasticity", "ManagementAPI", "Throughput", "ThroughputAPI", "Alerts", "Inspection", "Serving",
+                    "Metering", "TimeZones",
                 ]),
             program("apus", ["Commands"]),
         ])

@@ -90,4 +90,4 @@ def test_the_ledger_equals_the_stored_batches_across_changes_of_the_leader(meter
     wait_until(lambda: totals().get("User:ANONYMOUS") == [size, size, 0], 30, "the ledger has every batch once", pause=0.3)
     assert totals()["(cluster)"][2] >= 2 * size
     assert f",User:ANONYMOUS,topic:007,{size},{size},0,0" in shell.run("usage --topic 007 --csv").stdout
-    assert "--from: must be" in shell.error("usage --from 2001-01-01")
+    assert "from: must be" in shell.error("usage --from 2001-01-01")

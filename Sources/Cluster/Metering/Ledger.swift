@@ -49,7 +49,7 @@ package struct Ledger: Sendable {
     private static let hourCountMax = 24
 
     package init(broker: NodeID, process: UInt64, start: Timestamp) {
-        self.writer = "\(broker)/\(String(process, radix: 36))"
+        self.writer = "\(broker)-\(String(process, radix: 36))"
         self.countedUntil = max(start, 0)
     }
 

@@ -115,9 +115,21 @@ extension InspectorService {
 
     // MARK: - History
 
-    /// Returns when the records are committed. After an error, some of them may be.
-    package func append(_ records: [HistoryRecord]) async throws(InspectorError) {
-        try await self.perform { self.history.append(records, completion: $0) }
+    /// Appends records in their order. After a failure, the first of them may be committed. Only on the service loop.
+    package func append(_ records: [HistoryRecord], completion: @escaping (_ isCommitted: Bool) -> Void) {
+        self.history.append(records) { if case .success = $0 { completion(true) } else { completion(false) } }
+    }
+
+    /// Visits every version of the records of a kind with a time in `span`, on the service loop.
+    package func read(
+        _ kind: HistoryKind, _ span: Range<Timestamp>, visit: @escaping @Sendable (HistoryRecord) -> Void
+    ) async throws(InspectorError) {
+        _ = try await self.perform {
+            self.history.read(
+                kind.partition, from: .time(span.lowerBound), isWanted: { $0 == kind && span.contains($1) },
+                visit: visit,
+                completion: $0)
+        }
     }
 
     /// The records of a kind with a time in `from..<to`, by time and key. It reads all that was appended since `from`.

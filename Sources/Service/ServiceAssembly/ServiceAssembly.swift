@@ -52,9 +52,11 @@ package struct ServiceAssembly {
                 metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
                 metrics: self.host.metrics))
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
+        if let inspector { try self.addMetering(leases, inspector) }
         guard inspector != nil || self.host.configuration.management.isEnabled else { return }
         // Commands reach these routes over their Kafka connection too.
-        let commandRoutes = InspectionRoutes(inspector).all
+        let commandRoutes =
+            InspectionRoutes(inspector).all + UsageRoutes(inspector).all + ThroughputRoutes(leases: leases).all
         if inspector != nil {
             CommandExchange.serve(
                 on: self.host.calls, with: Router(node: self.node, routes: commandRoutes), clients: try self.clients())
@@ -63,7 +65,6 @@ package struct ServiceAssembly {
         var routes = AdministrationRoutes.all(reports: self.host.reports, notes: inspector)
         routes += SessionRoutes.all + commandRoutes
         routes += RecordsRoutes(reports: self.host.reports).all
-        routes += ThroughputRoutes(leases: leases).all
         try self.addManagementServer(routes)
     }
 
@@ -95,6 +96,15 @@ package struct ServiceAssembly {
                     store, broker: host.configuration.nodeID, pace: pace, loop: clients.loop, metrics: host.metrics))
         }
         return inspector
+    }
+
+    private mutating func addMetering(_ leases: LeaseDriver, _ inspector: InspectorService) throws(StartError) {
+        let host = self.host
+        inspector.add(ThroughputChecks(leases: leases, pace: Pace(interval: host.configuration.inspection.interval)))
+        self.add(
+            LedgerDriver(
+                broker: host.broker, leases: leases, inspector: inspector, loop: try self.clients().loop,
+                process: host.platform.seed >> 32, metrics: host.metrics))
     }
 
     private mutating func addManagementServer(_ routes: [Route]) throws(StartError) {

@@ -1,17 +1,17 @@
-package import ApusCore
+import ApusCore
 import Authorization
+import Elasticity
 import EventLoop
+package import Inspector
 package import ManagementAPI
-package import Metering
+import Metering
 import Serving
+import Synchronization
 import Telemetry
 
 /// `/apus/v1/usage`
 package struct UsageRoutes: Sendable {
-    /// Returns the latest entries of the hours that begin in a range.
-    package typealias Source = @Sendable (Range<Timestamp>) async throws -> [LedgerEntry]
-
-    private let entries: Source
+    private let inspector: InspectorService?
 
     private struct Statement: Sendable {
         var period: Range<Timestamp>
@@ -25,7 +25,8 @@ package struct UsageRoutes: Sendable {
     /// About 20 MB of JSON.
     private static let rowCountMax = 100_000
 
-    package init(entries: @escaping Source) { self.entries = entries }
+    /// - Parameter inspector: nil if inspection is off.
+    package init(_ inspector: InspectorService?) { self.inspector = inspector }
 
     package var all: [Route] {
         [
@@ -57,27 +58,40 @@ package struct UsageRoutes: Sendable {
             let seesCluster = call.allows(.describe, on: .cluster)
             let named = call[account].map { $0.hasPrefix("User:") ? String($0.dropFirst(5)) : $0 }
             let accounts = [named, seesCluster ? nil : call.caller.principal.name].compactMap(\.self)
-            var (sheet, isDescribable) = (UsageSheet(columns: Set(call[columns])), [String: Bool]())
-            for start in stride(from: period.lowerBound.rawValue, to: period.upperBound.rawValue, by: Int(Self.day)) {
-                for entry in try await self.entries(
-                    Timestamp(start)..<min(Timestamp(start + Self.day), period.upperBound))
-                {
-                    sheet.add(entry) { user, name in
-                        accounts.allSatisfy { Self.belongs(user, to: $0) } && (call[topic] ?? name) == name
-                    } mayName: { name in
-                        let isAllowed = isDescribable[name] ?? call.allows(.describe, on: .topic, name)
-                        isDescribable[name] = isAllowed
-                        return isAllowed
-                    }
-                }
-                guard sheet.rowCount <= Self.rowCountMax else {
-                    throw APIError.invalid(
-                        "gives more than \(Self.rowCountMax) rows; split by less, or choose a shorter time", field: "by"
-                    )
-                }
+            let sheet = try await self.sheet(Set(call[columns]), of: period, for: call) { user, name in
+                accounts.allSatisfy { Self.belongs(user, to: $0) } && (call[topic] ?? name) == name
             }
             return Statement(period: period, sheet: sheet, seesCluster: seesCluster)
         }
+    }
+
+    private func sheet(
+        _ columns: Set<UsageSheet.Column>, of period: Range<Timestamp>, for call: Call,
+        includes: @escaping @Sendable (_ user: String?, _ topic: String?) -> Bool
+    ) async throws -> UsageSheet {
+        guard let inspector else {
+            throw APIError.notFound("this broker does not meter; set apus.inspection.enable=true")
+        }
+        let state = Mutex(
+            (reader: LedgerReader(), sheet: UsageSheet(columns: columns), isDescribable: [String: Bool]()))
+        @Sendable func add(_ next: (inout LedgerReader) -> [LedgerEntry]) {
+            state.withLock { state in
+                for entry in next(&state.reader) where state.sheet.rowCount <= Self.rowCountMax {
+                    if case .usage(_, let name?, _) = entry.content, state.isDescribable[name] == nil {
+                        state.isDescribable[name] = call.allows(.describe, on: .topic, name)
+                    }
+                    state.sheet.add(entry, includes: includes) { [known = state.isDescribable] in known[$0] == true }
+                }
+            }
+        }
+        try await inspector.readLedgers(period) { entry in add { $0.read(entry) } }
+        add { $0.rest }
+        let sheet = state.withLock { $0.sheet }
+        guard sheet.rowCount <= Self.rowCountMax else {
+            throw APIError.invalid(
+                "gives more than \(Self.rowCountMax) rows; split by less, or choose a shorter time", field: "by")
+        }
+        return sheet
     }
 
     private static func period(from: Timestamp?, to: Timestamp?, now: Timestamp) throws(APIError) -> Range<Timestamp> {

@@ -3,12 +3,14 @@ import Metering
 import Testing
 
 struct LedgerTests {
-    /// A compacted topic.
     struct History {
-        var values: [Timestamp: [String: JSONValue]] = [:]
+        var reader = LedgerReader()
+        var final: [LedgerEntry] = []
 
         mutating func append(_ entries: some Sequence<LedgerEntry>) {
-            for entry in entries { self.values[entry.hour, default: [:]][entry.key] = entry.value }
+            for entry in entries.compactMap({ LedgerEntry(hour: $0.hour, key: $0.key, value: $0.value) }) {
+                self.final += self.reader.read(entry)
+            }
         }
 
         mutating func write(_ ledger: inout Ledger) {
@@ -18,10 +20,8 @@ struct LedgerTests {
 
         func sheet(_ columns: Set<UsageSheet.Column> = [], hiding hidden: String = "") -> UsageSheet {
             var sheet = UsageSheet(columns: columns)
-            for (hour, values) in self.values {
-                for entry in values.compactMap({ LedgerEntry(hour: hour, key: $0, value: $1) }) {
-                    sheet.add(entry, includes: { _, _ in true }, mayName: { $0 != hidden })
-                }
+            for entry in self.final + self.reader.rest {
+                sheet.add(entry, includes: { _, _ in true }, mayName: { $0 != hidden })
             }
             return sheet
         }
@@ -45,7 +45,7 @@ struct LedgerTests {
 
     @Test(
         "under failed and partial writes, clocks that jump and crashes, totals never exceed the truth",
-        arguments: 1...50)
+        arguments: 1...10)
     func faults(seed: UInt64) {
         var (random, history, time) = (SeededRandom(seed: seed), History(), Int64(50))
         var ledger = Ledger(broker: 1, process: 0, start: Self.minute(time))

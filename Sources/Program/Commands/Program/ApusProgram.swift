@@ -17,7 +17,7 @@ package enum ApusProgram {
             AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
-            ThroughputCommand.command,
+            ThroughputCommand.command, UsageCommand.command,
             BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
             LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
             FeaturesCommand.command,

@@ -123,7 +123,7 @@ enum ThroughputCommand {
                 throw CommandFailure("--\(String(field.map { $0 == "_" ? "-" : $0 })): \(error.reason)")
             }
             let plan = ThroughputPlan(try await ThroughputSettings(admin).configuration, zonesIn: PosixFileSystem())
-            return ThroughputReport(plan, rates: nil, at: WallClock.now())
+            return ThroughputReport(plan, rates: await self.usedRates(admin), at: WallClock.now())
         }
         guard !parsed.has("--json") else {
             terminal.write(ThroughputReport.output.bytes(report) + [UInt8(ascii: "\n")])
@@ -131,6 +131,18 @@ enum ThroughputCommand {
         }
         self.print(report, terminal)
         return 0
+    }
+
+    /// Nil if the cluster does not tell them.
+    private static func usedRates(_ admin: Admin) async -> ByDirection<Int64>? {
+        do {
+            let shown = try await RouteCall(admin: admin).json("GET", "/throughput")
+            let rates = Direction.allCases.compactMap { shown[$0.rawValue]?["used"]?.string.flatMap { Int64($0) } }
+            return rates.count == 2 ? ByDirection(produce: rates[0], fetch: rates[1]) : nil
+        } catch {
+            // Limits also work on brokers without inspection, which have no routes.
+            return nil
+        }
     }
 
     private static func print(_ report: ThroughputReport, _ terminal: Terminal) {

@@ -1,0 +1,28 @@
+import ApusCore
+
+/// Finds the latest version of each entry in one pass over the history. It keeps only the hours that are not complete.
+package struct LedgerReader: Sendable {
+    private struct Page: Hashable {
+        var hour: Timestamp
+        var writer: Substring
+    }
+
+    private var open: [Page: [ExactText: LedgerEntry]] = [:]
+    private var complete: Set<Page> = []
+
+    package init() {}
+
+    /// Takes the entries in the order of the log. Returns those that are final now.
+    package mutating func read(_ entry: LedgerEntry) -> [LedgerEntry] {
+        let page = Page(hour: entry.hour, writer: entry.key.prefix { $0 != "/" })
+        // A write whose result was unknown is repeated.
+        guard !self.complete.contains(page) else { return [] }
+        self.open[page, default: [:]][ExactText(entry.key)] = entry
+        guard case .coverage(let coverage) = entry.content, coverage.isComplete else { return [] }
+        self.complete.insert(page)
+        return self.open.removeValue(forKey: page).map { Array($0.values) } ?? []
+    }
+
+    /// The latest entries of the other hours, in any order.
+    package var rest: [LedgerEntry] { self.open.values.flatMap(\.values) }
+}

@@ -1,0 +1,104 @@
+package import ApusCore
+package import Broker
+import ClusterMetadata
+import Configuration
+package import EventLoop
+import Inspection
+package import Inspector
+import Lag
+package import Metering
+import Replicas
+import Serving
+package import Telemetry
+import Throughput
+
+/// Takes the counts of a broker at the end of each minute, and writes its ledger to `__apus_history`.
+///
+/// Totals survive the loss of this broker when their write has ended. A shutdown writes the last ones.
+package final class LedgerDriver: NodeComponent, @unchecked Sendable {
+    // Unchecked: the mutable state is accessed on the loop only.
+
+    private let broker: BrokerServices
+    private let leases: LeaseDriver
+    private let inspector: InspectorService
+    private let loop: EventLoop
+    private let failures: Counter
+    private var ledger: Ledger
+    private var isStopped = false
+    /// Ends the shutdown of this component.
+    private var stopped: (@Sendable () -> Void)?
+
+    /// How long a shutdown waits for the last write. If all brokers stop together, none may be left to take it.
+    private static let stopPatience = Interval.seconds(1)
+
+    /// - Parameter process: a random number.
+    package init(
+        broker: BrokerServices, leases: LeaseDriver, inspector: InspectorService, loop: EventLoop, process: UInt64,
+        metrics: MetricRegistry
+    ) {
+        (self.broker, self.leases, self.inspector, self.loop) = (broker, leases, inspector, loop)
+        self.ledger = Ledger(broker: broker.configuration.nodeID, process: process, start: loop.clock.wall)
+        self.failures = metrics.counter(
+            "apus_usage_write_failures_total", "Writes of the ledger that failed. The next one repeats them.")
+        broker.usage.turnOn()
+    }
+
+    package func brokerServes() { self.loop.execute { self.tick() } }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.loop.execute {
+            (self.isStopped, self.stopped) = (true, completion)
+            self.read()
+            self.write()
+            _ = self.loop.schedule(after: Self.stopPatience) { self.stopped.take()?() }
+        }
+    }
+
+    private func tick() {
+        guard !self.isStopped else { return }
+        self.read()
+        self.write()
+        let left = Interval.milliseconds(min(max(self.ledger.nextMinute - self.loop.clock.wall, 1), 60_000))
+        _ = self.loop.schedule(after: min(left, self.broker.configuration.inspection.interval)) { self.tick() }
+    }
+
+    private func read() {
+        var reading = Ledger.Reading()
+        reading.counts = self.broker.usage.takeCounts()
+        reading.stored = self.broker.replicas.all.compactMap { replica in
+            let topic = replica.topicPartition.topic
+            return InternalTopic.isOwn(topic) ? nil : replica.leaderLog.map { (replica.id.topicID, topic, $0.logBytes) }
+        }
+        // The reading belongs to the minute that ends, and schedules begin and end with minutes.
+        let limits = self.leases.status.plan.limits(at: self.ledger.nextMinute - 1)
+        reading.reserved = (limits.produce.reserved, limits.fetch.reserved)
+        self.ledger.add(reading, at: self.loop.clock.wall, isLast: self.isStopped)
+    }
+
+    private func write() {
+        guard let entries = self.ledger.beginWrite() else { return }
+        let isLast = self.isStopped
+        let records = entries.map { HistoryRecord(kind: .usage, time: $0.hour, key: $0.key, value: $0.value) }
+        self.inspector.append(records) { isCommitted in
+            self.ledger.writeEnded(isCommitted: isCommitted)
+            if !isCommitted { self.failures.increment() }
+            if isLast { self.stopped.take()?() } else if self.isStopped { self.write() }
+        }
+    }
+}
+
+extension HistoryKind {
+    /// A `LedgerEntry`, under the start of its hour.
+    fileprivate static let usage = HistoryKind(rawValue: 16)
+}
+
+extension InspectorService {
+    /// Visits the entries of all ledgers for the hours that begin in `period`, in the order of the log.
+    package func readLedgers(
+        _ period: Range<Timestamp>, visit: @escaping @Sendable (LedgerEntry) -> Void
+    ) async throws {
+        try await self.read(.usage, period) { record in
+            LedgerEntry(hour: record.time, key: record.key, value: record.value).map(visit)
+        }
+    }
+}
