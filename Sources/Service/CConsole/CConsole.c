@@ -64,6 +64,18 @@ static const unsigned char pages_access_tokens_js[] = {
 static const unsigned char pages_access_users_js[] = {
 #embed "../Console/Site/pages/access/users.js"
 };
+static const unsigned char pages_alerts_page_js[] = {
+#embed "../Console/Site/pages/alerts/page.js"
+};
+static const unsigned char pages_alerts_receivers_js[] = {
+#embed "../Console/Site/pages/alerts/receivers.js"
+};
+static const unsigned char pages_alerts_rules_js[] = {
+#embed "../Console/Site/pages/alerts/rules.js"
+};
+static const unsigned char pages_alerts_silences_js[] = {
+#embed "../Console/Site/pages/alerts/silences.js"
+};
 static const unsigned char pages_brokers_actions_js[] = {
 #embed "../Console/Site/pages/brokers/actions.js"
 };
@@ -84,6 +96,9 @@ static const unsigned char pages_configs_js[] = {
 };
 static const unsigned char pages_destinations_js[] = {
 #embed "../Console/Site/pages/destinations.js"
+};
+static const unsigned char pages_findings_js[] = {
+#embed "../Console/Site/pages/findings.js"
 };
 static const unsigned char pages_groups_actions_js[] = {
 #embed "../Console/Site/pages/groups/actions.js"
@@ -118,6 +133,15 @@ static const unsigned char pages_records_record_js[] = {
 static const unsigned char pages_reference_js[] = {
 #embed "../Console/Site/pages/reference.js"
 };
+static const unsigned char pages_reports_list_js[] = {
+#embed "../Console/Site/pages/reports/list.js"
+};
+static const unsigned char pages_reports_report_js[] = {
+#embed "../Console/Site/pages/reports/report.js"
+};
+static const unsigned char pages_throughput_js[] = {
+#embed "../Console/Site/pages/throughput.js"
+};
 static const unsigned char pages_topics_actions_js[] = {
 #embed "../Console/Site/pages/topics/actions.js"
 };
@@ -135,6 +159,9 @@ static const unsigned char pages_traffic_js[] = {
 };
 static const unsigned char pages_transactions_js[] = {
 #embed "../Console/Site/pages/transactions.js"
+};
+static const unsigned char pages_usage_js[] = {
+#embed "../Console/Site/pages/usage.js"
 };
 static const unsigned char shell_frame_js[] = {
 #embed "../Console/Site/shell/frame.js"
@@ -215,6 +242,10 @@ static const apus_console_file files[] = {
     {"pages/access/quotas.js", pages_access_quotas_js, sizeof pages_access_quotas_js},
     {"pages/access/tokens.js", pages_access_tokens_js, sizeof pages_access_tokens_js},
     {"pages/access/users.js", pages_access_users_js, sizeof pages_access_users_js},
+    {"pages/alerts/page.js", pages_alerts_page_js, sizeof pages_alerts_page_js},
+    {"pages/alerts/receivers.js", pages_alerts_receivers_js, sizeof pages_alerts_receivers_js},
+    {"pages/alerts/rules.js", pages_alerts_rules_js, sizeof pages_alerts_rules_js},
+    {"pages/alerts/silences.js", pages_alerts_silences_js, sizeof pages_alerts_silences_js},
     {"pages/brokers/actions.js", pages_brokers_actions_js, sizeof pages_brokers_actions_js},
     {"pages/brokers/broker.js", pages_brokers_broker_js, sizeof pages_brokers_broker_js},
     {"pages/brokers/list.js", pages_brokers_list_js, sizeof pages_brokers_list_js},
@@ -222,6 +253,7 @@ static const apus_console_file files[] = {
     {"pages/clients.js", pages_clients_js, sizeof pages_clients_js},
     {"pages/configs.js", pages_configs_js, sizeof pages_configs_js},
     {"pages/destinations.js", pages_destinations_js, sizeof pages_destinations_js},
+    {"pages/findings.js", pages_findings_js, sizeof pages_findings_js},
     {"pages/groups/actions.js", pages_groups_actions_js, sizeof pages_groups_actions_js},
     {"pages/groups/group.js", pages_groups_group_js, sizeof pages_groups_group_js},
     {"pages/groups/lag.js", pages_groups_lag_js, sizeof pages_groups_lag_js},
@@ -233,12 +265,16 @@ static const apus_console_file files[] = {
     {"pages/records/reader.js", pages_records_reader_js, sizeof pages_records_reader_js},
     {"pages/records/record.js", pages_records_record_js, sizeof pages_records_record_js},
     {"pages/reference.js", pages_reference_js, sizeof pages_reference_js},
+    {"pages/reports/list.js", pages_reports_list_js, sizeof pages_reports_list_js},
+    {"pages/reports/report.js", pages_reports_report_js, sizeof pages_reports_report_js},
+    {"pages/throughput.js", pages_throughput_js, sizeof pages_throughput_js},
     {"pages/topics/actions.js", pages_topics_actions_js, sizeof pages_topics_actions_js},
     {"pages/topics/list.js", pages_topics_list_js, sizeof pages_topics_list_js},
     {"pages/topics/partitions.js", pages_topics_partitions_js, sizeof pages_topics_partitions_js},
     {"pages/topics/topic.js", pages_topics_topic_js, sizeof pages_topics_topic_js},
     {"pages/traffic.js", pages_traffic_js, sizeof pages_traffic_js},
     {"pages/transactions.js", pages_transactions_js, sizeof pages_transactions_js},
+    {"pages/usage.js", pages_usage_js, sizeof pages_usage_js},
     {"shell/frame.js", shell_frame_js, sizeof shell_frame_js},
     {"shell/keys.js", shell_keys_js, sizeof shell_keys_js},
     {"shell/login.js", shell_login_js, sizeof shell_login_js},

@@ -63,7 +63,14 @@ interface Zone {
   partitions_at_risk: number;
 }
 
-interface Topic extends Traffic {
+/** Null for a local topic. */
+interface RemoteFigures {
+  remote_bytes: Int64 | null;
+  upload_lag_bytes: Int64 | null;
+  upload_lag_records: Int64 | null;
+}
+
+interface Topic extends Traffic, RemoteFigures {
   name: string;
   id: string;
   internal: boolean;
@@ -88,7 +95,7 @@ interface Outcome extends TopicPartition {
   changed?: boolean;
 }
 
-interface Partition {
+interface Partition extends RemoteFigures {
   partition: number;
   leader: number | null;
   leader_epoch: number;
@@ -96,7 +103,7 @@ interface Partition {
   isr: number[];
   adding: number[];
   removing: number[];
-  at_zone_risk: boolean;
+  at_zone_risk: boolean | null;
   start_offset: Int64 | null;
   end_offset: Int64 | null;
   bytes: Int64 | null;
@@ -319,6 +326,138 @@ interface Quota {
   values: Record<string, number>;
 }
 
+interface Finding {
+  check: string;
+  subject: string;
+  severity: "warning" | "critical";
+  state: "firing" | "resolved";
+  value: string;
+  cause: string;
+  remedy: string;
+  consequences: string[];
+  since: Time;
+  duration_seconds: number;
+  silenced: boolean;
+  rule: string | null;
+}
+
+interface Availability {
+  percent: number | null;
+  downtime_seconds: number;
+}
+
+interface Target {
+  edition: string;
+  percent: number;
+}
+
+interface MonthlyAvailability {
+  time_zone: string;
+  month: string;
+  target: Target | null;
+  total: Availability;
+  allowed_downtime_seconds: number | null;
+  today: Availability | null;
+  days: (Availability & { date: string })[];
+  zones: (Availability & { zone: string | null })[];
+}
+
+interface Report {
+  date: string;
+  time_zone: string;
+  complete: boolean;
+  start: Time;
+  end: Time;
+  availability: Availability;
+  target: Target | null;
+  points: {
+    time: Time;
+    probe_ms: number | null;
+    probe_max_ms: number | null;
+    bytes_in_per_second: number | null;
+    bytes_out_per_second: number | null;
+  }[];
+  bytes_in: Int64;
+  bytes_out: Int64;
+  findings: Finding[];
+  omitted_findings: number;
+  disks: { broker: number; path: string; used_percent: number; total_bytes: Int64; full_in_hours: number | null }[];
+  lags: { group: string; records: Int64 }[];
+  advice: { kind: string; text: string }[];
+}
+
+interface Rule {
+  name: string;
+  group?: string | null;
+  group_prefix?: string | null;
+  topic: string | null;
+  measure: string;
+  threshold?: Int64 | null;
+  for_seconds: number;
+  severity: string;
+  receivers: string[];
+  firing: number;
+}
+
+interface Silence {
+  id: string;
+  owner: string;
+  check: string | null;
+  rule: string | null;
+  subject: string | null;
+  comment: string | null;
+  ends_at: Time;
+}
+
+interface Receiver {
+  name: string;
+  format: string;
+  origin: string | null;
+  default: boolean;
+  queued: number | null;
+  last_error: string | null;
+}
+
+interface Limit {
+  reserved: Int64 | null;
+  ceiling: Int64 | null;
+  schedule: string | null;
+  used: Int64 | null;
+}
+
+interface Schedule {
+  name: string;
+  on: string;
+  at: string;
+  minutes: number;
+  zone: string;
+  produce: Int64 | null;
+  fetch: Int64 | null;
+  running: boolean;
+  starts_at: Time | null;
+}
+
+interface Throughput {
+  edition: string | null;
+  produce: Limit;
+  fetch: Limit;
+  schedules: Schedule[];
+}
+
+interface Amounts {
+  bytes_in: Int64;
+  bytes_out: Int64;
+  bytes_across_zones: Int64;
+  stored_byte_hours: Int64;
+}
+
+interface Usage extends List<Amounts & { start: Time | null; account: string | null; topic: string | null }> {
+  from: Time;
+  to: Time;
+  total: Amounts;
+  hours: { elastic_bytes_in: Int64 | null; elastic_bytes_out: Int64 | null }[];
+}
+
 interface Schema {
   $ref?: string;
   type?: string | string[];
@@ -383,4 +522,14 @@ interface Resources {
   "acls": Page<Acl> & { enabled: boolean };
   "acls/explain": Explanation;
   "quotas": List<Quota>;
+  "findings": List<Finding> & { inspector: number | null; inspected_at: Time | null; not_inspected: number[] };
+  "availability": MonthlyAvailability;
+  "reports": List<{ date: string; complete: boolean; availability_percent: number | null; findings: number }>;
+  "reports/{date}": Report;
+  "alerts": List<Finding>;
+  "alerts/rules": List<Rule>;
+  "alerts/silences": List<Silence>;
+  "alerts/receivers": List<Receiver>;
+  "throughput": Throughput;
+  "usage": Usage;
 }

@@ -59,6 +59,8 @@ interface Field {
   required?: boolean;
   /** Shares its line with other short fields. */
   short?: boolean;
+  /** Shares its line with one other field. */
+  half?: boolean;
   /** Whether the field applies, given the other values. */
   when?(values: Values): boolean;
 }

@@ -28,6 +28,18 @@ export const token = {
   clear: () => sessionStorage.removeItem(TOKEN_KEY),
 };
 
+let pageReads = new AbortController();
+
+/**
+ * Ends the reads of the page that the user leaves. A browser has few connections to a node, and reads that wait for a
+ * hanging broker would hold up the next page.
+ */
+export function leavePage() {
+  pageReads.abort();
+  pageReads = new AbortController();
+  return pageReads.signal;
+}
+
 /** A query string with its question mark, or nothing. @param {Query} query */
 export function queryString(query) {
   const pairs = Object.entries(query).flatMap(([name, value]) => [value ?? []].flat().map((one) => [name, one]));
@@ -84,10 +96,10 @@ export async function send(call, options) {
  * Reads a resource.
  * @template {keyof Resources} Path
  * @param {Path} path Each `{name}` in it takes the parameter of that name.
- * @param {Query} parameters @param {Options} [options]
+ * @param {Query} parameters @param {Options} options By default, the read ends when the user leaves the page.
  * @returns {Promise<Resources[Path]>}
  */
-export function get(path, parameters = {}, options) {
+export function get(path, parameters = {}, options = { signal: pageReads.signal }) {
   const query = { ...parameters };
   const filled = path.replace(/\{(\w+)\}/g, (_, name) => {
     delete query[name];

@@ -1,6 +1,6 @@
 // Views and their URLs. Names are in the query of the fragment, where a browser leaves `..` and `%2F` alone.
 
-import { queryString } from "./api.js";
+import { leavePage, queryString } from "./api.js";
 
 const refreshes = new EventTarget();
 
@@ -9,7 +9,10 @@ export const href = (path, query = {}) => `#/${path}${queryString(query)}`;
 
 /** @param {string} path @param {Query} [query] */
 export function go(path, query) {
+  const before = location.hash;
   location.hash = href(path, query);
+  // The event comes later, and until then the old page could ask for what the user has just deleted.
+  if (location.hash !== before) leavePage();
 }
 
 /** Reloads the live regions of the page. */
@@ -19,11 +22,8 @@ export function refresh() {
 
 /** Calls `show` now and after each navigation. @param {(path: string, view: View) => void} show */
 export function route(show) {
-  let visit = new AbortController();
   const navigate = () => {
-    visit.abort();
-    visit = new AbortController();
-    const { signal } = visit;
+    const signal = leavePage();
     const [, path = "", query = ""] = location.hash.match(/^#\/([^?]*)\??(.*)/s) ?? [];
     const parameters = new URLSearchParams(query);
     show(path, {

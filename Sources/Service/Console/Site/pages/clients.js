@@ -2,7 +2,7 @@
 
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { bytes, count, dateTime } from "../core/format.js";
+import { bytes, dateTime, plural } from "../core/format.js";
 import { openDialog } from "../ui/dialog.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
@@ -71,9 +71,9 @@ const columns = [
 export function clientsPage(view) {
   /** @param {Software} one */
   const figure = (one) => ({
-    label: software(one.name, one.version),
-    value: count(one.connections),
-    note: one.connections === 1 ? "connection" : "connections",
+    label: one.name ?? "Software not stated",
+    value: plural(one.connections, "connection"),
+    note: one.version && `version ${one.version}`,
   });
   return [
     heading("Clients"),

@@ -1,17 +1,23 @@
 // All pages, in the order of the navigation.
 
 import { accessPage } from "./access/page.js";
+import { alertsPage } from "./alerts/page.js";
 import { brokerPage } from "./brokers/broker.js";
 import { brokersPage } from "./brokers/list.js";
 import { clientsPage } from "./clients.js";
+import { findingsPage } from "./findings.js";
 import { groupPage } from "./groups/group.js";
 import { groupsPage } from "./groups/list.js";
 import { overviewPage } from "./overview.js";
 import { quorumPage } from "./quorum.js";
 import { referencePage } from "./reference.js";
+import { reportsPage } from "./reports/list.js";
+import { reportPage } from "./reports/report.js";
+import { throughputPage } from "./throughput.js";
 import { topicsPage } from "./topics/list.js";
 import { topicPage } from "./topics/topic.js";
 import { transactionPage, transactionsPage } from "./transactions.js";
+import { usagePage } from "./usage.js";
 
 /** @type {Destination[]} */
 export const destinations = [
@@ -55,5 +61,25 @@ export const destinations = [
   { section: "Cluster", path: "quorum", title: "Quorum", icon: "quorum", key: "q", render: quorumPage },
   { section: "Cluster", path: "clients", title: "Clients", icon: "clients", key: "c", render: clientsPage },
   { section: "Cluster", path: "access", title: "Access", icon: "access", key: "a", render: accessPage },
+  { section: "Operations", path: "findings", title: "Findings", icon: "findings", key: "f", render: findingsPage },
+  { section: "Operations", path: "alerts", title: "Alerts", icon: "alerts", key: "l", render: alertsPage },
+  {
+    section: "Operations",
+    path: "reports",
+    title: "Reports",
+    icon: "reports",
+    key: "r",
+    render: reportsPage,
+    detail: { path: "report", render: reportPage },
+  },
+  {
+    section: "Operations",
+    path: "throughput",
+    title: "Throughput",
+    icon: "throughput",
+    key: "p",
+    render: throughputPage,
+  },
+  { section: "Operations", path: "usage", title: "Usage", icon: "usage", key: "u", render: usagePage },
   { section: "Develop", path: "api", title: "API reference", icon: "code", key: "i", render: referencePage },
 ];

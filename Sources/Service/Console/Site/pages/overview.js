@@ -10,6 +10,7 @@ import { empty } from "../ui/states.js";
 import { table } from "../ui/table.js";
 import { button, card, groupLink, heading, stats, topicLink } from "../ui/widgets.js";
 import { zonePicture } from "./brokers/picture.js";
+import { finding } from "./findings.js";
 import { lagColumns } from "./groups/lag.js";
 import { createTopic } from "./topics/actions.js";
 import { trafficCharts } from "./traffic.js";
@@ -30,7 +31,7 @@ function figures(overview) {
       note: `in ${plural(new Set(brokers.map(({ zone }) => zone)).size, "zone")}`,
       tone: down > 0 && "bad",
     },
-    { label: "Topics", value: count(overview.topics), note: plural(overview.partitions, "partition") },
+    { label: "Topics, with internal", value: count(overview.topics), note: plural(overview.partitions, "partition") },
     {
       label: "Under-replicated",
       value: count(short),
@@ -76,6 +77,12 @@ function largestLag({ data }) {
   return card("Largest lag", h("a", { href: href("groups") }, "All groups"), content);
 }
 
+/** @param {List<Finding>} list */
+function openFindings({ data }) {
+  const all = h("a", { href: href("findings") }, data.length > ROWS ? `All ${data.length} findings` : "All findings");
+  return data.length > 0 && card("Open findings", all, data.slice(0, ROWS).map(finding));
+}
+
 /** @param {View} view */
 export function overviewPage(view) {
   return [
@@ -85,6 +92,7 @@ export function overviewPage(view) {
       trafficCharts((all) => all),
       zonePicture(overview),
     ]),
+    live(view, () => get("findings"), openFindings, { isOptional: true }),
     h(
       "div.columns.halves",
       live(view, () => get("topics", { sort: "bytes_in", order: "desc", limit: ROWS }), busiestTopics),

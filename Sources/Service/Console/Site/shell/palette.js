@@ -91,7 +91,8 @@ export function openPalette() {
     show();
     const found = text.trim() === "" ? [] : await remoteEntries(text.trim());
     if (field.value !== text) return;
-    entries = [...localEntries(text.trim()), ...found];
+    const rank = (/** @type {Entry} */ { title }) => title.toLowerCase().startsWith(text.trim().toLowerCase()) ? 0 : 1;
+    entries = [...localEntries(text.trim()), ...found].sort((a, b) => rank(a) - rank(b));
     show();
   }
 
@@ -100,7 +101,7 @@ export function openPalette() {
     if (event.isComposing) return;
     if (event.key === "Enter") {
       // A fast typist presses Enter before the names have arrived.
-      (entries.length > 0 ? Promise.resolve() : searching).then(() => run(entries[selected]));
+      (selected > 0 ? Promise.resolve() : searching).then(() => run(entries[selected]));
     } else if (event.key === "ArrowDown" || event.key === "ArrowUp") {
       selected = (selected + (event.key === "ArrowDown" ? 1 : entries.length - 1)) % entries.length || 0;
       show();

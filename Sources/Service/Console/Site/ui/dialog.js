@@ -1,8 +1,9 @@
 // Modal dialogs, messages that pass, and text to copy.
 
-import { h } from "../core/dom.js";
+import { ApiError, sendForText } from "../core/api.js";
+import { download, h } from "../core/dom.js";
 import { icon } from "./icons.js";
-import { iconButton } from "./widgets.js";
+import { iconButton, notice } from "./widgets.js";
 
 const TOAST_MS = 5000;
 
@@ -40,4 +41,14 @@ export function copyable(text, label, shown = text) {
   const copy = () => navigator.clipboard ? navigator.clipboard.writeText(text).then(copied, select) : select();
   const button = iconButton("copy", `Copy ${label}`, copy);
   return h("div.copyable", block, button);
+}
+
+/** Offers a response as a file. A link could not carry the login. @param {string} name @param {Call} call */
+export async function saveResponse(name, call) {
+  try {
+    download(name, await sendForText(call));
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    openDialog(`${name} could not be loaded`, "form", h("div.body", notice("bad", error.message)));
+  }
 }

@@ -26,7 +26,7 @@ export function fields(all) {
     const input = control(field, { id, name, required, "aria-describedby": hint && `${id}-hint` });
     const row = h(
       "div.field",
-      { class: field.type === "checkbox" ? "checkbox" : field.short && "short" },
+      { class: field.type === "checkbox" ? "checkbox" : field.half ? "half" : field.short && "short" },
       h("label", { for: id }, field.label),
       input,
       hint && h("small", { id: `${id}-hint` }, hint),

@@ -12,11 +12,13 @@ import { notice } from "./widgets.js";
  * The content is patched, so it must not hold state of its own: fields belong outside.
  * @template T
  * @param {View} view @param {() => Promise<T>} load @param {(data: T) => Child} render
- * @param {{ seconds?: number, head?: () => Child }} options The time between two requests, or 0 for none but those
- *   after a change; and the heading of a page whose content brings its own, for the time without content.
+ * @param {object} options
+ * @param {number} [options.seconds] Between two requests; 0 for none but those after a change.
+ * @param {() => Child} [options.head] Stands in for a heading that is part of the content, while there is none.
+ * @param {boolean} [options.isOptional] Shows nothing in place of the states.
  */
-export function live(view, load, render, { seconds = 3, head } = {}) {
-  const region = h("div.live", { "aria-busy": "true" }, head?.(), loading());
+export function live(view, load, render, { seconds = 3, head, isOptional = false } = {}) {
+  const region = h("div.live", { "aria-busy": "true" }, head?.(), !isOptional && loading());
   /** @type {{ data: T, time: number } | null} */
   let last = null;
   let round = 0;
@@ -38,7 +40,7 @@ export function live(view, load, render, { seconds = 3, head } = {}) {
       const age = problem && notice("warn", `${problem.message} This is the state of ${clock(last.time)}.`);
       patch(region, h("div.slot", age), render(last.data));
     } else if (problem) {
-      patch(region, head?.(), h("div.card", failure(problem, update)));
+      patch(region, head?.(), !isOptional && h("div.card", failure(problem, update)));
     }
     region.removeAttribute("aria-busy");
     // To repeat a denied request would only fill the audit log.

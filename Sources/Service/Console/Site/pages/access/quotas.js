@@ -63,6 +63,7 @@ function setQuota(quota) {
     name: key,
     label,
     placeholder: "No limit",
+    half: true,
     value: String(quota?.values[key] ?? ""),
     when: (/** @type {Values} */ values) => kinds(values).includes("ip") === (key === "connection_creation_rate"),
   }));

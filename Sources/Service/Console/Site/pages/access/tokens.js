@@ -3,6 +3,7 @@
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { integer } from "../../core/input.js";
+import { session } from "../../core/session.js";
 import { change } from "../../ui/change.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { live } from "../../ui/live.js";
@@ -23,7 +24,11 @@ function createToken() {
     call: ({ owner, lifetime }) => ({
       method: "POST",
       path: "tokens",
-      body: { owner: owner ? principal(owner) : undefined, lifetime_seconds: integer(lifetime) },
+      // Only the owner and the renewers of a token can renew or expire it.
+      body: {
+        ...owner && { owner: principal(owner), renewers: [session()?.principal] },
+        lifetime_seconds: integer(lifetime),
+      },
     }),
     done(/** @type {Token & { hmac: string }} */ { id, hmac }) {
       const secrets = [

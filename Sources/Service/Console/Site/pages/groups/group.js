@@ -20,6 +20,7 @@ import {
   tabs,
   topicLink,
 } from "../../ui/widgets.js";
+import { addRule } from "../alerts/rules.js";
 import { configsTab } from "../configs.js";
 import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
 import { lagColumns } from "./lag.js";
@@ -96,6 +97,7 @@ function content(view, group) {
   const actions = [
     button("Reset offsets", () => resetOffsets(group), { icon: "undo" }),
     menu("More actions", [
+      ["Add an alert rule", () => addRule(id)],
       group.offsets.length > 0 && ["Delete offsets", () => deleteOffsets(group), "danger"],
       ["Delete group", () => deleteGroup(id), "danger"],
     ]),

@@ -5,6 +5,7 @@ import { decode, hex } from "../../core/bytes.js";
 import { curl } from "../../core/curl.js";
 import { download, h, patch } from "../../core/dom.js";
 import { bytes, dateTime, plural } from "../../core/format.js";
+import { go } from "../../core/router.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { fields } from "../../ui/form.js";
 import { empty, failure, loading } from "../../ui/states.js";
@@ -50,10 +51,14 @@ async function save(topic, reader) {
   }
 }
 
-/** @param {string} topic @param {RecordReader} reader */
-function controls(topic, reader) {
+/** @param {View} view @param {string} topic @param {RecordReader} reader */
+function controls(view, topic, reader) {
   const { isReading, isTail, records, scanned, query } = reader;
   const command = () => copyable(curl({ method: "GET", path: "records", query }), "the curl command");
+  const filter = Object.fromEntries(
+    ["search", "match", "in", "partitions"].map((name) => [name, view.get(name) || null]),
+  );
+  const follow = () => go("topic", { name: topic, ...filter, from: "tail" });
   const searched = (query.text ?? query.regex) !== undefined;
   return h(
     "header",
@@ -66,6 +71,7 @@ function controls(topic, reader) {
     ),
     h(
       "div.actions",
+      !isTail && iconButton("undo", "Read again", () => view.set({})),
       iconButton(
         "code",
         "Show the curl command",
@@ -74,13 +80,16 @@ function controls(topic, reader) {
       iconButton("download", "Download these records", () => save(topic, reader), records.length === 0),
       isReading
         ? button(isTail ? "Pause" : "Stop", () => reader.stop(), { kind: "small", icon: "pause" })
-        : isTail && button("Resume", () => reader.read(), { kind: "small", icon: "play" }),
+        : button(isTail ? "Resume" : "Follow live", isTail ? () => reader.read() : follow, {
+          kind: "small",
+          icon: "play",
+        }),
     ),
   );
 }
 
-/** @param {string} topic @param {RecordReader} reader */
-function results(topic, reader) {
+/** @param {View} view @param {string} topic @param {RecordReader} reader */
+function results(view, topic, reader) {
   const { records, error, isReading, isTail, isDone, query, failedPartitions: failed } = reader;
   if (error && records.length === 0) return h("div.card", failure(error, () => reader.read()));
   if (isReading && !reader.hasPosition) return loading();
@@ -107,7 +116,7 @@ function results(topic, reader) {
     ),
     h(
       "div.card.records",
-      controls(topic, reader),
+      controls(view, topic, reader),
       records.length > 0 ? table("Records", records, columns(topic)) : none(),
       !isTail && !isDone && h("footer", isReading ? "Reading…" : more),
     ),
@@ -174,7 +183,7 @@ export function recordsTab(view, topic) {
     const next = reader = new RecordReader(query, () => {
       if (reader !== next) return;
       region.setAttribute("aria-busy", String(next.isReading && !next.hasPosition));
-      patch(region, results(topic, next));
+      patch(region, results(view, topic, next));
     });
     next.read();
   }

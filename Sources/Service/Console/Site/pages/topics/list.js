@@ -22,8 +22,8 @@ export function figuresAge({ figures_age_seconds: age }) {
   return age !== null && age > FRESH_SECONDS && `${duration(age)} ago`;
 }
 
-/** @type {Column<Topic>[]} */
-const columns = [
+/** @param {Topic[]} rows @returns {(Column<Topic> | false)[]} */
+const columns = (rows) => [
   {
     title: "Topic",
     kind: "wide",
@@ -51,6 +51,8 @@ const columns = [
     sort: "bytes",
     cell: (topic) => [figuresAge(topic) && muted(`${figuresAge(topic)}: `), bytes(topic.bytes)],
   },
+  rows.some((topic) => topic.remote_bytes) &&
+  { title: "In the store", kind: "number", minor: true, cell: (topic) => bytes(topic.remote_bytes) },
   { title: "In", kind: "number", sort: "bytes_in", minor: true, cell: (topic) => byteRate(topic.bytes_in_per_second) },
   {
     title: "Out",
@@ -80,7 +82,7 @@ export function topicsPage(view) {
     live(
       view,
       () => get("topics", pageQuery(view, "search", "sort", "order", "health", "internal")),
-      (page) => pagedTable(view, "topics", page, columns, none()),
+      (page) => pagedTable(view, "topics", page, columns(page.data), none()),
     ),
   ];
 }

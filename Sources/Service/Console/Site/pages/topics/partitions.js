@@ -82,6 +82,7 @@ export function partitionsTab(view, topic) {
   const link = (/** @type {string} */ text, /** @type {Query} */ query) =>
     h("a", { href: href("topic", { name: topic, ...query }) }, text);
   return live(view, () => get("topics/{topic}/partitions", { topic, ...pageQuery(view) }), (page) => {
+    const isRemote = page.data.some((one) => one.remote_bytes);
     const largest = Math.max(...page.data.map((one) => Number(one.bytes)));
     return pagedTable(view, "partitions", page, [
       { title: "Partition", cell: ({ partition }) => link(String(partition), { partitions: partition }) },
@@ -91,7 +92,13 @@ export function partitionsTab(view, topic) {
       { title: "Epoch", kind: "number", minor: true, cell: (one) => one.leader_epoch },
       { title: "Start offset", kind: "number", minor: true, cell: (one) => count(one.start_offset) },
       { title: "End offset", kind: "number", cell: (one) => count(one.end_offset) },
-      { title: "Size", kind: "number", cell: (one) => [bytes(one.bytes), meter(Number(one.bytes) / largest)] },
+      {
+        title: isRemote ? "On disk" : "Size",
+        kind: "number",
+        cell: (one) => [bytes(one.bytes), meter(Number(one.bytes) / largest)],
+      },
+      isRemote && { title: "In the store", kind: "number", minor: true, cell: (one) => bytes(one.remote_bytes) },
+      isRemote && { title: "Upload lag", kind: "number", minor: true, cell: (one) => bytes(one.upload_lag_bytes) },
       {
         title: "Actions",
         kind: "actions",

@@ -30,6 +30,7 @@ function actions(topic) {
 
 /** @param {Topic} topic */
 function summary(topic) {
+  const isRemote = topic.storage !== "local";
   const tags = Object.entries(topic.tags ?? {}).map(([key, value]) => badge(value ? `${key}: ${value}` : key));
   return [
     heading(topic.name, {
@@ -41,7 +42,10 @@ function summary(topic) {
       { label: "Partitions", value: count(topic.partition_count), note: topicHealth(topic) },
       { label: "Storage", value: words(topic.storage), note: plural(topic.replication_factor, "replica") },
       { label: "Records", value: count(topic.records), note: "by offsets" },
-      { label: "Size", value: bytes(topic.bytes), note: figuresAge(topic) || "of one replica" },
+      { label: isRemote ? "On disk" : "Size", value: bytes(topic.bytes), note: figuresAge(topic) || "of one replica" },
+      isRemote && { label: "In the store", value: bytes(topic.remote_bytes) },
+      isRemote &&
+      { label: "Upload lag", value: bytes(topic.upload_lag_bytes), note: `${count(topic.upload_lag_records)} records` },
       { label: "In", value: byteRate(topic.bytes_in_per_second) },
       { label: "Out", value: byteRate(topic.bytes_out_per_second) },
     ]),

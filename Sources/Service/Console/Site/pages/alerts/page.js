@@ -1,0 +1,32 @@
+// Alerts on the lag of groups, and where notifications go.
+
+import { get } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { live } from "../../ui/live.js";
+import { allClear } from "../../ui/states.js";
+import { heading, tabs } from "../../ui/widgets.js";
+import { findingList } from "../findings.js";
+import { receiversTab } from "./receivers.js";
+import { rulesTab } from "./rules.js";
+import { silencesTab } from "./silences.js";
+
+/** @param {List<Finding>} list */
+function firing({ data }) {
+  return h(
+    "div.card",
+    data.length > 0 ? findingList(data) : allClear("No alert is firing", "A rule watches the lag of a group."),
+  );
+}
+
+/** @param {View} view */
+export function alertsPage(view) {
+  return [
+    heading("Alerts"),
+    tabs(view, "alerts", {}, [
+      ["firing", "Firing", () => live(view, () => get("alerts"), firing)],
+      ["rules", "Rules", () => rulesTab(view)],
+      ["silences", "Silences", () => silencesTab(view)],
+      ["receivers", "Receivers", () => receiversTab(view)],
+    ]),
+  ];
+}

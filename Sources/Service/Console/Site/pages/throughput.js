@@ -1,0 +1,163 @@
+// The cluster's reserved rates and ceilings, and the schedules that raise them.
+
+import { get } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { byteRate, duration, words } from "../core/format.js";
+import { integer } from "../core/input.js";
+import { change } from "../ui/change.js";
+import { live } from "../ui/live.js";
+import { empty } from "../ui/states.js";
+import { table } from "../ui/table.js";
+import { badge, button, card, facts, heading, iconButton, muted, relative } from "../ui/widgets.js";
+
+/** @type {[string, string][]} */
+const RATES = [
+  ["produce_reserved", "Produce: reserved MB/s"],
+  ["produce_ceiling", "Produce: ceiling in MB/s"],
+  ["fetch_reserved", "Fetch: reserved MB/s"],
+  ["fetch_ceiling", "Fetch: ceiling in MB/s"],
+];
+
+/** Megabytes as bytes. "none" is null, and an empty field undefined. @param {string} text */
+function megabytes(text) {
+  if (text.trim() === "") return undefined;
+  if (text.trim() === "none") return null;
+  return Number.isFinite(Number(text)) ? String(Math.round(Number(text) * 1e6)) : text;
+}
+
+function setLimits() {
+  /** @type {[string, string][]} */
+  const editions = [["", "Unchanged"], ["basic", "Basic"], ["standard", "Standard"], ["professional", "Professional"], [
+    "none",
+    "None",
+  ]];
+  change({
+    title: "Set the throughput",
+    text: 'Clients are throttled at the ceiling. An empty field changes nothing, and "none" removes a value.',
+    fields: [
+      {
+        name: "edition",
+        label: "Edition",
+        options: editions,
+        hint: "It gives the ceiling that is not set, and the availability target.",
+      },
+      ...RATES.map(([name, label]) => ({ name, label, placeholder: "Unchanged", half: true })),
+    ],
+    submit: "Save",
+    call: (values) => ({
+      method: "PATCH",
+      path: "throughput",
+      body: {
+        edition: values.edition === "none" ? null : values.edition || undefined,
+        ...Object.fromEntries(RATES.map(([name]) => [name, megabytes(values[name])])),
+      },
+    }),
+    done: () => "Set the throughput.",
+  });
+}
+
+function addSchedule() {
+  change({
+    title: "Add a schedule",
+    text: "While it runs, it raises the reserved rates.",
+    fields: [
+      { name: "name", label: "Name", required: true },
+      {
+        name: "on",
+        label: "On",
+        value: "daily",
+        required: true,
+        hint: "daily, weekdays such as mon+fri, or a date such as 2026-11-27.",
+      },
+      { name: "at", label: "Starts at", type: "time", required: true, short: true },
+      { name: "minutes", label: "Minutes", type: "integer", value: "60", required: true, short: true },
+      { name: "zone", label: "Time zone", value: Intl.DateTimeFormat().resolvedOptions().timeZone, short: true },
+      { name: "produce", label: "Produce MB/s", short: true },
+      { name: "fetch", label: "Fetch MB/s", short: true },
+    ],
+    submit: "Add schedule",
+    call: ({ minutes, produce, fetch, ...texts }) => ({
+      method: "POST",
+      path: "throughput/schedules",
+      body: { ...texts, minutes: integer(minutes), produce: megabytes(produce), fetch: megabytes(fetch) },
+    }),
+    done: (_, { name }) => `Added the schedule ${name}.`,
+  });
+}
+
+/** @param {string} name */
+function deleteSchedule(name) {
+  change({
+    title: `Delete ${name}`,
+    text: "If the schedule is running, the reserved rates fall at once.",
+    submit: "Delete schedule",
+    destructive: true,
+    call: () => ({ method: "DELETE", path: "throughput/schedules", query: { name } }),
+    done: () => `Deleted the schedule ${name}.`,
+  });
+}
+
+/** A bar up to the ceiling, with a mark at the reserved rate. @param {string} title @param {Limit} limit */
+function gauge(title, { reserved, ceiling, schedule, used }) {
+  if (reserved === null && ceiling === null) {
+    return card(title, null, empty("Not limited", "No rate is reserved, and none is the ceiling."));
+  }
+  const top = Math.max(Number(reserved), Number(ceiling), Number(used));
+  const isElastic = reserved !== null && Number(used) > Number(reserved);
+  const shares = { "--fill": (Number(used) / top).toFixed(3), "--mark": (Number(reserved) / top).toFixed(3) };
+  return card(
+    title,
+    isElastic && badge("Elastic", "warn"),
+    h(
+      "div.body",
+      h("div.gauge", shares, { class: isElastic ? "warn" : "info" }),
+      facts([
+        ["Used now", h("b", byteRate(used))],
+        ["Reserved", [byteRate(reserved), schedule && muted(` · raised by ${schedule}`)]],
+        ["Ceiling", ceiling === null ? "None" : byteRate(ceiling)],
+      ]),
+    ),
+  );
+}
+
+/** @type {Column<Schedule>[]} */
+const columns = [
+  { title: "Schedule", kind: "text", cell: ({ name }) => name },
+  {
+    title: "When",
+    kind: "text",
+    cell: (one) => [`${one.on} at ${one.at}`, muted(` ${one.zone}, for ${duration(one.minutes * 60)}`)],
+  },
+  { title: "Next", cell: ({ running, starts_at }) => running ? badge("Running", "good") : relative(starts_at) },
+  { title: "Produce", kind: "number", minor: true, cell: ({ produce }) => byteRate(produce) },
+  { title: "Fetch", kind: "number", minor: true, cell: ({ fetch }) => byteRate(fetch) },
+  {
+    title: "Actions",
+    kind: "actions",
+    cell: ({ name }) => iconButton("trash", `Delete ${name}`, () => deleteSchedule(name)),
+  },
+];
+
+/** @param {View} view */
+export function throughputPage(view) {
+  /** @param {string | null} [edition] */
+  const head = (edition) =>
+    heading("Throughput", {
+      text: [
+        edition && `${words(edition)} edition. `,
+        "Traffic between the reserved rate and the ceiling is metered as elastic.",
+      ],
+      actions: button("Set throughput", setLimits, { icon: "edit" }),
+    });
+  return live(view, () => get("throughput"), ({ edition, produce, fetch, schedules }) => [
+    head(edition),
+    h("div.columns", gauge("Produce", produce), gauge("Fetch", fetch)),
+    card(
+      "Schedules",
+      button("Add schedule", addSchedule, { kind: "small", icon: "plus" }),
+      schedules.length > 0
+        ? table("Schedules", schedules, columns)
+        : empty("No schedules", "A schedule raises the reserved rates at set times."),
+    ),
+  ], { head, seconds: 1 });
+}
