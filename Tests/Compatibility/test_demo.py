@@ -15,4 +15,5 @@ def test_the_demo_succeeds_and_stops_its_cluster(apus, tmp_path):
                           "--stop"], capture_output=True, text=True, timeout=180)
     assert out.returncode == 0, out.stdout + out.stderr
     assert "killed node" in out.stdout and re.search(r"records skipped +0\n", out.stdout), out.stdout
+    assert f"console: http://127.0.0.1:{port + 99} " in out.stdout, out.stdout
     assert not any(is_listening(port + node) for node in range(3))

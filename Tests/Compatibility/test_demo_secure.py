@@ -1,15 +1,19 @@
 """`apus demo-secure` starts a cluster, its printed commands work, and it deletes its files at the end."""
 
+import base64
+import re
 import signal
 import socket
+import ssl
 import subprocess
+import urllib.request
 
 import pytest
 
 from cluster import ROOT, is_listening, wait_until
 
 CONFIGS = ROOT / "cluster-configs" / "three-zone-secure"
-PORTS = [9101, 9102, 9103, 9201, 9202, 9203, 9301, 9302, 9303]
+PORTS = [9101, 9102, 9103, 9104, 9201, 9202, 9203, 9204, 9301, 9302, 9303, 9304]
 
 
 @pytest.fixture
@@ -62,6 +66,12 @@ def test_the_printed_commands_work_and_ctrl_c_deletes_all_files(demo, tmp_path):
         assert "authorization" in (answer.stdout + answer.stderr).lower(), answer.stderr
     (acls,) = commands(text(), "admin")
     assert "User:alice" in run(acls).stdout
+    assert "console: https://localhost:9104 " in text()
+    trusted = ssl.create_default_context(cafile=re.search(r"does not know (\S+)\.\n", text())[1])
+    login = {"Authorization": "Basic " + base64.b64encode(b"alice:change-me-alice").decode()}
+    request = urllib.request.Request("https://localhost:9104/apus/v1/session", headers=login)
+    with urllib.request.urlopen(request, context=trusted) as answer:
+        assert b"User:alice" in answer.read()
 
     process.send_signal(signal.SIGINT)
     assert process.wait(60) == 0, text()

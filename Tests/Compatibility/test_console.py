@@ -1,0 +1,540 @@
+"""A browser walks through every page and action of the console, on a cluster with logins and ACLs."""
+
+import base64
+import http.server
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import threading
+
+import pytest
+from browser import Console, call, chromium, expect
+from cluster import ROOT, create_topic, free_port, wait_until
+from confluent_kafka import Consumer, Producer
+from confluent_kafka.admin import AdminClient, NewTopic
+from secured import SECRETS, SecuredCluster
+
+MARKUP = '<img src=x onerror="alert(1)"><script>alert(2)</script>'
+ODD_GROUPS = ["a/b", "..", "%2F", "-", "订单", "a&b=c#d+e ?'", MARKUP]
+LARGE = 9007199254740993
+
+PAGES = [
+    ("", {}, "Brokers up"),
+    ("topics", {}, "orders"),
+    ("topic", {"name": "orders"}, "order-119"),
+    ("topic", {"name": "orders", "tab": "partitions"}, "End offset"),
+    ("topic", {"name": "orders", "tab": "groups"}, "billing"),
+    ("topic", {"name": "orders", "tab": "configs"}, "retention.ms"),
+    ("groups", {}, "billing"),
+    ("group", {"id": "billing"}, "Committed"),
+    ("group", {"id": "billing", "tab": "members"}, "No members"),
+    ("group", {"id": "billing", "tab": "configs"}, "consumer.session.timeout.ms"),
+    ("transactions", {}, "Transactions"),
+    ("brokers", {}, "Moves in progress"),
+    ("brokers", {"tab": "configs"}, "Set config"),
+    ("broker", {"id": 1}, "Log directories"),
+    ("broker", {"id": 1, "tab": "replicas"}, "Directory"),
+    ("broker", {"id": 1, "tab": "configs"}, "broker.rack"),
+    ("broker", {"id": 1, "tab": "loggers"}, "INFO"),
+    ("quorum", {}, "metadata.version"),
+    ("clients", {}, "Clients"),
+    ("access", {}, "Add user"),
+    ("access", {"tab": "acls"}, "User:alice"),
+    ("access", {"tab": "explain"}, "Ask about one request"),
+    ("access", {"tab": "quotas"}, "Add quota"),
+    ("access", {"tab": "tokens"}, "Create token"),
+    ("access", {"tab": "addresses"}, "Add lists"),
+    ("findings", {}, "Open findings"),
+    ("alerts", {}, "Firing"),
+    ("alerts", {"tab": "rules"}, "Add rule"),
+    ("alerts", {"tab": "silences"}, "Add silence"),
+    ("alerts", {"tab": "receivers"}, "Add receiver"),
+    ("reports", {}, "Daily report"),
+    ("report", {"date": "today"}, "Probe latency"),
+    ("throughput", {}, "Schedules"),
+    ("usage", {}, "Across zones"),
+    ("api", {}, "/apus/v1/topics"),
+    ("api", {"api": "v3"}, "/v3/clusters"),
+    ("nowhere", {}, "This page does not exist"),
+]
+
+
+class ConsoleCluster(SecuredCluster):
+    """Node 0 serves the console. `orders` has 120 records, which `billing` has not read; alice may read them."""
+
+    def __init__(self, program, folder):
+        port = free_port()
+        self.url, self.receiver_port = f"http://127.0.0.1:{port + 99}", port + 98
+        shared = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
+                  "delegation.token.secret.key=console", "offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0",
+                  "transaction.state.log.num.partitions=1", "auto.create.topics.enable=false", "apus.inspection.enable=true",
+                  "apus.inspection.interval.ms=1000", f"apus.alert.allowed.urls=http://127.0.0.1:{self.receiver_port}"]
+        listener = f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + 99}"
+        super().__init__(program, folder, port, extra=lambda node: shared + [listener] * (node == 0))
+
+    def api(self, method, path, body=None, **query):
+        return call(self.url, method, path, body, ("admin", SECRETS["admin"]), **query)
+
+    def topic(self, name, records=(), partitions=1, replicas=3):
+        """Creates a topic with records, each given as the arguments of `Producer.produce`."""
+        create_topic(AdminClient(self.settings("admin")), NewTopic(name, partitions, replicas))
+        producer = Producer(self.settings("admin") | {"enable.idempotence": True})
+        for record in records:
+            producer.produce(name, **record)
+        assert producer.flush(60) == 0
+
+    def commit(self, group, topic="orders", offset=0):
+        offsets = [{"topic": topic, "partition": 0, "offset": str(offset)}]
+        wait_until(lambda: self.api("POST", "group/offsets", {"offsets": offsets}, id=group) is None, 20, f"{group} commits")
+
+    def prepare(self):
+        self.topic("orders", [{"key": f"order-{n}", "value": json.dumps({"n": n})} for n in range(120)])
+        self.commit("billing")
+        acl = {"resource_type": "TOPIC", "resource_name": "orders", "pattern_type": "LITERAL", "principal": "User:alice",
+               "host": "*", "operation": "READ", "permission": "ALLOW"}
+        assert self.api("POST", "acls", {"acls": [acl]}) is None
+        wait_until(lambda: self.api("GET", "findings") != 503, 20, "the inspector runs")
+
+
+@pytest.fixture(scope="module")
+def site(apus):
+    folder = tempfile.mkdtemp(prefix="apus-console-")
+    cluster = ConsoleCluster(apus, folder)
+    try:
+        cluster.start()
+        cluster.prepare()
+        yield cluster
+    finally:
+        cluster.stop()
+    shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="module")
+def browser():
+    with chromium() as browser:
+        yield browser
+
+
+@pytest.fixture(scope="module")
+def admin_tab(browser, site):
+    console = Console(browser, site.url)
+    console.log_in("admin", SECRETS["admin"])
+    console.open("nowhere")
+    return console
+
+
+@pytest.fixture
+def console(admin_tab):
+    """The administrator's tab. The test fails if the browser has complained."""
+    yield admin_tab
+    admin_tab.open("nowhere")
+    admin_tab.check_log()
+
+
+@pytest.fixture
+def new_tab(browser):
+    tabs = []
+
+    def opened(url, **options):
+        tabs.append(Console(browser, url, **options))
+        return tabs[-1]
+
+    yield opened
+    for tab in tabs:
+        tab.context.close()
+    for tab in tabs:
+        tab.check_log()
+
+
+def walk(console, is_checked):
+    for path, query, text in PAGES:
+        console.open(path, **query)
+        console.sees(text)
+        expect(console.main.locator(".state:is(.warning, .lock, .search)")).to_have_count(0)
+        assert console.page.evaluate("document.documentElement.scrollWidth <= innerWidth"), (path, query)
+        if is_checked(query):
+            console.check_accessibility()
+
+
+def test_the_program_serves_the_files_of_the_tree_within_300_kb(site, console):
+    folder = ROOT / "Sources/Service/Console/Site"
+    files = {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*.*")}
+    for name, content in files.items():
+        response = console.context.request.get(site.url + ("/" if name == "index.html" else f"/console/{name}"))
+        assert response.body() == content, name
+    assert sum(map(len, files.values())) <= 300_000
+    assert "require-trusted-types-for 'script'" in response.headers["content-security-policy"]
+
+
+def test_every_page_loads_and_is_accessible(console):
+    walk(console, lambda query: "tab" not in query)
+    listed = console.page.locator(".sidebar nav a").evaluate_all("links => links.map(link => link.hash.slice(2))")
+    assert set(listed) <= {path for path, _, _ in PAGES}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("options", [{}, {"color_scheme": "dark"}, {"viewport": {"width": 390, "height": 800}}], ids=str)
+def test_every_tab_is_accessible_in_the_dark_and_in_a_narrow_window(site, new_tab, options):
+    console = new_tab(site.url, **options)
+    console.log_in("admin", SECRETS["admin"])
+    walk(console, lambda query: True)
+
+
+def test_a_topic_from_its_creation_to_its_deletion(site, console):
+    console.open("topics")
+    console.click("Create topic")
+    console.check_accessibility()
+    console.complete("name: must have", name="not valid")
+    console.forgive("400")
+    console.complete("Created", name="life", partitions="1", replicas="2", configs="retention.ms=86400000")
+    console.sees("This topic has no records")
+    console.click("Produce")
+    console.complete("Wrote offset 0", value="first")
+    console.sees("first")
+    console.choose("Add partitions")
+    console.complete("has 2 partitions", total="2")
+    console.choose("Edit remark and tags")
+    console.complete("Saved", remark=MARKUP, tags="team=a")
+    console.sees(MARKUP, "team: a")
+    console.choose("Reassign partitions")
+    console.complete("Started", preview="Will be", replicas="3")
+    wait_until(lambda: site.api("GET", "reassignments")["total"] == 0, 20, "the replicas have moved")
+    console.sees("3 replicas")
+    console.choose("Elect preferred leaders")
+    console.complete("leader")
+    console.choose("Delete records")
+    console.complete("Deleted", preview="Will start at", before="all")
+    console.sees("This topic has no records")
+
+    console.open("topic", name="life", tab="configs", search="retention.bytes")
+    console.click("Edit retention.bytes")
+    console.complete("Changed", value=str(LARGE))
+    console.sees(str(LARGE))
+    console.click("Reset retention.bytes")
+    console.complete("Reset")
+    expect(console.main).not_to_contain_text(str(LARGE))
+
+    console.choose("Delete topic")
+    expect(console.dialog.locator("[type=submit]")).to_be_disabled()
+    console.complete("Deleted", confirm="life")
+    console.open("topic", name="life")
+    console.sees("Not found")
+    console.forgive("404")
+
+
+def test_the_curl_command_of_a_change_makes_it(site, console):
+    console.open("access", tab="quotas")
+    console.click("Add quota")
+    console.fill({"user": "o'brien $(x) 订单", "producer_byte_rate": "2000"})
+    command = console.dialog.locator(".curl pre").text_content()
+    console.page.keyboard.press("Escape")
+    subprocess.run(command.replace("-u 'admin'", f"-sSf -u admin:{SECRETS['admin']}"), shell=True, check=True)
+    expect(console.row("o'brien $(x) 订单")).to_contain_text("2 kB/s")
+    console.click("Edit this quota")
+    console.complete("Saved", producer_byte_rate="", consumer_byte_rate="3000")
+    console.sees("3 kB/s")
+    console.click("Delete this quota")
+    console.complete("Deleted")
+    console.sees("No quotas")
+
+
+def test_records_keep_their_bytes_and_markup_stays_text(site, console):
+    headers = [("h", MARKUP), ("h", None), ("h", b""), (MARKUP, b"\xff")]
+    long = b"x" * 5000 + b"the end"
+    site.topic("bytes", [{"key": None, "value": b""}, {"key": b"", "value": None}, {"key": "long", "value": long},
+                         {"key": b"\xff\xfe", "value": f"{MARKUP}\u202e\0", "headers": headers}])
+    console.open("topic", name="bytes")
+    console.sees(f"{MARKUP}\\u202e\\u0000", "ff fe")
+    console.row("ff fe").click()
+    expect(console.dialog.locator("tbody tr")).to_have_text([f"h{MARKUP}", "hnull", 'h""', f"{MARKUP}hex ff"])
+    console.check_accessibility()
+    console.dialog.get_by_role("button", name="Produce again").click()
+    console.complete("Wrote offset 4")
+    console.click("Produce")
+    console.complete("Wrote offset 5", keyType="BINARY", key="AP8=", value=f'{{"id": {LARGE}, "x": 1.0}}', headers="a=1\na")
+    console.row(str(LARGE)).click()
+    expect(console.dialog).to_contain_text(f'"id": {LARGE}, "x": 1.0')
+    with console.page.expect_download() as value:
+        console.dialog.get_by_label("Download the value").click()
+    assert pathlib.Path(value.value.path()).read_text() == f'{{"id": {LARGE}, "x": 1.0}}'
+    console.page.keyboard.press("Escape")
+
+    with console.page.expect_download() as listed:
+        console.click("Download these records")
+
+    def content(part):
+        return part and (part["data"].encode() if part["type"] == "STRING" else base64.b64decode(part["data"]))
+
+    records = map(json.loads, pathlib.Path(listed.value.path()).read_text().splitlines())
+    hostile = (b"\xff\xfe", f"{MARKUP}\u202e\0".encode(), [(b"h", MARKUP.encode()), (b"h", None), (b"h", b""), (MARKUP.encode(), b"\xff")])
+    assert [(content(one["key"]), content(one["value"]), [(content(h["name"]), content(h["value"])) for h in one["headers"]])
+            for one in records] == [
+        (b"\0\xff", f'{{"id": {LARGE}, "x": 1.0}}'.encode(), [(b"a", b"1"), (b"a", None)]), hostile, hostile,
+        (b"long", long, []), (b"", None, []), (None, b"", [])]
+    expect(console.main.locator("img, script")).to_have_count(0)
+
+
+def test_records_are_paged_searched_and_followed(site, console):
+    console.open("topic", name="orders")
+    rows, form = console.main.locator("tbody tr"), console.main.locator("form")
+    expect(rows).to_have_count(50)
+    console.click("Load more")
+    expect(rows).to_have_count(100)
+    console.fill({"search": "^order-11[78]$", "match": "regex", "in": "key"}, form)
+    expect(rows).to_contain_text(["order-118", "order-117"])
+    console.page.reload()
+    expect(rows).to_have_count(2)
+    console.open("topic", name="orders", search="(", match="regex")
+    console.sees("regex")
+    console.forgive("400")
+    console.open("topic", name="orders", at=118, **{"from": "offset"})
+    expect(rows).to_contain_text(["order-118", "order-119"])
+
+    site.topic("tail", [{"value": "old"}])
+    console.open("topic", name="tail")
+    console.click("Follow live")
+    console.sees("Waiting for records")
+    assert site.kcat("-P", "-t", "tail", input="new\n").returncode == 0
+    expect(rows).to_contain_text(["new"])
+    console.click("Pause")
+    assert site.kcat("-P", "-t", "tail", input="newer\n").returncode == 0
+    console.click("Resume")
+    expect(rows).to_contain_text(["newer", "new"])
+
+
+def test_groups_with_odd_names_are_opened_reset_and_deleted(site, console):
+    for group in ODD_GROUPS:
+        site.commit(group, offset=20)
+    for group in ODD_GROUPS:
+        console.open("groups")
+        console.main.get_by_role("link", name=group, exact=True).click()
+        expect(console.main.locator("h1")).to_have_text(group)
+        expect(console.row("orders")).to_contain_text("100")
+    console.click("Reset offsets")
+    console.fill({"to": "shift", "shift": "-5"})
+    console.submit()
+    expect(console.dialog.locator("tbody td")).to_have_text(["orders-0", "20", "15", "105"])
+    assert site.api("GET", "group", id=MARKUP)["offsets"][0]["committed"] == "20"
+    console.complete("Reset")
+    expect(console.row("orders")).to_contain_text("105")
+    console.choose("Delete offsets")
+    console.complete("Deleted")
+    console.open("group", id="..")
+    console.choose("Delete group")
+    console.complete("Deleted")
+    assert site.api("GET", "group", id="..") == 404
+    console.forgive("404")
+
+
+def test_members_rebalances_clients_and_transactions(site, console):
+    consumer = Consumer(site.settings("admin") | {"group.id": "live", "client.id": MARKUP})
+    consumer.subscribe(["orders"])
+    wait_until(lambda: consumer.poll(0.05) or consumer.assignment(), 20, "the consumer has joined")
+    console.open("group", id="live", tab="members")
+    expect(console.row(MARKUP)).to_contain_text("orders 0")
+    console.open("group", id="live", tab="rebalances")
+    console.sees("joined")
+    console.open("clients", search="<img")
+    console.row(MARKUP).first.get_by_role("button").click()
+    expect(console.dialog).to_contain_text("User:admin")
+    consumer.close()
+
+    site.topic("open")
+    producer = Producer(site.settings("admin") | {"transactional.id": MARKUP})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce("open", "pending")
+    assert producer.flush(60) == 0
+    console.open("transactions")
+    console.row(MARKUP).click()
+    console.main.get_by_role("link", name="Producers").click()
+    console.click("Abort")
+    console.complete("Aborted")
+    expect(console.main.get_by_role("button", name="Abort")).to_have_count(0)
+
+
+def test_a_user_gets_access_and_sees_only_that(site, console, new_tab):
+    console.open("access")
+    console.click("Add user")
+    console.fill({"name": "erin", "password": "pässword: 1"})
+    expect(console.dialog.locator(".curl")).not_to_contain_text("pässword")
+    console.complete("Set the password")
+    console.sees("erin")
+    console.open("access", tab="explain")
+    console.fill({"principal": "erin", "resource_name": "orders"}, console.main)
+    console.click("Explain")
+    console.sees("Denied.")
+    console.click("Add an ACL that allows it")
+    console.complete("Added")
+    console.sees("Allowed.", "The ACL that decides")
+
+    erin = new_tab(site.url)
+    erin.log_in("erin", "wrong")
+    expect(erin.page.get_by_role("alert")).to_be_visible()
+    erin.check_accessibility()
+    erin.log_in("erin", "pässword: 1")
+    erin.open("topics")
+    expect(erin.main.locator("tbody tr")).to_contain_text(["orders"])
+    expect(erin.main.locator("tbody tr")).to_have_count(1)
+    for path, query in [("clients", {}), ("findings", {}), ("group", {"id": "billing"}), ("topic", {"name": "secret"})]:
+        erin.open(path, **query)
+        erin.sees("Access denied", "User:erin")
+    erin.open("topic", name="orders")
+    erin.sees("order-119")
+    erin.choose("Delete topic")
+    erin.fill({"confirm": "orders"})
+    erin.submit()
+    expect(erin.dialog.locator(".notice.bad")).to_be_visible()
+
+    console.click("Delete this ACL of User:erin")
+    console.complete("Deleted")
+    console.open("access")
+    console.click("Change the password of erin")
+    console.complete("Set the password", password="another")
+    expect(erin.page.locator("h1")).to_have_text("Log in to Apus")
+    erin.log_in("erin", "another")
+    token = erin.page.locator(".frame").evaluate("() => sessionStorage['apus.token']")
+    erin.page.get_by_label("Log out").click()
+    expect(erin.page.locator("h1")).to_have_text("Log in to Apus")
+    assert erin.context.request.get(f"{site.url}/apus/v1/session", headers={"Authorization": f"Bearer {token}"}).status == 401
+    assert erin.context.cookies() == []
+    erin.forgive("401|403")
+    console.click("Delete erin")
+    console.complete("Deleted")
+
+
+def test_tokens_and_address_lists(console):
+    console.open("access", tab="tokens")
+    console.click("Create token")
+    console.complete("Created", owner="alice")
+    expect(console.dialog).to_contain_text("Copy the password now")
+    console.page.keyboard.press("Escape")
+    console.click("Renew this token")
+    console.complete("Renewed")
+    console.click("Expire this token")
+    console.complete("expired")
+    console.sees("No tokens")
+
+    console.open("access", tab="addresses")
+    console.click("Add lists")
+    console.complete("Saved", name="frank", allow="10.0.0.0/8")
+    console.click("Edit the lists of Account frank")
+    console.complete("Saved", allow="")
+    console.sees("No address lists")
+
+
+def test_zones_directories_moves_and_the_balancer(site, console):
+    zone = console.main.locator(".zone", has_text="zone-2")
+    console.open("brokers")
+    zone.get_by_role("button", name="Drain").click()
+    console.complete("Draining")
+    zone.get_by_role("button", name="Restore").click()
+    console.complete("Restored")
+    console.click("Configure")
+    console.complete("Configured", rate="5000000")
+    console.sees("5 MB/s")
+
+    site.topic("moving", [{"value": b"x" * 900_000}] * 6, replicas=1)
+    console.open("topic", name="moving", tab="partitions")
+    console.choose("Reassign partitions")
+    console.complete("Started", preview="Will be", replicas="2", throttle="1024")
+    console.open("brokers")
+    expect(console.row("moving-0")).to_contain_text("joining")
+    console.click("Cancel all")
+    console.complete("Cancelled 1 move")
+    console.sees("No replica is moving")
+
+    console.open("broker", id=2)
+    console.click("Cordon")
+    console.complete("Cordoned")
+    console.click("Uncordon")
+    console.complete("Uncordoned")
+
+
+def test_alerts_throughput_and_reports(site, console):
+    class Receiver(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.send_response(204)
+            self.end_headers()
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", site.receiver_port), Receiver) as server:
+        threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
+        console.open("alerts", tab="receivers")
+        console.click("Add receiver")
+        console.complete("Added", name="hook", format="slack", url=f"http://127.0.0.1:{site.receiver_port}/hook")
+        console.click("Test hook")
+        console.complete("has accepted")
+        console.click("Delete hook")
+        console.complete("Deleted")
+        server.shutdown()
+
+    console.open("group", id="billing")
+    console.choose("Add an alert rule")
+    console.complete("Added", name="behind", threshold="10", seconds="0")
+    console.open("alerts")
+    console.click("Silence")
+    console.complete("Added", comment=MARKUP)
+    console.sees("Silenced", "billing")
+    console.open("alerts", tab="silences")
+    console.sees(MARKUP)
+    console.click("End this silence")
+    console.complete("Ended")
+    console.open("alerts", tab="rules")
+    console.click("Delete behind")
+    console.complete("Deleted")
+
+    console.open("throughput")
+    console.click("Set throughput")
+    console.complete("Set", edition="standard", produce_reserved="60")
+    console.sees("60 MB/s", "120 MB/s")
+    console.click("Add schedule")
+    console.complete("Added", name="night", at="02:30", produce="100")
+    console.click("Delete night")
+    console.complete("Deleted")
+
+    for path, query, button, beginning in [
+        ("usage", {}, "CSV", "bytes_in"), ("report", {"date": "today"}, "Download", "<html"), ("api", {}, "OpenAPI", "openapi")]:
+        console.open(path, **query)
+        with console.page.expect_download() as file:
+            console.click(button)
+        assert beginning in pathlib.Path(file.value.path()).read_text()[:200]
+
+
+def test_the_keyboard_reaches_pages_rows_and_names(console):
+    keyboard, title = console.page.keyboard, console.main.locator("h1")
+    keyboard.type("gt")
+    expect(title).to_have_text("Topics")
+    keyboard.type("/orde")
+    expect(console.main.locator("tbody tr")).to_have_count(1)
+    expect(console.page).to_have_url(re.compile("search=orde$"))
+    console.main.focus()
+    keyboard.type("j")
+    keyboard.press("Enter")
+    expect(title).to_have_text("orders")
+    keyboard.press("Control+k")
+    console.check_accessibility()
+    keyboard.type("billi")
+    keyboard.press("Enter")
+    expect(title).to_have_text("billing")
+    keyboard.type("?")
+    expect(console.dialog).to_contain_text("Next row")
+    console.open("api", search="POST /apus/v1/topics")
+    console.main.locator("summary").first.click()
+    console.sees("curl -X POST", "replication_factor")
+
+
+def test_a_page_shows_that_it_loads_and_that_it_has_failed(console):
+    held = []
+    console.page.route("**/apus/v1/quorum", lambda route: held.append(route))
+    console.page.keyboard.type("gq")
+    expect(console.main.get_by_role("status", name="Loading").first).to_be_visible()
+    wait_until(lambda: console.page.evaluate("0") or held, 10, "the page asks")
+    held.pop().fulfill(status=502, body="<h1>Bad gateway</h1>")
+    console.sees("This could not be loaded", "status 502")
+    console.page.unroute("**/apus/v1/quorum")
+    console.sees("High watermark")
+    console.forgive("502")

@@ -1,0 +1,100 @@
+"""`apus cluster up` names a console that needs no login, and that shows what happens to the nodes."""
+
+import json
+import os
+import signal
+import time
+
+import pytest
+from browser import Console, call, chromium, expect
+from cluster import free_port, is_listening, wait_until
+from test_administration import Shell
+
+
+@pytest.fixture
+def local(apus, tmp_path):
+    shell = Shell(apus, "--dir", tmp_path)
+    yield shell
+    shell.run("cluster down", code=None)
+
+
+@pytest.fixture
+def console(local):
+    port = free_port()
+    assert f"console: http://127.0.0.1:{port + 99} " in local.run(f"cluster up --port {port}").stdout
+    with chromium() as browser:
+        console = Console(browser, f"http://127.0.0.1:{port + 99}")
+        expect(console.page.locator(".condition")).to_have_text("Healthy")
+        yield console
+        console.check_log()
+
+
+def pid(local, node):
+    return local.json("cluster status")[node]["pid"]
+
+
+def test_a_killed_node_is_shown_and_so_is_the_loss_of_the_own_one(local, console):
+    own = pid(local, 0)
+    os.kill(pid(local, 2), signal.SIGKILL)
+    console.sees("Broker 2 is down", "2 of 3")
+    console.check_accessibility()
+    console.open("topics")
+    os.kill(own, signal.SIGKILL)
+    console.sees("does not answer", "This is the state of")
+    console.forgive("net::ERR|503")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("node", [1, 2])
+def test_a_killed_node_is_shown_within_two_seconds(local, console, node):
+    os.kill(pid(local, node), signal.SIGKILL)
+    killed = time.monotonic()
+    console.page.wait_for_selector(".tile.down")
+    print(f"shown after {time.monotonic() - killed:.2f} s")
+    assert time.monotonic() - killed < 2
+    console.forgive("503")
+
+
+@pytest.mark.long
+def test_pages_load_and_mark_missing_figures_while_a_broker_hangs(local, console):
+    assert call(console.url, "POST", "topics", {"name": "spread", "partitions": 3, "replication_factor": 1})["name"] == "spread"
+    hanging = pid(local, 2)
+    os.kill(hanging, signal.SIGSTOP)
+    try:
+        console.sees("Broker 2 is down")
+        for path, query, text in [("topics", {}, "spread"), ("topic", {"name": "spread", "tab": "partitions"}, "–"),
+                                  ("brokers", {}, "Moves in progress"), ("groups", {}, "Groups"), ("quorum", {}, "Silent"),
+                                  ("clients", {}, "Clients"), ("transactions", {}, "Transactions"), ("findings", {}, "Findings")]:
+            started = time.monotonic()
+            console.open(path, **query)
+            console.sees(text)
+            print(path, f"{time.monotonic() - started:.1f} s")
+    finally:
+        os.kill(hanging, signal.SIGCONT)
+    expect(console.page.locator(".condition")).to_have_text("Healthy")
+    console.forgive("503")
+
+
+@pytest.mark.long
+def test_a_broker_is_decommissioned_recommissioned_and_unregistered(local, console):
+    local.run("cluster up --nodes 4")
+    console.open("broker", id=3)
+    console.choose("Decommission")
+    console.complete("Decommissioning", preview="moves")
+    console.choose("Recommission")
+    console.complete("Recommissioned")
+    local.run("cluster kill 3")
+    console.choose("Unregister")
+    console.complete("Unregistered", confirm="3")
+    expect(console.main.locator(".tile")).to_have_count(3)
+    console.forgive("503")
+
+
+@pytest.mark.long
+def test_a_cluster_without_a_console_gets_none_when_it_grows(apus, local, tmp_path):
+    port = free_port()
+    assert local.json(f"cluster up --nodes 1 --port {port} --program {apus}")["consoles"] == []
+    assert "console" not in json.loads((tmp_path / "cluster.json").read_text())
+    assert "console" not in local.run("cluster up --nodes 2").stdout
+    wait_until(lambda: is_listening(port + 1), 10, "the new node runs")
+    assert not any(is_listening(port + offset) for offset in (99, 199, 299))
