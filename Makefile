@@ -10,7 +10,7 @@ PROGRAM = $(if $(SUDO_USER),$(wildcard .build/release/apus))
 PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
-.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
+.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
 .PHONY: setup-build install uninstall deb image test-packaging
 
 help:
@@ -103,6 +103,18 @@ chaos chaos-secured: setup release
 	@for scenario in chaos/*.yaml; do \
 		.build/release/apus chaos run $$scenario $(CHAOS_OPTIONS) --report .local/chaos || failed=1; \
 	done; test -z "$$failed"
+
+## make chaos-cloud  the scenarios that kill, pause and cut, with tiered and with cloud topics
+CLOUD_SCENARIOS = rolling-kills all-killed leader-and-controller zone-killed paused-leader minority-cut majority-cut \
+	one-way-cut zone-cut transactions slow-store store-down
+chaos-cloud: setup release
+	@for storage in tiered cloud; do for scenario in $(CLOUD_SCENARIOS); do \
+		.build/release/apus chaos run $$scenario --storage $$storage --report .local/chaos || failed=1; \
+	done; done; test -z "$$failed"
+
+## make demo-cloud  write to a cloud topic, kill a broker and delete its disk, and add another
+demo-cloud: setup release
+	.build/release/apus demo-cloud
 
 ## make demo-zones  start three zones of two nodes, and kill a zone
 demo-zones: setup release

@@ -23,10 +23,12 @@
 
 static const char *control_path;
 static const char *prefix;
+static const char *store;
 
 // All faults in one word, so that threads see changes atomically: 24 bits slow_write, 24 slow_fsync, 15 fail_fsync, 1
 // full.
 static _Atomic uint64_t faults_word;
+static _Atomic uint32_t slow_store;
 static _Atomic int64_t next_check;
 static atomic_flag is_checking = ATOMIC_FLAG_INIT;
 
@@ -68,7 +70,7 @@ static uint32_t milliseconds(const char *text) {
 }
 
 /// Parses a line of the control file. Reports an invalid line once and ignores it.
-static void read_line(char *line, struct fault_disk_faults *faults) {
+static void read_line(char *line, struct fault_disk_faults *faults, uint32_t *store_delay) {
     char *rest = line;
     char *word = strtok_r(rest, " \t\r", &rest);
     if (word == NULL || *word == '#') return;
@@ -79,6 +81,8 @@ static void read_line(char *line, struct fault_disk_faults *faults) {
         faults->slow_write = milliseconds(value);
     } else if (strcmp(word, "slow-fsync") == 0 && value != NULL) {
         faults->slow_fsync = milliseconds(value);
+    } else if (strcmp(word, "slow-store") == 0 && value != NULL) {
+        *store_delay = milliseconds(value);
     } else if (strcmp(word, "fail-fsync") == 0 && value != NULL) {
         faults->fail_fsync = error_number(value);
     } else {
@@ -86,7 +90,7 @@ static void read_line(char *line, struct fault_disk_faults *faults) {
     }
 }
 
-static struct fault_disk_faults read_control(void) {
+static struct fault_disk_faults read_control(uint32_t *store_delay) {
     struct fault_disk_faults faults = {0};
     char text[1024];
     // Use the system call, because this library intercepts `open`.
@@ -96,7 +100,7 @@ static struct fault_disk_faults read_control(void) {
     close(descriptor);
     text[count > 0 ? count : 0] = 0;
     char *rest = text;
-    for (char *line; (line = strtok_r(rest, "\n", &rest)) != NULL;) read_line(line, &faults);
+    for (char *line; (line = strtok_r(rest, "\n", &rest)) != NULL;) read_line(line, &faults, store_delay);
     return faults;
 }
 
@@ -111,6 +115,7 @@ static void check_control(void) {
     if (stat(control_path, &status) != 0) {
         is_seen = false;
         atomic_store(&faults_word, 0);
+        atomic_store(&slow_store, 0);
     } else if (
         !is_seen || status.st_mtim.tv_sec != seen_time.tv_sec || status.st_mtim.tv_nsec != seen_time.tv_nsec
         || status.st_size != seen_size || status.st_ino != seen_inode) {
@@ -118,7 +123,9 @@ static void check_control(void) {
         seen_time = status.st_mtim;
         seen_size = status.st_size;
         seen_inode = status.st_ino;
-        struct fault_disk_faults faults = read_control();
+        uint32_t store_delay = 0;
+        struct fault_disk_faults faults = read_control(&store_delay);
+        atomic_store(&slow_store, store_delay);
         atomic_store(&faults_word, packed(&faults));
     }
     atomic_flag_clear_explicit(&is_checking, memory_order_release);
@@ -137,6 +144,8 @@ __attribute__((constructor(101))) static void start(void) {
         while (length > 1 && resolved[length - 1] == '/') resolved[--length] = 0;
     }
     prefix = resolved;
+    const char *objects = getenv(APUS_FAULT_DISK_STORE);
+    if (objects != NULL && *objects != 0) store = strdup(objects);
     control_path = strdup(file);
 }
 
@@ -148,6 +157,13 @@ bool fault_disk_active(struct fault_disk_faults *faults) {
     uint64_t word = atomic_load_explicit(&faults_word, memory_order_acquire);
     *faults = unpacked(word);
     return word != 0;
+}
+
+uint32_t fault_disk_store_delay(const char *path) {
+    if (store == NULL || path == NULL || strncmp(path, store, strlen(store)) != 0 || path[strlen(store)] != '/') return 0;
+    struct fault_disk_faults ignored;
+    fault_disk_active(&ignored);
+    return atomic_load(&slow_store);
 }
 
 static bool is_below(const char *path) {

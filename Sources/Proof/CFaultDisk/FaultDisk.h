@@ -28,6 +28,9 @@ bool fault_disk_covers(int descriptor);
 /// Whether a path to open is below the directory.
 bool fault_disk_covers_path(int folder, const char *path);
 
+/// The delay in milliseconds of a request that opens this path of the object store; 0 for other paths.
+uint32_t fault_disk_store_delay(const char *path);
+
 /// Waits, also if signals arrive. Preserves `errno`.
 void fault_disk_wait(uint32_t milliseconds);
 

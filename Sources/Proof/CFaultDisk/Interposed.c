@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "FaultDisk.h"
 
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -153,6 +154,7 @@ int open(const char *path, int flags, ...) {
     mode_t mode = 0;
     READ_MODE(flags, mode);
     if (flags & O_CREAT && refuses_creation(AT_FDCWD, path)) return errno = ENOSPC, -1;
+    if (!(flags & O_DIRECTORY)) fault_disk_wait(fault_disk_store_delay(path));
     return NEXT(open)(path, flags, mode);
 }
 
@@ -166,6 +168,12 @@ int openat(int folder, const char *path, int flags, ...) {
 }
 
 ALIAS(openat, openat64);
+
+// A listing of the store scans a directory twice.
+DIR *opendir(const char *path) {
+    fault_disk_wait(fault_disk_store_delay(path) / 2);
+    return NEXT(opendir)(path);
+}
 
 int mkdir(const char *path, mode_t mode) {
     if (refuses_creation(AT_FDCWD, path)) return errno = ENOSPC, -1;

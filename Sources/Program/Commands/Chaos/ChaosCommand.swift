@@ -43,6 +43,9 @@ struct ChaosCommand {
                 "--report", value: "DIR", completion: .directories,
                 "Write SCENARIO-CLUSTER.json and SCENARIO.html to this directory."),
             .flag("--secured", "Use TLS, SASL and ACLs on all listeners."),
+            OptionDeclaration(
+                "--storage", value: "KIND", completion: .choices(ClusterPlan.Storage.allCases.map(\.rawValue)),
+                "Make all topics tiered or cloud topics, with a directory as their store; default: as in the scenario."),
             OptionDeclaration("--repeat", value: "COUNT", "The number of runs. Prints one line per run and a summary."),
             OptionDeclaration(
                 "--dir", short: "-d", value: "DIR", completion: .directories,
@@ -80,6 +83,12 @@ struct ChaosCommand {
         var scenario = try ScenarioReader.read(path: path)
         // The reports of both kinds of clusters can be in the same directory.
         if self.parsed.has("--secured") { scenario.name += "-secured" }
+        if let word = self.parsed.value("--storage") {
+            guard let storage = ClusterPlan.Storage(rawValue: word), storage != .local || scenario.cluster.storage == .local
+            else { throw self.parsed.invalid("--storage", "tiered or cloud") }
+            scenario.cluster.storage = storage
+            scenario.name += "-\(word)"
+        }
         let program = try self.program(installation)
         let count = try self.parsed.integer("--repeat", least: 1)
         let interruption = try Interruption()

@@ -7,4 +7,7 @@
 /// The environment variable with the directory of the affected files. Without it, the library does nothing.
 #define APUS_FAULT_DISK_PREFIX "APUS_FAULT_DISK_PREFIX"
 
+/// The environment variable with the path of an object store, spelled as in `apus.cloud.store`. It is optional.
+#define APUS_FAULT_DISK_STORE "APUS_FAULT_DISK_STORE"
+
 #endif

@@ -36,6 +36,9 @@ final class ClusterProcesses {
 
     func propertiesFile(of node: Int) -> String { "\(self.folder)/\(node)/server.properties" }
 
+    /// A link to the object store. Each node has its own, so that one can lose it.
+    private func storeLink(of node: Int) -> String { "\(self.folder)/\(node)/store" }
+
     private func diskControlFile(of node: Int) -> String { "\(self.folder)/\(node)/disk-faults" }
 
     private func clockControlFile(of node: Int) -> String { "\(self.folder)/\(node)/clock-shift" }
@@ -50,12 +53,13 @@ final class ClusterProcesses {
             do {
                 try FileManager.default.createDirectory(
                     atPath: self.dataFolder(of: node.id), withIntermediateDirectories: true)
-                try settings.properties(of: node, dataFolder: self.dataFolder(of: node.id)).write(
+                try settings.properties(of: node, dataFolder: self.dataFolder(of: node.id), store: self.storeLink(of: node.id)).write(
                     toFile: self.propertiesFile(of: node.id), atomically: true, encoding: .utf8)
             } catch {
                 throw ChaosError(
                     .file, "cannot write the node's folder \(self.folder)/\(node.id): \(FileFailure.reason(error))")
             }
+            try self.setStore(isMounted: true, on: node.id)
             let arguments =
                 ["storage", "format", "-t", clusterID, "-c", self.propertiesFile(of: node.id)]
                 + (self.security?.formatArguments ?? [])
@@ -83,6 +87,7 @@ final class ClusterProcesses {
                 libraries.append(library)
                 environment["APUS_FAULT_DISK"] = self.diskControlFile(of: node)
                 environment["APUS_FAULT_DISK_PREFIX"] = self.dataFolder(of: node)
+                environment["APUS_FAULT_DISK_STORE"] = self.storeLink(of: node)
             }
             if let library = self.program.clockFaults {
                 libraries.append(library)
@@ -150,6 +155,16 @@ final class ClusterProcesses {
     /// Sets the disk faults of a node, as lines of the control file; no lines for none.
     func setDiskFaults(_ lines: [String], of node: Int) throws(ChaosError) {
         try self.write(lines.map { $0 + "\n" }.joined(), to: self.diskControlFile(of: node))
+    }
+
+    /// Creates or removes a node's link to the object store. Does nothing in a cluster without one.
+    func setStore(isMounted: Bool, on node: Int) throws(ChaosError) {
+        guard self.plan.storage != .local else { return }
+        let link = self.storeLink(of: node)
+        mkdir("\(self.folder)/store", 0o777)
+        guard isMounted ? symlink("../store", link) == 0 || errno == EEXIST : unlink(link) == 0 || errno == ENOENT else {
+            throw ChaosError(.file, "cannot change \(link): \(String(cString: strerror(errno)))")
+        }
     }
 
     /// Shifts the wall-clock time of a node.

@@ -6,7 +6,9 @@ struct NodeSettings {
     var security: ClusterSecurity?
 
     /// The text of one node's file.
-    func properties(of node: ClusterPlan.Node, dataFolder: String) -> String {
+    ///
+    /// - Parameter store: used only if the topics need one.
+    func properties(of node: ClusterPlan.Node, dataFolder: String, store: String) -> String {
         let replicas = min(self.plan.brokers.count, 3)
         let voters = self.plan.controllers.map {
             "\($0.id)@\(self.addresses.proxiedHost(of: $0.id)):\(LoopbackAddresses.controllerPort)"
@@ -30,6 +32,9 @@ struct NodeSettings {
             "transaction.state.log.min.isr=\(max(1, replicas - 1))",
         ]
         if node.isBroker { lines.append("inter.broker.listener.name=INTERNAL") }
+        if self.plan.storage != .local {
+            lines += ["apus.cloud.store=\(store)", "remote.log.manager.task.interval.ms=250", "log.segment.delete.delay.ms=1000"]
+        }
         lines += self.security?.properties ?? []
         lines += self.plan.settings.map { "\($0.name)=\($0.value)" }
         return lines.joined(separator: "\n") + "\n"

@@ -62,7 +62,7 @@ package struct LinkConditions: Equatable, Sendable {
         case .refuse:
             self.change(inside, inside + outside + [.clients], .both) { $0.isRefused = true }
         case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm, .join,
-            .decommission:
+            .decommission, .slowStore, .storeDown:
             break
         }
     }

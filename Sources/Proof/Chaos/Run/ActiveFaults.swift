@@ -34,6 +34,10 @@ package struct ActiveFaults: Equatable, Sendable {
         return conditions
     }
 
+    func hasLostStore(_ node: Int) -> Bool {
+        self.active.values.contains { $0.kind == .storeDown && $0.targets.contains(node) }
+    }
+
     /// The lines of a node's disk faults.
     package func diskLines(of node: Int) -> [String] {
         var lines: [String] = []
@@ -42,7 +46,8 @@ package struct ActiveFaults: Equatable, Sendable {
             case .slowDisk(let write, let sync):
                 if write > .zero { lines.append("slow-write \(write.milliseconds)") }
                 if sync > .zero { lines.append("slow-fsync \(sync.milliseconds)") }
-            case .replaceVoter: break
+            case .slowStore(let latency): lines.append("slow-store \(latency.milliseconds)")
+            case .replaceVoter, .storeDown: break
             case .fullDisk: lines.append("full")
             case .failingSync: lines.append("fail-fsync EIO")
             case .kill, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm, .join, .decommission:

@@ -117,7 +117,7 @@ final class FaultAgenda {
         case .reset:
             self.run.proxy.reset(targets)
             self.spans[span].to = self.run.secondsNow
-        case .cut, .slowLink, .refuse, .slowDisk, .fullDisk, .failingSync:
+        case .cut, .slowLink, .refuse, .slowDisk, .fullDisk, .failingSync, .slowStore, .storeDown:
             self.active.add(span, fault.kind, targets: targets)
             try self.applyActive()
             self.finish(at: end, span) { () throws(ChaosError) in
@@ -158,7 +158,10 @@ final class FaultAgenda {
 
     private func applyActive() throws(ChaosError) {
         self.run.proxy.apply(self.active.conditions(nodes: self.run.nodes))
-        for node in self.run.nodes { try self.run.setDiskFaults(self.active.diskLines(of: node), of: node) }
+        for node in self.run.nodes {
+            try self.run.setDiskFaults(self.active.diskLines(of: node), of: node)
+            try self.run.processes.setStore(isMounted: !self.active.hasLostStore(node), on: node)
+        }
     }
 
     /// Restarts nodes that have exited by themselves, like a supervisor after the disk is repaired.

@@ -41,6 +41,10 @@ package struct ScenarioRun {
             result.skipped = reason
             return result
         }
+        if self.program.kind == .kafka, self.scenario.cluster.storage != .local {
+            result.skipped = "Apache Kafka has no object store without a plugin"
+            return result
+        }
         let reservation = try LoopbackReservation()
         let nodes = self.scenario.cluster.nodes
         let security =

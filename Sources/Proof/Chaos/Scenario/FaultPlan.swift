@@ -22,6 +22,10 @@ package struct FaultPlan: Equatable, Sendable {
         case slowDisk(write: Interval, sync: Interval)
         case fullDisk
         case failingSync
+        /// Delays each request of the target to the object store.
+        case slowStore(latency: Interval)
+        /// The target cannot reach the object store.
+        case storeDown
         /// A controller loses its disk, is formatted anew, and is removed from the voters and added again.
         case replaceVoter
         /// Shifts the target's clock.
@@ -48,6 +52,8 @@ package struct FaultPlan: Equatable, Sendable {
             case .fullDisk: "full-disk"
             case .replaceVoter: "replace-voter"
             case .failingSync: "failing-fsync"
+            case .slowStore: "slow-store"
+            case .storeDown: "store-down"
             case .clock: "clock"
             case .storm: "storm"
             case .join: "join"

@@ -8,13 +8,13 @@ struct FaultReader {
 
     private static let kinds = [
         "kill", "stop", "roll", "pause", "cut", "slow-link", "reset", "refuse", "slow-disk", "full-disk",
-        "failing-fsync", "clock", "storm", "replace-voter", "join", "decommission",
+        "failing-fsync", "clock", "storm", "replace-voter", "join", "decommission", "slow-store", "store-down",
     ]
     private static let times = ["at", "for", "times", "every"]
     /// Keys that only some faults have.
     private static let details: [String: [String]] = [
         "cut": ["direction", "clients", "each"], "slow-link": ["latency", "bytes-per-second"],
-        "slow-disk": ["write", "sync"], "clock": ["shift"], "storm": ["rate"], "roll": ["by"],
+        "slow-disk": ["write", "sync"], "clock": ["shift"], "storm": ["rate"], "roll": ["by"], "slow-store": ["delay"],
     ]
 
     /// How `roll` stops the nodes.
@@ -86,6 +86,11 @@ struct FaultReader {
             return .replaceVoter
         case "full-disk": return .fullDisk
         case "failing-fsync": return .failingSync
+        case "slow-store", "store-down":
+            guard self.cluster.storage != .local else { throw section.conflict("\(word) needs storage in cluster") }
+            guard word == "slow-store" else { return .storeDown }
+            _ = try section.required("delay")
+            return .slowStore(latency: try section.interval("delay") ?? .zero)
         case "clock":
             _ = try section.required("shift")
             return .clock(shift: try section.interval("shift", isSigned: true) ?? .zero)

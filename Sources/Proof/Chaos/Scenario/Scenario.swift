@@ -62,6 +62,23 @@ package struct ClusterPlan: Equatable, Sendable {
     package var nodes: [Node]
     /// The configuration of all nodes. It overrides the defaults of the harness.
     package var settings: [Setting]
+    /// The kind of all topics of the workload.
+    package var storage = Storage.local
+
+    package enum Storage: String, Equatable, Sendable, CaseIterable {
+        case local, tiered, cloud
+
+        /// Records are uploaded and leave the disks within about a second, so that faults meet that work.
+        var topicSettings: [Setting] {
+            let configs: KeyValuePairs<String, String> =
+                switch self {
+                case .local: [:]
+                case .tiered: ["remote.storage.enable": "true", "segment.ms": "500", "local.retention.ms": "500"]
+                case .cloud: ["apus.storage": "cloud"]
+                }
+            return configs.map { Setting(name: $0, value: $1) }
+        }
+    }
 
     package init(
         nodes: [Node], settings: [Setting]

@@ -103,7 +103,7 @@ struct ClusterReader {
     func read(_ node: YAMLNode?, line: Int) throws(ScenarioError) -> ClusterPlan {
         let section = try ScenarioSection(
             node ?? YAMLNode(.map([]), line: line), name: "cluster", file: self.file,
-            keys: ["nodes", "brokers", "controllers", "spares", "zones", "config"])
+            keys: ["nodes", "brokers", "controllers", "spares", "zones", "config", "storage"])
         let zones = try self.zones(section)
         var nodes: [ClusterPlan.Node] = []
         func add(_ count: Int, isBroker: Bool, isController: Bool) {
@@ -128,7 +128,9 @@ struct ClusterReader {
         let firstSpare = nodes.count
         add(try section.integer("spares", in: 0...9) ?? 0, isBroker: true, isController: false)
         for index in firstSpare..<nodes.count { nodes[index].isSpare = true }
-        return ClusterPlan(nodes: nodes, settings: try section.settings("config"))
+        var plan = ClusterPlan(nodes: nodes, settings: try section.settings("config"))
+        plan.storage = try section.choice("storage", of: ClusterPlan.Storage.self) ?? .local
+        return plan
     }
 
     private func zones(_ section: ScenarioSection) throws(ScenarioError) -> [String] {

@@ -97,7 +97,7 @@ final class WorkloadClients {
     func createTopics(_ interruption: Interruption) throws(ChaosError) {
         let cluster = ClusterClient(self.administration, runtime: self.runtime)
         defer { cluster.close() }
-        let topics = self.scenario.topics
+        let (topics, kind) = (self.scenario.topics, self.scenario.cluster.storage.topicSettings)
         let entries = self.isSecured ? ClusterSecurity.accessControlEntries : []
         let done = Countdown(1)
         let failure = SharedFailure()
@@ -110,7 +110,8 @@ final class WorkloadClients {
                     var draft = TopicDraft(
                         topic.name, partitionCount: Int32(topic.partitionCount),
                         replicationFactor: Int16(topic.replicationFactor))
-                    draft.settings = topic.settings.map { .init(name: $0.name, value: $0.value) }
+                    let defaults = kind.filter { setting in !topic.settings.contains { $0.name == setting.name } }
+                    draft.settings = (defaults + topic.settings).map { .init(name: $0.name, value: $0.value) }
                     try await admin.createTopic(draft)
                     try await admin.waitForLeaders(of: topic.name, partitionCount: topic.partitionCount)
                 }

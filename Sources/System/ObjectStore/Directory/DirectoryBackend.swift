@@ -16,7 +16,7 @@ extension ObjectStore {
 
 /// Runs the requests to a directory on threads of their own, so that a share that hangs never holds a disk thread.
 private final class DirectoryBackend: ObjectStoreBackend {
-    private static let threadsPerLane = 4
+    private static let threadsPerLane = 8
 
     private let directory: ObjectDirectory
     /// By lane.
