@@ -105,6 +105,13 @@ package struct LocalCluster: Sendable {
         self = grown
     }
 
+    /// Deletes the data of a stopped node and formats it again.
+    package func replaceDisk(of node: Int) throws(LocalClusterError) {
+        precondition(self.process(of: node) == nil, "the node is running")
+        try self.remove(["\(self.path(of: node))/data"])
+        try self.format(node)
+    }
+
     private func remove(_ paths: [String]) throws(LocalClusterError) {
         for path in paths where FileManager.default.fileExists(atPath: path) {
             do {

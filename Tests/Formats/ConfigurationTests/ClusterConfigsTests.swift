@@ -19,7 +19,9 @@ struct ClusterConfigsTests {
         }
     }
 
-    private static let zonedClusters = ["three-node", "three-zone", "three-zone-secure", "split-roles"]
+    private static let zonedClusters = [
+        "three-node", "three-zone", "three-zone-cloud", "three-zone-secure", "split-roles",
+    ]
 
     @Test("the nodes of every directory form a valid cluster", arguments: ["single-node"] + Self.zonedClusters)
     func consistency(cluster: String) throws {

@@ -84,7 +84,8 @@ struct ChaosCommand {
         // The reports of both kinds of clusters can be in the same directory.
         if self.parsed.has("--secured") { scenario.name += "-secured" }
         if let word = self.parsed.value("--storage") {
-            guard let storage = ClusterPlan.Storage(rawValue: word), storage != .local || scenario.cluster.storage == .local
+            guard let storage = ClusterPlan.Storage(rawValue: word),
+                storage != .local || scenario.cluster.storage == .local
             else { throw self.parsed.invalid("--storage", "tiered or cloud") }
             scenario.cluster.storage = storage
             scenario.name += "-\(word)"

@@ -36,15 +36,21 @@ struct DemoStage {
         ]
     }
 
-    /// - Parameter zoneCount: nil for one zone per node.
-    func startCluster(nodeCount: Int, zoneCount: Int? = nil) throws -> LocalCluster {
+    /// - Parameters:
+    ///   - zoneCount: nil for one zone per node.
+    ///   - hasStore: whether the cluster has an object store in its directory. An earlier demo may have added brokers then.
+    func startCluster(nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false) throws -> LocalCluster {
         let folder = try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
         let program = try ClusterCommand.program(self.parsed)
         self.terminal.line("starting \(nodeCount) nodes in \(folder)")
+        let store = "\(folder)/store"
         let cluster: LocalCluster
         if FileManager.default.fileExists(atPath: "\(folder)/cluster.json") {
             cluster = try LocalCluster(opening: folder, program: program)
-            guard cluster.layout.nodeCount == nodeCount, cluster.layout.zoneCount == zoneCount ?? nodeCount else {
+            let count = hasStore ? cluster.layout.controllerCount : cluster.layout.nodeCount
+            guard count == nodeCount, cluster.layout.zoneCount == zoneCount ?? nodeCount,
+                !hasStore || FileManager.default.fileExists(atPath: store)
+            else {
                 throw CommandFailure(
                     "\(folder) has a cluster with other nodes or zones; specify another directory with --dir")
             }
@@ -54,7 +60,9 @@ struct DemoStage {
             var layout = ClusterLayout(
                 nodeCount: nodeCount, firstPort: port, clusterID: RandomUUID.next(), zoneCount: zoneCount)
             layout.hasConsole = ClusterCommand.canServeConsole(self.parsed)
+            if hasStore { layout.extraProperties = ["apus.cloud.store=\(store)"] }
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
+            if hasStore { try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true) }
         }
         do throws(LocalClusterError) {
             try cluster.startAll()
@@ -70,7 +78,7 @@ struct DemoStage {
     }
 
     /// Creates a topic with min.insync.replicas=2.
-    func createTopic(_ session: ClientSession) throws -> String {
+    func createTopic(_ session: ClientSession, isCloud: Bool = false) throws -> String {
         let client = session.makeCluster()
         defer { client.close() }
         let topic = "demo-\(WallClock.now().rawValue / 1000)"
@@ -79,6 +87,7 @@ struct DemoStage {
             var draft = TopicDraft(
                 topic, partitionCount: Int32(Self.partitionCount), replicationFactor: Int16(Self.replicationFactor))
             draft.settings = [.init(name: "min.insync.replicas", value: "2")]
+            if isCloud { draft.settings.append(.init(name: "apus.storage", value: "cloud")) }
             try await admin.createTopic(draft)
             try await admin.waitForLeaders(of: topic, partitionCount: Self.partitionCount)
         }

@@ -53,7 +53,9 @@ final class ClusterProcesses {
             do {
                 try FileManager.default.createDirectory(
                     atPath: self.dataFolder(of: node.id), withIntermediateDirectories: true)
-                try settings.properties(of: node, dataFolder: self.dataFolder(of: node.id), store: self.storeLink(of: node.id)).write(
+                try settings.properties(
+                    of: node, dataFolder: self.dataFolder(of: node.id), store: self.storeLink(of: node.id)
+                ).write(
                     toFile: self.propertiesFile(of: node.id), atomically: true, encoding: .utf8)
             } catch {
                 throw ChaosError(
@@ -162,7 +164,8 @@ final class ClusterProcesses {
         guard self.plan.storage != .local else { return }
         let link = self.storeLink(of: node)
         mkdir("\(self.folder)/store", 0o777)
-        guard isMounted ? symlink("../store", link) == 0 || errno == EEXIST : unlink(link) == 0 || errno == ENOENT else {
+        guard isMounted ? symlink("../store", link) == 0 || errno == EEXIST : unlink(link) == 0 || errno == ENOENT
+        else {
             throw ChaosError(.file, "cannot change \(link): \(String(cString: strerror(errno)))")
         }
     }

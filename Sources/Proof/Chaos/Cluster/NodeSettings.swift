@@ -33,7 +33,10 @@ struct NodeSettings {
         ]
         if node.isBroker { lines.append("inter.broker.listener.name=INTERNAL") }
         if self.plan.storage != .local {
-            lines += ["apus.cloud.store=\(store)", "remote.log.manager.task.interval.ms=250", "log.segment.delete.delay.ms=1000"]
+            lines += [
+                "apus.cloud.store=\(store)", "remote.log.manager.task.interval.ms=250",
+                "log.segment.delete.delay.ms=1000",
+            ]
         }
         lines += self.security?.properties ?? []
         lines += self.plan.settings.map { "\($0.name)=\($0.value)" }
