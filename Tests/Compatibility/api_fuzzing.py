@@ -12,6 +12,9 @@ EXISTING = {"topic": "fuzzed", "topic_name": "fuzzed", "consumer_group_id": "fuz
 @schemathesis.hook
 def before_call(context, case, kwargs):
     path, query, body = case.path_parameters or {}, case.query or {}, case.body if isinstance(case.body, dict) else {}
+    # The server refuses a longer request line before the router sees it.
+    for values in (path, query):
+        values.update({name: value[:2000] for name, value in values.items() if isinstance(value, str)})
     if "cluster_id" in path:
         path["cluster_id"] = os.environ["CLUSTER_ID"]
     # Three of four requests name things that exist, but none deletes the topic.

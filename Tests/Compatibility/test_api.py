@@ -331,13 +331,13 @@ COMMANDS = {
     "acls": {"add": "createAcls", "explain": "explainAccess", "list": "listAcls", "remove": "deleteAcls"},
     "alerts": {"add": "createAlertRule", "list": "listAlertRules", "remove": "deleteAlertRule", "silence": "createSilence",
                "test": "testReceiver"},
-    "alerts receivers": {"add": "setReceiver", "list": "listReceivers", "remove": "deleteReceiver", "test": "testReceiver"},
+    "alerts receivers": {"add": "setReceiver", "list": "listReceivers", "remove": "deleteReceiver"},
     "balancer": {"plan": "getBalancerPlan", "set": "changeBalancer", "status": "getBalancer"},
     "brokers": {"decommission": "decommissionBrokers", "list": "listBrokers", "recommission": "recommissionBroker",
                 "unregister": "unregisterBroker"},
+    "cluster": {"status": "getOverview"},
     "configs": {"delete": "changeConfigs", "describe": "listConfigs", "set": "changeConfigs"},
-    "consume": "readRecords", "produce": "produceRecord", "top": "getOverview", "inspect": "listFindings", "report": "getReport",
-    "usage": "getUsage",
+    "consume": "readRecords", "produce": "produceRecord", "usage": "getUsage", "top": "getOverview", "inspect": "listFindings", "report": "getReport",
     "features": {"describe": "listFeatures", "disable": "changeFeatures", "downgrade": "changeFeatures", "upgrade": "changeFeatures"},
     "groups": {"delete": "deleteGroup", "delete-offsets": "deleteOffsets", "describe": "describeGroup", "list": "listGroupSummaries",
                "reset-offsets": "resetOffsets"},
@@ -395,7 +395,7 @@ def fuzz(api, folder, *options):
          "--suppress-health-check", "all", "--generation-with-security-parameters", "false", "--warnings", "off", "--no-shrink",
          "--no-color", "--request-timeout", str(15 * PATIENCE), *options],
         capture_output=True, text=True, check=False, cwd=folder, env=environment)
-    assert done.returncode == 0, done.stdout[-20_000:] + done.stderr[-2000:]
+    assert done.returncode == 0, "\n".join(line[:300] for line in (done.stdout + done.stderr).splitlines())
 
 
 def test_responses_to_generated_queries_match_the_description(api, tmp_path):

@@ -210,7 +210,7 @@ extension Input {
         guard text.count >= 20, text[10] | 0x20 == UInt8(ascii: "t"), let clock = seconds(text[11..<19], parts: 3),
             let date = CivilDate(String(decoding: text[..<10], as: UTF8.self))
         else { return nil }
-        let fraction = text[19] == UInt8(ascii: ".") ? text[20...].prefix { $0 &- 0x30 < 10 } : []
+        let fraction: ArraySlice<UInt8> = text[19] == UInt8(ascii: ".") ? text[20...].prefix { $0 &- 0x30 < 10 } : []
         let zone = text[(fraction.isEmpty ? 19 : fraction.endIndex)...]
         let offset: Int? =
             switch zone.first.map(Unicode.Scalar.init) {
