@@ -264,13 +264,14 @@ def test_address_lists_refuse_users_and_close_their_streams(cluster):
 
 @pytest.mark.long
 def test_a_quota_delays_only_its_user(cluster):
-    create_topic(cluster, "throttled", "alice")
-    quota = {"user": "alice", "values": {"producer_byte_rate": 10_000}}
+    create_topic(cluster, "throttled", "busy")
+    login = bearer("busy", 600)
+    quota = {"user": "busy", "values": {"producer_byte_rate": 10_000}}
     assert call(cluster, "PATCH", "/apus/v1/quotas", quota, node=1)[0] == 204
-    assert produce(cluster, "throttled", "x" * 200_000, basic("alice")) == 200
+    assert produce(cluster, "throttled", "x" * 200_000, login) == 200
     waiting = connect(cluster)
     waiting.request("POST", f"{cluster.v3}/topics/throttled/records", "{}",
-                    {"Authorization": basic("alice"), "Content-Type": "application/json"})
+                    {"Authorization": login, "Content-Type": "application/json"})
     started = time.monotonic()
     assert produce(cluster, "throttled", "other", ADMIN) == 200
     other = time.monotonic() - started
@@ -340,7 +341,8 @@ def enveloped(connection, user, name, version, **fields):
 
 def test_an_envelope_carries_records_but_no_replica_and_only_between_brokers(cluster):
     create_topic(cluster, "enveloped", "alice")
-    records = batch([b"x" * 200_000])
+    # Retention would delete an old record.
+    records = batch([b"x" * 200_000], timestamp=int(time.time() * 1000))
     wanted = {"MaxBytes": 1 << 20, "Topics": [{"Topic": "enveloped", "Partitions": [{"PartitionMaxBytes": 1 << 20}]}]}
     with between_brokers(cluster, "admin") as broker:
         data = [{"Name": "enveloped", "PartitionData": [{"Records": records}]}]
