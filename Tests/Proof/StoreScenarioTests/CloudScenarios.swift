@@ -284,6 +284,29 @@ struct CloudScenarios {
         }
     }
 
+    @Test("A partition continues in another log directory, and its broker starts again with both logs")
+    func failedDirectory() throws {
+        var cluster = ClusterShape.brokers(1).withObjectStore
+        cluster.nodes[0].logDirectoryCount = 2
+        try Scenario.run(cluster) { s in
+            let first = try s.topic("first", on: [1], self.cloud)
+            let second = try s.topic("second", on: [1], self.cloud)
+            for partition in [first, second] { try s.write(to: partition) }
+            // The broker starts without the log directory of the second topic.
+            try s.inflict(.tamper(1, .unreadableDirectory))
+            for partition in [first, second] { try s.write(to: partition) }
+            try s.heal()
+            #expect(try [self.end(of: first, s), self.end(of: second, s)] == [2, 2])
+            // The log directory of the first topic fails while the broker runs.
+            s.node(1).failDisk(.write, true)
+            let refused = s.beginWrite(to: first, at: 1)
+            try s.wait(until: "a log directory has failed") { s.node(1).hasFailedLog }
+            s.node(1).failDisk(.write, false)
+            #expect(try s.result(of: refused) == .kafkaStorageError)
+            try s.write(to: first)
+        }
+    }
+
     @Test("A partition is not served while an object of its stream is damaged")
     func damagedObject() throws {
         try Scenario.run(self.cluster) { s in

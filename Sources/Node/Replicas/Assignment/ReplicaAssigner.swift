@@ -138,6 +138,12 @@ package final class ReplicaAssigner: Sendable {
             if let partition = self.services.replicas[id] { self.remove(partition) }
             return
         }
+        if self.store.isFailed(id), state.leader == self.localID, round.image.isCloudTopic(topic.name),
+            let failed = self.services.replicas[id], failed.leaderEpoch < state.leaderEpoch
+        {
+            // A new owner needs nothing of the old log, so it starts in a log directory that works.
+            self.remove(failed)
+        }
         do throws(LogError) {
             let known = self.services.replicas[id]
             let partition = if let known { known } else { try self.openInService(id, topic, state, round.image) }

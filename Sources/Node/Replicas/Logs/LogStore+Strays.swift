@@ -13,12 +13,13 @@ extension LogStore {
         case replicaMoved = "its replica was moved to another broker"
         case unknownTopic = "the metadata has no topic with its id"
         case noTopicID = "its partition.metadata is missing or damaged"
+        case cache = "it is a cache of a cloud topic, whose records are in the object store"
         case redundant = "it has no records, and another log directory has the partition"
         case nameIsNeeded = "a new replica needs its name"
         case obsoleteFuture = "its replica is being moved to another log directory"
         case otherFuture = "another future log has become the replica"
 
-        var allowsDeletion: Bool { [.topicDeleted, .replicaMoved, .obsoleteFuture].contains(self) }
+        var allowsDeletion: Bool { [.topicDeleted, .replicaMoved, .obsoleteFuture, .cache].contains(self) }
     }
 
     private enum Verdict {
@@ -78,6 +79,8 @@ extension LogStore {
             else { return .setAside(.noTopicID) }
             return .adopt(namesake.id)
         }
+        // A takeover replaces the log in any case, so it is neither recovered nor can its damage keep it offline.
+        if image.topic(id: topicID)?.name == name.topic, image.isCloudTopic(name.topic) { return .setAside(.cache) }
         if place.redundant.contains(name) { return .setAside(.redundant) }
         guard let topic = image.topic(id: topicID) else {
             return .setAside(place.causeOfUnknownTopic(name, image, isOnlyVoter: isOnlyVoter))
@@ -144,8 +147,8 @@ extension LogStore {
         let place = self.directories[index]
         let stray = try place.directory.rename(folder, to: .stray, id: .random(using: &random))
         let isDeletable = try !place.directory.isLink(stray) && cause.allowsDeletion
-        self.log.warn(
-            "renamed stray partition directory",
+        self.log.log(
+            cause == .cache ? .info : .warn, "renamed stray partition directory",
             [
                 "path": LogValue(place.directory.path(of: folder)), "now": LogValue(stray.name),
                 "cause": LogValue(cause.rawValue),

@@ -20,7 +20,7 @@ extension LogStore {
         /// The logs that were being moved into this log directory.
         private(set) var futures: [(id: TopicIDPartition, folder: PartitionFolder)] = []
         /// Logs without records whose partition also has a log in another log directory. A disk failure during their
-        /// creation leaves them behind.
+        /// creation leaves them behind. A second log of a cloud partition is redundant too.
         fileprivate(set) var redundant: Set<TopicPartition> = []
 
         var isClean: Bool { self.mark != nil }
@@ -50,6 +50,11 @@ extension LogStore {
         func hasServed(_ name: TopicPartition) -> Bool { self.recoveryPoints[name] != nil }
 
         func path(of name: TopicPartition) -> String { self.directory.path(of: PartitionFolder(name)) }
+
+        fileprivate func isDispensable(_ name: TopicPartition) throws(LogError) -> Bool {
+            if try self.directory.isBlank(PartitionFolder(name)) { return true }
+            return try self.directory.isCache(PartitionFolder(name))
+        }
 
         private static func id(
             of directory: LogDirectory, clusterID: String, nodeID: NodeID
@@ -107,9 +112,9 @@ extension LogStore {
                     homes[name, default: [:]][topicID] = index
                     continue
                 }
-                if try places[index].directory.isBlank(PartitionFolder(name)) {
+                if try places[index].isDispensable(name) {
                     places[index].redundant.insert(name)
-                } else if try places[other].directory.isBlank(PartitionFolder(name)) {
+                } else if try places[other].isDispensable(name) {
                     places[other].redundant.insert(name)
                     homes[name]?[topicID] = index
                 } else {

@@ -120,11 +120,14 @@ package final class LogStore: Sendable {
         _ id: TopicIDPartition, name: TopicPartition, directoryID: KafkaUUID?, localID: NodeID, policy: TopicPolicy,
         time: Timestamp, seed: UInt64, effectHandler: any ReplicaEffectHandler
     ) throws(LogError) -> Partition {
-        guard !self.withheld.withLock({ $0.contains(id) }) else {
+        // The log of a cloud partition is only a cache, so it does not matter where an earlier one is.
+        let isCache = policy.log.storage == .cloud
+        guard isCache || !self.withheld.withLock({ $0.contains(id) }) else {
             let paths = self.offlinePaths.joined(separator: ", ")
             throw LogError(.unavailable, "the replica may be in a log directory that has failed: \(paths)")
         }
-        let index = self.place(id, name, directoryID: directoryID)
+        var index = self.place(id, name, directoryID: directoryID)
+        if isCache, self.isFailed(directory: index) { index = self.emptiestDirectory }
         let place = self.directories[index]
         guard !self.isFailed(directory: index) else {
             throw LogError(.unavailable, "\(place.directory.path) has failed")
@@ -170,6 +173,12 @@ package final class LogStore: Sendable {
             try self.removeOutdatedOffsets(of: name, in: index)
             try place.directory.createNewFolder(folder, topicID: id.topicID)
         }
+        // A log directory that has failed may come back with another log of the partition.
+        if policy.log.storage == .cloud, !self.offlinePaths.isEmpty || !self.failedDirectoryIDs.isEmpty,
+            try !place.directory.isCache(folder)
+        {
+            try place.directory.markAsCache(folder)
+        }
         let log = try place.directory.openLog(
             folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
             logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean && !isPromoted,
@@ -196,6 +205,11 @@ package final class LogStore: Sendable {
         if let wanted = directoryID, let index = self.directories.firstIndex(where: { $0.id == wanted }) {
             return index
         }
+        return self.emptiestDirectory
+    }
+
+    /// The index of the log directory with the fewest replicas among those that accept new ones.
+    private var emptiestDirectory: Int {
         let counts = self.placeCounts.withLock { counts in self.directories.indices.map { counts[$0] ?? 0 } }
         let failed = self.failed.withLock { $0 }
         let living = counts.indices.filter { !failed.contains($0) }

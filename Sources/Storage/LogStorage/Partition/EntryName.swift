@@ -23,7 +23,9 @@ enum EntryName: Hashable {
             LeaderEpochCheckpoint.name, LoweredRecoveryPoint.name, CompactionGaps.markName,
             ListedTransactionIndex.fileName,
         ])
-    private static let externalNames: Set<String> = [PartitionMetadata.name, QuorumState.fileName]
+    private static let externalNames: Set<String> = [
+        PartitionMetadata.name, QuorumState.fileName, LogDirectory.cacheMarkName,
+    ]
     /// The length of a `SnapshotID` in a name.
     private static let snapshotIDLength = 31
 

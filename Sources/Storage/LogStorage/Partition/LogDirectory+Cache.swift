@@ -1,0 +1,21 @@
+import FileSystem
+
+/// An empty file says that a partition directory is only a cache of the object store. A broker needs it at its start, before
+/// it has metadata, to choose between two directories of one partition.
+extension LogDirectory {
+    static let cacheMarkName = "cloud.cache"
+
+    /// The mark survives a power loss when this returns.
+    package func markAsCache(_ folder: PartitionFolder) throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            _ = try self.fileSystem.open("\(self.path(of: folder))/\(Self.cacheMarkName)", .createNew)
+            try self.fileSystem.synchronizeDirectory(self.path(of: folder))
+        }
+    }
+
+    package func isCache(_ folder: PartitionFolder) throws(LogError) -> Bool {
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.attributes("\(self.path(of: folder))/\(Self.cacheMarkName)") != nil
+        }
+    }
+}
