@@ -358,7 +358,7 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft",
                     "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient",
                     "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly",
-                    "ObjectStore", "StoredObjects",
+                    "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -378,9 +378,9 @@ let targets: [Target] =
             target(
                 "Chaos",
                 [
-                    "Balancing", "Scaling",
-                    "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History", "KafkaProtocol",
-                    "KafkaRecords", "KafkaClient", "LocalCluster", "Authorization", "Networking", "SASL",
+                    "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History",
+                    "KafkaProtocol", "KafkaRecords", "KafkaClient", "LocalCluster", "Authorization", "Networking",
+                    "SASL", "Inspection", "Serving",
                 ]),
         ])
     + room(

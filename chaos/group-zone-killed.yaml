@@ -24,3 +24,4 @@ expect:
   group-read-again: 0
   group-rebalances: 0
   group-pause-max: < 2 s
+  findings: broker

@@ -21,3 +21,4 @@ expect:
   other-anomalies: 0
   client-errors: 0
   recovery-max: < 3 s
+  findings: broker

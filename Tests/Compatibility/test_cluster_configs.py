@@ -12,7 +12,7 @@ from cluster import ROOT, wait_until
 
 # test_connect.py tests the files of Kafka Connect and MirrorMaker 2.
 CONFIGS = sorted(path for path in (ROOT / "cluster-configs").iterdir()
-                 if path.is_dir() and path.name not in ("connect", "mirror-maker"))
+                 if path.is_dir() and path.name not in ("connect", "mirror-maker", "monitoring"))
 
 
 def client_settings(folder, started_in):

@@ -16,4 +16,5 @@ def test_the_demo_succeeds_and_stops_its_cluster(apus, tmp_path):
     assert out.returncode == 0, out.stdout + out.stderr
     assert "killed node" in out.stdout and re.search(r"records skipped +0\n", out.stdout), out.stdout
     assert f"console: http://127.0.0.1:{port + 99} " in out.stdout, out.stdout
+    assert "the broker is down (critical" in out.stdout and "finding resolved" in out.stdout, out.stdout
     assert not any(is_listening(port + node) for node in range(3))

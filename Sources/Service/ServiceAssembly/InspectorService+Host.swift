@@ -1,15 +1,15 @@
 import AdministrationAPI
 import Broker
 import Coordinators
-package import Inspector
-package import NodeAssembly
-package import ServiceContext
+import Inspector
+import NodeAssembly
+import ServiceContext
 import Serving
 import Telemetry
 
 extension InspectorService: TopicNoteStore {
     /// Inspection on a real or a simulated broker.
-    package convenience init(on host: ServiceHost, clients: ServiceClients, surroundings: InspectorParts.Surroundings) {
+    convenience init(on host: ServiceHost, clients: ServiceClients, surroundings: InspectorParts.Surroundings) {
         let parts = InspectorParts(
             configuration: host.configuration, clusterID: host.clusterID, loop: clients.loop, metadata: host.metadata,
             calls: host.calls, authorizer: host.access.authorizer, log: host.logs.logger("inspection"),

@@ -5,7 +5,7 @@ import Elasticity
 package import EventLoop
 import Inspection
 import InspectionAPI
-import Inspector
+package import Inspector
 import Logins
 import ManagementAPI
 import ManagementServer
@@ -21,20 +21,25 @@ import ThroughputAPI
 package struct ServiceAssembly {
     private let host: ServiceHost
     private let makeLoop: (_ name: String) throws(SystemError) -> EventLoop
+    /// Nil in a real process.
+    private let makeSurroundings: (() -> InspectorParts.Surroundings)?
     /// In the order of their start. They stop in the reverse order.
     private var components: [any NodeComponent] = []
     private var sharedClients: ServiceClients?
 
     /// The components for a process, whose loops have threads.
     package static func components(for host: ServiceHost) throws(StartError) -> [any NodeComponent] {
-        try self.components(for: host, makeLoop: EventLoop.init(name:))
+        try self.components(for: host, makeLoop: EventLoop.init(name:), makeSurroundings: nil)
     }
 
     /// The components on the loops that `makeLoop` creates.
+    ///
+    /// - Parameter makeSurroundings: replaces what inspection needs of a real host.
     package static func components(
-        for host: ServiceHost, makeLoop: @escaping (_ name: String) throws(SystemError) -> EventLoop
+        for host: ServiceHost, makeLoop: @escaping (_ name: String) throws(SystemError) -> EventLoop,
+        makeSurroundings: (() -> InspectorParts.Surroundings)?
     ) throws(StartError) -> [any NodeComponent] {
-        var assembly = ServiceAssembly(host: host, makeLoop: makeLoop)
+        var assembly = ServiceAssembly(host: host, makeLoop: makeLoop, makeSurroundings: makeSurroundings)
         do {
             try assembly.assemble()
         } catch {
@@ -76,6 +81,9 @@ package struct ServiceAssembly {
 
     private mutating func addInspector() throws(StartError) -> InspectorService {
         let (host, clients) = (self.host, try self.clients())
+        if let surroundings = self.makeSurroundings?() {
+            return self.add(InspectorService(on: host, clients: clients, surroundings: surroundings))
+        }
         let meter: VitalsMeter
         do {
             meter = try VitalsMeter(

@@ -17,7 +17,8 @@ struct DemoCommand {
         discussion: """
             Starts a cluster of three nodes in three zones, creates a topic with 12 partitions, three replicas and \
             min.insync.replicas=2, and writes records. A consumer group with three members reads them. Meanwhile, kills \
-            the node that coordinates the group with kill -9 and restarts it. Then reads all records and checks that every \
+            the node that coordinates the group with kill -9, shows the cluster's finding, and restarts it. \
+            Then reads all records and checks that every \
             acknowledged record was stored once and in order, and that the group has read it once. Exits with 1 if not, if \
             a record was not acknowledged, or if all records were written before a node was killed.
 
@@ -30,7 +31,7 @@ struct DemoCommand {
 
     private func run() throws -> Int32 {
         let stage = DemoStage(self.parsed, self.terminal, folder: Self.directory)
-        let cluster = try stage.startCluster(nodeCount: Self.nodeCount)
+        let cluster = try stage.startCluster(nodeCount: Self.nodeCount, properties: DemoFindings.properties)
         defer { if self.parsed.has("--stop") { cluster.stop(cluster.nodes) } }
         let session = try ClientSession(self.parsed, bootstrapServers: cluster.layout.bootstrapServers)
         defer { session.close() }
@@ -39,7 +40,9 @@ struct DemoCommand {
         defer { group.close() }
         try group.wait(for: "assign its partitions", seconds: 30) { $0.isStable }
         let generation = group.current.generation
-        let (written, hasKilled) = try self.write(topic, cluster, session, group)
+        let findings = cluster.layout.hasConsole ? DemoFindings(session, self.terminal) : nil
+        let (written, hasKilled) = try self.write(topic, cluster, session, group, findings)
+        let isResolved = try findings?.showResolution() ?? true
 
         let verdict = try stage.readBack(topic, written, session)
         let isGroupGood = try self.judge(group, since: generation, written)
@@ -47,7 +50,7 @@ struct DemoCommand {
         if !hasKilled {
             self.terminal.complain("no node was killed, because all records were written before; use more --records")
         }
-        return hasKilled && written.failed == 0 && verdict.isGood && isGroupGood ? 0 : 1
+        return hasKilled && written.failed == 0 && verdict.isGood && isGroupGood && isResolved ? 0 : 1
     }
 
     /// Waits until the group has read all records, and prints how it was affected by the failure of its coordinator.
@@ -92,7 +95,8 @@ struct DemoCommand {
 
     /// Returns the results of the writer, and whether a node was killed meanwhile. All nodes are running afterwards.
     private func write(
-        _ topic: String, _ cluster: LocalCluster, _ session: ClientSession, _ group: DemoGroup
+        _ topic: String, _ cluster: LocalCluster, _ session: ClientSession, _ group: DemoGroup,
+        _ findings: DemoFindings?
     ) throws -> (DemoWriter.Progress, hasKilled: Bool) {
         let client = session.makeCluster()
         defer { client.close() }
@@ -113,6 +117,7 @@ struct DemoCommand {
                 self.terminal.line(
                     "killed node \(victim.node), which led \(victim.partitions) partitions and coordinated the group, "
                         + "with kill -9")
+                try findings?.showFinding(of: victim.node)
             } else if let killed, !isRestarted,
                 progress.ended >= recordCount * 6 / 10 || killed.at + .seconds(5) < .now
             {

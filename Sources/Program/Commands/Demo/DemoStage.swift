@@ -39,7 +39,10 @@ struct DemoStage {
     /// - Parameters:
     ///   - zoneCount: nil for one zone per node.
     ///   - hasStore: whether the cluster has an object store in its directory. An earlier demo may have added brokers then.
-    func startCluster(nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false) throws -> LocalCluster {
+    ///   - properties: further configs of a new cluster that has a console.
+    func startCluster(nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false, properties: [String] = []) throws
+        -> LocalCluster
+    {
         let folder = try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
         let program = try ClusterCommand.program(self.parsed)
         self.terminal.line("starting \(nodeCount) nodes in \(folder)")
@@ -60,6 +63,7 @@ struct DemoStage {
             var layout = ClusterLayout(
                 nodeCount: nodeCount, firstPort: port, clusterID: RandomUUID.next(), zoneCount: zoneCount)
             layout.hasConsole = ClusterCommand.canServeConsole(self.parsed)
+            if layout.hasConsole { layout.extraProperties += properties }
             if hasStore { layout.extraProperties = ["apus.cloud.store=\(store)"] }
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
             if hasStore { try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true) }
@@ -133,6 +137,7 @@ struct DemoStage {
         self.terminal.line("The cluster is running. Try:")
         self.terminal.line("  \(apus) cluster status --dir \(folder)")
         self.terminal.line("  \(apus) topics describe --topic \(topic) \(server)")
+        if cluster.layout.hasConsole { self.terminal.line("  \(apus) inspect --all \(server)") }
         self.terminal.line("  echo hello | \(apus) produce --topic \(topic) \(server)")
         self.terminal.line("  \(apus) consume --topic \(topic) --from-beginning --max-messages 3 \(server)")
         if let url = cluster.layout.consoleURLs.first {

@@ -50,8 +50,10 @@ package struct ScenarioRun {
         let security =
             self.isSecured
             ? try ClusterSecurity(reservation.addresses, nodes: nodes.map(\.id), folder: self.folder) : nil
+        var plan = self.scenario.cluster
+        if self.expectedFindings != nil { plan.settings.insert(contentsOf: FindingsWatch.settings, at: 0) }
         let processes = ClusterProcesses(
-            plan: self.scenario.cluster, program: self.program, addresses: reservation.addresses, folder: self.folder,
+            plan: plan, program: self.program, addresses: reservation.addresses, folder: self.folder,
             security: security)
         defer { processes.killAll() }
         let proxy = try LinkProxy(
@@ -69,6 +71,9 @@ package struct ScenarioRun {
         try self.work(cluster, clients, &result)
         return result
     }
+
+    /// Apache Kafka does not inspect itself.
+    private var expectedFindings: [String]? { self.program.kind == .kafka ? nil : self.scenario.findings }
 
     private func emptyResult() -> RunResult {
         var result = RunResult(
@@ -160,6 +165,11 @@ package struct ScenarioRun {
             finalReader: finalReader)
         assembly.complete(&result)
         if !self.scenario.faults.isEmpty { result.expectations.append(agenda.outcome) }
+        guard let checks = self.expectedFindings else { return }
+        self.progress("\(self.scenario.name): waiting for findings to be resolved")
+        let findings = FindingsWatch(expecting: checks, cluster: clients.admin.cluster)
+        _ = try self.interruption.wait(seconds: plan.settle.seconds) { findings.isSettled }
+        result.expectations.append(findings.outcome)
     }
 
     private func state(_ cluster: RunningCluster, _ clients: WorkloadClients) -> String {

@@ -11,6 +11,8 @@ package struct Scenario: Equatable, Sendable {
     /// In the order of the file.
     package var faults: [FaultPlan]
     package var expectations: [Expectation]
+    /// The checks of the cluster's inspection that must fire; empty if none may. Nil for a cluster without inspection.
+    package var findings: [String]?
 
     package init(
         name: String, summary: String, cluster: ClusterPlan, topics: [TopicPlan], workload: WorkloadPlan,

@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 import FoundationEssentials
 import Glibc
+import Inspection
 
 /// Parses scenario files.
 package enum ScenarioReader {
@@ -40,7 +41,7 @@ package enum ScenarioReader {
         for node in try root.list("faults") {
             faults.append(try FaultReader(file: file, cluster: cluster, topics: topics).read(node))
         }
-        let expectations = try ExpectationReader(file: file).read(try root.required("expect"))
+        let (expectations, findings) = try ExpectationReader(file: file).read(try root.required("expect"))
         if workload.groupMemberCount == 0,
             expectations.contains(where: \.figure.isOfGroup)
                 || faults.contains(where: \.target.needsGroup)
@@ -52,9 +53,11 @@ package enum ScenarioReader {
                 .conflict, file: file, line: fault.line, "the fault begins after the workload's duration has passed")
         }
         let name = URL(fileURLWithPath: file).deletingPathExtension().lastPathComponent
-        return Scenario(
+        var scenario = Scenario(
             name: name, summary: summary, cluster: cluster, topics: topics, workload: workload, faults: faults,
             expectations: expectations)
+        scenario.findings = findings
+        return scenario
     }
 
     private static func topics(_ root: ScenarioSection, brokers: Int) throws(ScenarioError) -> [TopicPlan] {
@@ -185,8 +188,8 @@ struct WorkloadReader {
 struct ExpectationReader {
     let file: String
 
-    func read(_ node: YAMLNode) throws(ScenarioError) -> [Expectation] {
-        let names = Expectation.Figure.allCases.map(\.rawValue)
+    func read(_ node: YAMLNode) throws(ScenarioError) -> (figures: [Expectation], findings: [String]?) {
+        let names = Expectation.Figure.allCases.map(\.rawValue) + ["findings"]
         let section = try ScenarioSection(node, name: "expect", file: self.file, keys: names)
         var expectations: [Expectation] = []
         for figure in Expectation.Figure.allCases {
@@ -197,8 +200,20 @@ struct ExpectationReader {
             }
             expectations.append(Expectation(figure: figure, bound: bound, text: text))
         }
-        guard !expectations.isEmpty else { throw section.conflict("there must be an expectation") }
-        return expectations
+        let findings = try Self.findings(in: section)
+        guard !expectations.isEmpty || findings != nil else { throw section.conflict("there must be an expectation") }
+        return (expectations, findings)
+    }
+
+    private static func findings(in section: ScenarioSection) throws(ScenarioError) -> [String]? {
+        guard let node = section.node("findings") else { return nil }
+        let checks: [String] =
+            if case .scalar(let text) = node.content { text.split(separator: ",").map(\.trimmed) } else { [] }
+        if checks == ["none"] { return [] }
+        guard !checks.isEmpty, checks.allSatisfy(ClusterChecks.names.contains) else {
+            throw section.invalid("findings", node, "none, or some of \(ClusterChecks.names.joined(separator: ", "))")
+        }
+        return checks
     }
 
     private static func bound(_ text: String, of figure: Expectation.Figure) -> Expectation.Bound? {

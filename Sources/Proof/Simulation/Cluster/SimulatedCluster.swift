@@ -13,6 +13,8 @@ package final class SimulatedCluster {
     package let faultModel: FaultModel
     /// Nil without `apus.cloud.store`.
     let store: StoreConditions?
+    /// For nodes with `apus.inspection.enable`.
+    let surroundings: SimulatedSurroundings
     /// The log levels of the nodes' logs in the trace.
     let logLevels: LogLevels
 
@@ -24,6 +26,7 @@ package final class SimulatedCluster {
         let random = world.random.branch("cluster")
         var generator = random.generator
         self.clusterID = KafkaUUID.random(using: &generator).description
+        self.surroundings = SimulatedSurroundings(in: world)
         self.faultModel = FaultModel(shape: shape)
         self.store = shape.properties[ClusterShape.storeKey] == nil ? nil : StoreConditions(in: world)
         for node in shape.nodes {

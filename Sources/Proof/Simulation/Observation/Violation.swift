@@ -70,6 +70,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case enforcedACLs = "enforced-acls"
     /// The balancer keeps the replication factor, and new partitions avoid decommissioned brokers.
     case safeMoves = "safe-moves"
+    /// A receiver hears of the start of each finding before its end, and a repeated message is the same.
+    case keptNotifications = "kept-notifications"
     /// A node can start again after any fault.
     case startsAgain = "starts-again"
     /// A node never touches foreign files, keeps records that it cannot explain, and refuses to start with two copies.

@@ -44,6 +44,8 @@ package struct SeedPlan: Sendable {
     /// The topic whose records expire and are deleted; nil if there is none.
     package var expiringTopic: WorkloadTopic?
     package var hasQuotas = false
+    /// Whether the cluster inspects itself and notifies a receiver.
+    package var inspects = false
     /// The faults while the clients run.
     package var plan: FaultSchedule
     /// Nodes that stay down when all faults end. They are never a majority of the controllers.
@@ -106,6 +108,7 @@ package struct SeedPlan: Sendable {
             reassigns: self.reassignmentPause != nil || self.balancerPause != nil, duration: self.durationMax)
         self.drawDirectoryMoves(RandomTree(seed: seed).branch("directory moves"))
         self.drawStorage(RandomTree(seed: seed).branch("storage"))
+        self.drawInspection(RandomTree(seed: seed).branch("inspection"))
     }
 
     // MARK: - The cluster

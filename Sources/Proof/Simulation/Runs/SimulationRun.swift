@@ -58,6 +58,7 @@ package final class SimulationRun {
             self.workloads.append(ReadingWorkload(self.context, count: scenario.nearbyReaders, isNearby: true))
         }
         if let topic = scenario.expiringTopic { self.workloads.append(RetentionWorkload(self.context, topic: topic)) }
+        if scenario.inspects { self.workloads.append(InspectionWorkload(self.context)) }
         if scenario.hasQuotas { self.workloads.append(QuotaWorkload(self.context)) }
         if !scenario.groupMembers.isEmpty {
             self.workloads.append(

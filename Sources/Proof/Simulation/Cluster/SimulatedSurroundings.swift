@@ -1,0 +1,46 @@
+import Alerts
+import ApusCore
+import EventLoop
+import Inspection
+import Inspector
+import TimeZones
+
+/// What inspection measures on the brokers of a simulation, and the receiver of its notifications.
+final class SimulatedSurroundings: @unchecked Sendable {
+    // Unchecked: only the thread that runs the world uses it.
+
+    /// The brokers that measure a log which cannot be compacted.
+    var troubled: Set<NodeID> = []
+    /// Takes an attempt to deliver, and returns how it ends.
+    var receive: (Notification) -> PostOutcome = { _ in .delivered }
+    private var random: SeededRandom
+
+    init(in world: World) {
+        self.random = world.random.branch("surroundings").generator
+    }
+
+    /// For one process of a broker. The request and the response each take a while, in which the process may die.
+    func surroundings(of broker: NodeID, on host: SimulatedHost) -> InspectorParts.Surroundings {
+        let loop = host.makeLoop("alert")
+        return InspectorParts.Surroundings(calendar: ReportCalendar(name: "UTC", rules: .utc)) {
+            notification, _, completion in
+            self.soon(on: loop) {
+                let outcome = self.receive(notification)
+                self.soon(on: loop) { completion(outcome) }
+            }
+        } measure: { completion in
+            var directory = BrokerVitals.Directory(path: ClusterShape.logDirectory, volume: (100, 100))
+            directory.uncompactableLogs = self.troubled.contains(broker) ? 1 : 0
+            var vitals = BrokerVitals()
+            vitals.directories = [directory]
+            completion(vitals)
+        } collect: { completion in
+            completion(ReportedFigures(groups: GroupsView([], isComplete: true)))
+        }
+    }
+
+    private func soon(on loop: EventLoop, _ work: @escaping @Sendable () -> Void) {
+        let delay = Interval.milliseconds(Int64.random(in: 1...200, using: &self.random))
+        loop.execute { _ = loop.schedule(after: delay, work) }
+    }
+}

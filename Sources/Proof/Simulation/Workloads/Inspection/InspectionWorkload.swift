@@ -1,0 +1,109 @@
+import Alerts
+import ApusCore
+import ClusterMetadata
+import EventLoop
+import Inspection
+import KafkaClient
+
+/// Gives brokers a problem and takes it away again, with a receiver that often fails.
+///
+/// A problem stays until the receiver has heard of it, and the workload is quiet when the receiver has heard the end of all
+/// findings. So a lost notification and a finding that stays open both keep a healed cluster from converging.
+final class InspectionWorkload: Workload, @unchecked Sendable {
+    // Unchecked: only the thread that runs the world uses it.
+
+    let name = "inspection"
+    private let context: WorkloadContext
+    private let surroundings: SimulatedSurroundings
+    private let requests: RandomRequests
+    private var random: SeededRandom
+    private var isWinding = false
+    /// What the receiver has accepted, by the id of the message.
+    private var accepted: [String: [Finding]] = [:]
+    /// The findings that the receiver knows as firing, by id.
+    private var open: [String: Finding] = [:]
+
+    private static let receiver = [
+        ("apus.alert.receiver.operator.default", "true"),
+        ("apus.alert.receiver.operator.url", "http://receiver.invalid"),
+    ]
+
+    init(_ context: WorkloadContext) {
+        self.context = context
+        self.surroundings = context.cluster.surroundings
+        self.requests = RandomRequests(context, of: "operator", purpose: "inspection", pause: .milliseconds(300))
+        self.random = context.random("receiver")
+    }
+
+    func begin() {
+        self.surroundings.receive = { [weak self] in self?.receive($0) ?? .delivered }
+        self.requests.begin { [weak self] in self?.act($0) }
+    }
+
+    func windDown() {
+        self.isWinding = true
+        self.requests.windDown()
+    }
+
+    var isQuiet: Bool { self.requests.isQuiet && self.surroundings.troubled.isEmpty && self.lingering.isEmpty }
+
+    var unfinished: String {
+        "the receiver has not heard of the problem of brokers \(self.surroundings.troubled.sorted()), nor of the end of \(self.lingering)"
+    }
+
+    /// Open findings that healing must end. Clocks stay wrong, placement stays as it is, and ISR shrinks count for ten
+    /// minutes. A call for help ends only if its broker lives on.
+    private var lingering: [String] {
+        self.open.values.map(\.observation).filter {
+            !["clock", "isr", HelpCall.check].contains($0.check) && $0.subject != "zones"
+        }
+        .map { "\($0.check) of \($0.subject): \($0.value)" }.sorted()
+    }
+
+    private func act(_ admin: AdminClient) {
+        let configs = self.context.watch.memory.metadata.configuration(of: .defaultBroker)
+        if let (key, value) = Self.receiver.first(where: { configs[$0.0] == nil }) {
+            return admin.change(SettingChange(.set, key, value), of: .allBrokers, self.requests.start(key))
+        }
+        guard let broker = self.context.cluster.shape.brokers.randomElement(using: &self.random)?.id,
+            !self.open.values.contains(where: { Self.troubledBroker(of: $0) == broker })
+        else { return }
+        self.surroundings.troubled.insert(broker)
+    }
+
+    private static func troubledBroker(of finding: Finding) -> NodeID? {
+        finding.observation.check == "compaction" ? finding.observation.witness : nil
+    }
+
+    private func receive(_ notification: Notification) -> PostOutcome {
+        let luck = self.isWinding ? 9 : Int.random(in: 0..<10, using: &self.random)
+        guard luck > 1 else { return .failed(reason: "the receiver refuses") }
+        let findings = notification.findings.filter { $0.observation.check != HelpCall.check }
+        self.context.world.note(
+            .client, "the receiver gets \(notification.findings.map { "\($0.observation.subject) \($0.eventID)" })")
+        if let earlier = self.accepted.updateValue(findings, forKey: notification.id) {
+            if earlier != findings { self.report("message \(notification.id) was repeated with other content") }
+        } else {
+            for finding in findings { self.learn(finding) }
+        }
+        return luck == 2 ? .failed(reason: "the response is lost") : .delivered
+    }
+
+    private func learn(_ finding: Finding) {
+        let seen = finding.observation
+        guard finding.resolvedAt == nil else {
+            if self.open.removeValue(forKey: finding.id) == nil {
+                self.report(
+                    "the receiver hears the end of \(seen.check) of \(seen.subject), but has not heard of its start")
+            }
+            return
+        }
+        if self.open.values.contains(where: { $0.key == finding.key && $0.id != finding.id }) {
+            self.report("\(seen.check) of \(seen.subject) fires again, but the receiver has not heard of its end")
+        }
+        self.open[finding.id] = finding
+        if let broker = Self.troubledBroker(of: finding) { self.surroundings.troubled.remove(broker) }
+    }
+
+    private func report(_ text: String) { self.context.watch.report(Violation(.keptNotifications, text)) }
+}
