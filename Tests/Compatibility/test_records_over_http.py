@@ -435,3 +435,36 @@ def test_the_private_api_is_only_for_brokers(cluster):
     assert exchange(brokers, private, 0, pulse, "alice") == struct.pack(">hi", 31, 0)
     assert exchange(brokers, private, 0, pulse, "admin")[:2] == bytes(2)
     assert exchange(brokers, private, 0, struct.pack(">hi", 999, 0), "admin") == struct.pack(">hi", 35, 0)
+
+
+@pytest.mark.long
+def test_a_new_topic_works_at_once_and_a_killed_leader_loses_and_repeats_nothing(own_cluster):
+    cluster, name, codes = own_cluster, "orders", {}
+    assert call(cluster, "POST", f"/v3/clusters/{cluster.id}/topics", {"topic_name": name, "partitions_count": 3})[0] == 201
+
+    def write():
+        first = len(codes)
+        results = post(cluster, name, *({"partition_id": index, "value": text(str(first + index))} for index in range(3)))
+        codes.update({str(first + index): result["error_code"] for index, result in enumerate(results)})
+        return all(result["error_code"] == 200 for result in results)
+
+    assert write()
+    assert sorted(values(cluster, name)) == ["0", "1", "2"]
+    cluster.kill(1)
+    wait_until(write, 20, "all partitions have a leader")
+    found = values(cluster, name)
+    assert len(found) == len(set(found))
+    assert {value for value in codes if codes[value] == 200} <= set(found) <= {value for value in codes if codes[value] in (200, 504)}
+
+
+@pytest.mark.long
+def test_a_quota_delays_reads_and_loses_no_record(own_cluster):
+    cluster = own_cluster
+    name = topic(cluster)
+    produce(cluster, name, [{"value": "x" * 10_000}] * 130, **{"batch.num.messages": 1})
+    quota = {"user": "ANONYMOUS", "values": {"consumer_byte_rate": 100_000}}
+    assert call(cluster, "PATCH", "/apus/v1/quotas", quota) == (204,)
+    wait_until(lambda: get(cluster, "records", topic=name, limit=10)["stopped"] == "time", 20, "a read is throttled")
+    quota["values"]["consumer_byte_rate"] = None
+    assert call(cluster, "PATCH", "/apus/v1/quotas", quota) == (204,)
+    assert len(values(cluster, name, limit=50)) == 130
