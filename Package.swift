@@ -482,6 +482,8 @@ let targets: [Target] =
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
+            tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine"]),
+            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
         ])
     + room(
         "Node",

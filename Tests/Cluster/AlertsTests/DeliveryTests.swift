@@ -1,0 +1,94 @@
+import Alerts
+import ApusCore
+import Inspection
+import Testing
+
+@Suite("The delivery of notifications")
+struct DeliveryTests {
+    private static func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
+
+    private static func mail(_ receivers: [Receiver], subject: String = "s") -> Mail {
+        let finding = Finding(
+            Observation(check: "disk", subject: subject, severity: .warning, value: "v", cause: "c", remedy: "r"),
+            since: 0)
+        var mail = Mail()
+        for receiver in receivers {
+            mail.next[receiver.name] = Notification(receiver: receiver.name, findings: [finding], createdAt: 0)
+        }
+        return mail
+    }
+
+    @Test("doubles its pauses, follows Retry-After, and is not delayed by a receiver that hangs")
+    func retries() throws {
+        let receivers = ["hangs", "fails"].map { Receiver(name: $0, format: .webhook, isDefault: true) }
+        var (courier, now, pauses) = (Courier(), Self.at(0), [Int64]())
+        for attempt in 0..<11 {
+            let parcels = courier.dispatch(Self.mail(receivers), to: receivers, now: now, time: 0).parcels
+            #expect(parcels.map(\.receiver.name) == (attempt == 0 ? ["hangs", "fails"] : ["fails"]))
+            courier.finished(
+                try #require(parcels.last), .failed(reason: "", retryAfter: attempt == 1 ? .seconds(77) : nil), now: now
+            )
+            let next = courier.dispatch(Self.mail(receivers), to: receivers, now: now, time: 0).next
+            pauses.append((next - now).milliseconds / 1000)
+            now = next
+        }
+        #expect(pauses == [1, 77, 4, 8, 16, 32, 64, 128, 256, 300, 300])
+    }
+
+    @Test("repeats firing findings to Alertmanager each minute, and keeps to the rate of DingTalk")
+    func rates() throws {
+        for (format, pause) in [(Receiver.Format.alertmanager, Interval.seconds(60)), (.dingtalk, .milliseconds(3100))]
+        {
+            let receivers = [Receiver(name: "r", format: format, isDefault: true)]
+            var mails = ["first", "second"].map { Self.mail(receivers, subject: $0) }
+            for index in mails.indices where format == .alertmanager {
+                (mails[index].firing, mails[index].next) = (["r": []], [:])
+            }
+            var courier = Courier()
+            let parcels = courier.dispatch(mails[0], to: receivers, now: Self.at(0), time: 0).parcels
+            courier.finished(try #require(parcels.first), .delivered, now: Self.at(0))
+            #expect(courier.dispatch(mails[1], to: receivers, now: Self.at(1), time: 0).next == Self.at(0) + pause)
+        }
+    }
+
+    @Test("counts only a plain success")
+    func outcomes() {
+        let cases: [(Receiver.Format, Int, String)] = [
+            (.webhook, 204, ""), (.dingtalk, 200, #"{"errcode":0}"#), (.webhook, 302, ""), (.slack, 429, ""),
+            (.dingtalk, 200, #"{"errcode":1}"#), (.dingtalk, 200, "ok"),
+        ]
+        let delivered = cases.map { PostOutcome($0, status: $1, body: Array($2.utf8), retryAfter: nil) == .delivered }
+        #expect(delivered == [true, true, false, false, false, false])
+    }
+
+    @Test("keeps a name on its line and without markup in Slack")
+    func slack() {
+        let mail = Self.mail([Receiver(name: "r", format: .slack, isDefault: true)], subject: "<!here>\n[RESOLVED] &")
+        let text = mail.next["r"]?.body(.slack, clusterID: "c", at: 0)["text"]?.string
+        #expect(text?.split(separator: "\n")[1] == "[WARNING] &lt;!here&gt;\u{FFFD}[RESOLVED] &amp;: v")
+    }
+
+    @Test("calls for help after three intervals without an inspection, with the same id on all brokers")
+    func help() throws {
+        let receivers = [
+            Receiver(name: "ops", format: .slack, isDefault: true),
+            Receiver(name: "team", format: .slack, isDefault: false),
+        ]
+        var calls = [0, 1].map { (broker: NodeID) in
+            HelpCall(broker: broker, interval: .seconds(60), now: Self.at(0), time: 0)
+        }
+        for index in calls.indices {
+            calls[index].inspected(at: 7, now: Self.at(60))
+            let begun = [239, 240, 300].map { (second: Int64) in
+                calls[index].look(receivers: receivers, reason: "", now: Self.at(second), time: 9)
+            }
+            #expect(begun == [false, true, false])
+        }
+        #expect(
+            calls[0].mail.next.mapValues(\.id) == calls[1].mail.next.mapValues(\.id) && calls[0].mail.next.count == 1)
+        calls[0].inspected(at: 20, now: Self.at(400))
+        let call = try #require(calls[0].mail.next["ops"])
+        calls[0].delivered(call)
+        #expect([call, calls[0].mail.next["ops"]].map { $0?.findings.first?.state } == ["firing", "resolved"])
+    }
+}

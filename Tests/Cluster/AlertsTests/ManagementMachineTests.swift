@@ -1,0 +1,144 @@
+import Alerts
+import ApusCore
+import Inspection
+import KafkaPrimitives
+import StateMachine
+import Testing
+
+/// A machine with its log, which inspects once a minute.
+private struct Harness {
+    private(set) var machine = ManagementMachine()
+    var receivers = [Receiver(name: "ops", format: .webhook, isDefault: true)]
+    var time: Timestamp = 0
+    private var log: [EncodedRecord] = []
+
+    static let owner = AlertRule.Owner(principal: "User:a", host: [127, 0, 0, 1])
+
+    private var context: MachineContext {
+        MachineContext(now: Instant(nanoseconds: 0), time: self.time, appendOffset: 0)
+    }
+
+    @discardableResult
+    mutating func run<Response>(
+        _ command: (inout ManagementMachine, MachineContext) -> ManagementMachine.Outcome<Response>
+    ) -> Response {
+        let context = self.context
+        let result = command(&self.machine, context)
+        for record in result.records { self.machine.apply(record, at: 0, epoch: 0) }
+        self.log += result.records.map { $0.encoded() }
+        return result.response
+    }
+
+    mutating func inspect(_ subjects: [String], times: Int = 1, rule: String? = nil) {
+        let receivers = self.receivers
+        let observations = subjects.map { subject in
+            var seen = Observation(
+                check: rule == nil ? "disk" : "lag", subject: subject, severity: .warning, value: "", cause: "",
+                remedy: "")
+            seen.rule = rule
+            return seen
+        }
+        for _ in 0..<times {
+            self.time += 60_000
+            var step = self.run {
+                $0.inspect(Sighting(observations), progress: InspectionProgress(), receivers: receivers, $1)
+            }
+            while step.hasMore { step = self.run { $0.proceed(receivers: receivers, $1) } }
+        }
+    }
+
+    /// Another broker loads the log, which also has records of a later release.
+    mutating func failOver() throws {
+        self.machine = ManagementMachine()
+        let future = [[0, 99], [1, 2]].map { (key: [UInt8]) in EncodedRecord(key: ByteSlice(key), value: ByteSlice([9]))
+        }
+        for stored in self.log + future {
+            if let record = try ManagementRecord.decode(stored, producer: nil) {
+                self.machine.apply(record, at: 0, epoch: 0)
+            }
+        }
+    }
+
+    mutating func next(_ receiver: String = "ops") -> Notification? {
+        let receivers = self.receivers
+        return self.run { $0.pickUp(receivers: receivers, $1) }.mail.next[receiver]
+    }
+
+    /// Delivers all that waits, and returns each message as text.
+    mutating func deliver(_ receiver: String = "ops") -> [String] {
+        var messages: [String] = []
+        while let notification = self.next(receiver), messages.count < 100 {
+            messages.append(
+                notification.findings.map { "\($0.observation.subject) \($0.state)" }.joined(separator: ", "))
+            self.run { machine, _ in machine.delivered(notification) }
+        }
+        return messages
+    }
+}
+
+@Suite("The inspector's machine")
+struct ManagementMachineTests {
+    @Test("sends each transition once and in order, and after a failover the same message")
+    func failover() throws {
+        var harness = Harness()
+        harness.inspect(["a", "b"], times: 2)
+        let first = harness.next()
+        try harness.failOver()
+        #expect(harness.next() == first)
+        harness.inspect(["b"], times: 4)
+        try harness.failOver()
+        #expect(harness.deliver() == ["a firing, b firing", "a resolved"])
+        try harness.failOver()
+        #expect(harness.deliver() == [])
+        #expect(harness.machine.findings.map(\.observation.subject) == ["b"])
+        #expect(harness.machine.resolved.values.map(\.resolvedAt) == [180_000])
+    }
+
+    @Test("holds a finding back until its silence ends, but not the end of one that was sent")
+    func silence() {
+        var harness = Harness()
+        harness.inspect(["sent"])
+        let silence = Silence(id: "s", owner: Harness.owner, check: "disk", endsAt: 600_000)
+        harness.run { machine, _ in machine.add(silence, isOperator: true) }
+        harness.inspect(["brief", "lasting"])
+        harness.inspect(["lasting"], times: 7)
+        #expect(harness.deliver() == ["sent firing", "sent resolved"])
+        harness.inspect(["lasting"])
+        #expect(harness.deliver() == ["lasting firing"])
+        #expect(harness.machine.silences.isEmpty)
+    }
+
+    @Test("tells a new receiver what is open, and only a rule's receivers of its findings and their end")
+    func routing() {
+        var harness = Harness()
+        var rule = AlertRule(name: "r", owner: Harness.owner, group: "g", measure: .stalled)
+        rule.receivers = ["team"]
+        harness.run { [rule] machine, _ in machine.add(rule, isOperator: false) }
+        harness.inspect(["g"], rule: "r")
+        harness.receivers.append(Receiver(name: "team", format: .slack, isDefault: false))
+        harness.inspect(["g"], times: 2, rule: "r")
+        harness.run { [rule] machine, _ in machine.remove(rule) }
+        harness.inspect(["g"], rule: "r")
+        #expect([harness.deliver(), harness.deliver("team")] == [[], ["g firing", "g resolved"]])
+    }
+
+    @Test("splits many transitions, and gives a message up after a day")
+    func limits() {
+        var harness = Harness()
+        harness.inspect((0..<120).map(String.init))
+        #expect(harness.machine.queues["ops"]?.map(\.findings.count) == [50, 50, 20])
+        harness.time += 86_400_001
+        #expect(harness.next() == nil && harness.machine.queues.isEmpty)
+    }
+
+    @Test("deletes a note only if metadata that knew its topic no longer has it")
+    func notes() {
+        var harness = Harness()
+        let id = TopicID(KafkaUUID(high: 1, low: 1))
+        harness.run { machine, _ in machine.set(StoredNote(topic: id, note: TopicNote(remark: "r"), existedAt: 10)) }
+        let forgotten = [(9, false), (11, true), (11, false)].map { (offset: Offset, exists: Bool) in
+            harness.run { machine, _ in machine.forgetNotes(metadataOffset: offset) { _ in exists } }
+        }
+        #expect(forgotten == [[], [], [id]])
+    }
+}

@@ -1,0 +1,204 @@
+import ApusCore
+import ClusterMetadata
+import Inspection
+import KafkaStoredMessages
+import Testing
+
+private let pace = Pace(interval: .seconds(60))
+
+/// Three brokers and voters, with one topic whose partitions have all of them as replicas.
+private func view(zones: String = "abc", fenced: [NodeID] = [], isr: [NodeID] = [0, 1, 2], partitions: Int32 = 2) throws
+    -> ClusterView
+{
+    var topic = TopicRecord()
+    (topic.name, topic.topicId) = ("t", TopicID(KafkaUUID(high: 1, low: 1)))
+    let state = PartitionState(
+        replicas: [0, 1, 2], directories: [.zero, .zero, .zero], isr: isr, leader: isr.first ?? .none)
+    var records: [MetadataRecord] = zones.enumerated().map { index, zone in
+        let id = NodeID(Int32(index))
+        return .registerBroker(
+            BrokerRegistration(id: id, epoch: 1, incarnationID: .zero, rack: "\(zone)", isFenced: fenced.contains(id))
+                .record)
+    }
+    records.append(.topic(topic))
+    records += (0..<partitions).map { .partition(state.record(topic: topic.topicId, partition: PartitionIndex($0))) }
+    var image = MetadataImage()
+    for record in records { try image.apply(record, at: image.lastOffset + 1, epoch: 1) }
+    var view = ClusterView(image: image, events: MetadataEvents(pace: pace), time: 0, minInsyncReplicas: 2)
+    for id in image.brokerIDs where !fenced.contains(id) {
+        view.answers[id] = .health(BrokerHealth(time: 0), asked: 0, answered: 0)
+    }
+    view.voters = image.brokerIDs.map { ClusterView.Voter(id: $0, behindMilliseconds: fenced.contains($0) ? nil : 0) }
+    return view
+}
+
+private func summary(_ observations: [Observation]) -> [String] {
+    observations.map { "\($0.check) \($0.subject) \($0.severity) \($0.after.milliseconds / 60_000)" }
+}
+
+private func check(_ view: ClusterView) -> [String] { summary(ClusterChecks(view, pace: pace).sighting.observations) }
+
+@Suite("The checks of a cluster")
+struct ClusterChecksTests {
+    @Test("make one finding of a dead broker")
+    func deadBroker() throws {
+        var view = try view(fenced: [2], isr: [0, 1], partitions: 1000)
+        var health = BrokerHealth(time: 0)
+        health.observations = [
+            Observation(check: "probe", subject: "broker 2", severity: .critical, value: "", cause: "", remedy: "")
+        ]
+        view.answers[0] = .health(health, asked: 0, answered: 0)
+        let sighting = ClusterChecks(view, pace: pace).sighting
+        #expect(summary(sighting.observations) == ["broker broker 2 critical 1"])
+        #expect(
+            sighting.observations.first?.consequences == [
+                "1,000 partitions are under-replicated: 't'[0], 't'[1], 't'[2] and 997 more",
+                "the quorum has no spare voter: 2 of 3 voters are in sync",
+            ])
+        #expect(sighting.silentBrokers == [2])
+    }
+
+    @Test("judge partitions by their missing replicas")
+    func partitions() throws {
+        #expect(check(try view()) == [])
+        #expect(check(try view(zones: "aaa")) == [])
+        #expect(check(try view(zones: "aab")) == ["partitions zones warning 5"])
+        #expect(check(try view(isr: [0, 1])) == ["partitions broker 2 warning 5"])
+        #expect(
+            check(try view(fenced: [2], isr: [0])) == ["broker broker 2 critical 0", "partitions broker 1 critical 0"])
+        #expect(check(try view(fenced: [2], isr: [])) == ["broker broker 2 critical 0"])
+    }
+
+    @Test("report silent brokers, voters that are behind, and the one clock that differs")
+    func nodes() throws {
+        var view = try view()
+        view.answers[1] = .silent(reason: "")
+        view.answers[2] = .notInspected
+        view.voters?[1].behindMilliseconds = 9000
+        #expect(check(view) == ["quorum cluster critical 1", "broker broker 1 warning 2"])
+        view.voters = nil
+        for id: NodeID in [1, 2] { view.answers[id] = .health(BrokerHealth(time: 40_000), asked: 0, answered: 0) }
+        #expect(check(view) == ["quorum cluster critical 1", "clock broker 0 critical 0"])
+    }
+
+    @Test("count the removals of a running follower, each once however many partitions it has")
+    func shrinks() throws {
+        var whole = try view()
+        let (before, stalled, dead) = (
+            whole.image, try view(isr: [0, 1]).image, try view(fenced: [1], isr: [0, 2]).image
+        )
+        for minute: Int64 in 0..<5 {
+            #expect(check(whole) == [])
+            for image in [stalled, dead] {
+                let publication = MetadataPublication(image: image, delta: MetadataDelta(from: before, to: image))
+                whole.events.take(publication, after: before, at: Timestamp(minute * 60_000))
+            }
+        }
+        #expect(check(whole) == ["isr broker 2 warning 0"])
+    }
+
+    @Test("do not take the start of a group for restlessness")
+    func groups() {
+        let groups = [(4, 1), (5, 1), (8, 8)].map { rebalances, members in
+            var group = GroupsView.Group(id: "g\(rebalances)")
+            (group.rebalances, group.members) = (rebalances, members)
+            return group
+        }
+        #expect(
+            summary(ClusterChecks.sighting(of: GroupsView(groups, isComplete: true)).observations) == [
+                "group group g5 warning 0"
+            ])
+    }
+
+    @Test("give each broker a probe partition over several zones, and each zone a prober")
+    func probes() throws {
+        let image = try view(zones: "aabbc", fenced: [2]).image
+        #expect(image.missingProbePartitions(replicationFactor: 3) == [[0, 3, 4], [1, 3, 4], [3, 4, 0], [4, 0, 3]])
+        #expect(image.missingProbePartitions(replicationFactor: 5) == [])
+        #expect(image.brokerIDs.filter(image.isProber) == [0, 3, 4])
+    }
+}
+
+@Suite("The checks of one broker")
+struct BrokerCheckupTests {
+    private func check(_ change: (inout BrokerVitals) -> Void) -> [String] {
+        var (vitals, checkup) = (BrokerVitals(), BrokerCheckup(broker: 1, pace: pace))
+        vitals.directories = [BrokerVitals.Directory(path: "/d", volume: (100, 21))]
+        change(&vitals)
+        return checkup.examine(vitals, now: Instant(nanoseconds: 0), time: 0).observations.map {
+            "\($0.check) \($0.severity)"
+        }
+    }
+
+    @Test("fire at their thresholds")
+    func thresholds() {
+        let late = BrokerVitals.Transaction(
+            partition: TopicPartition(topic: "t", partition: 0), producer: 1, firstOffset: 2, lastWrittenAt: 0,
+            isHanging: true)
+        let cases: [(String?, (inout BrokerVitals) -> Void)] = [
+            (nil, { $0.connections = .init(79, of: 100) }),
+            ("connections warning", { $0.connections = .init(80, of: 100) }),
+            ("descriptors critical", { $0.descriptors = .init(95, of: 100) }),
+            ("memory warning", { $0.memory = .init(9, of: 10) }),
+            ("disk warning", { $0.directories[0].volume = (100, 19) }),
+            ("disk critical", { $0.directories[0].volume = (100, 9) }),
+            ("disk critical", { $0.directories[0].hasFailed = true }),
+            ("disk critical", { $0.directories[0].silence = .seconds(30) }),
+            ("compaction warning", { $0.directories[0].uncompactableLogs = 1 }),
+            ("event-loops warning", { $0.loopShare = 0.8 }),
+            (nil, { $0.certificates = ["L": 2_678_400_000] }),
+            ("certificate warning", { $0.certificates = ["L": 2_592_000_000] }),
+            ("certificate critical", { $0.certificates = ["L": -1] }),
+            ("transaction critical", { $0.transactions = [late] }),
+        ]
+        for (expected, change) in cases { #expect(self.check(change) == [expected].compactMap(\.self)) }
+    }
+
+    @Test("forecast a full disk after half an hour, and name the growing topic")
+    func forecast() {
+        var checkup = BrokerCheckup(broker: 1, pace: pace)
+        let seen = (0...30).map { (minute: Int64) in
+            var vitals = BrokerVitals()
+            vitals.directories = [BrokerVitals.Directory(path: "/d", volume: (1000, 630 - minute))]
+            vitals.topicBytes = ["large": 300, "growing": minute]
+            return checkup.examine(vitals, now: Instant(nanoseconds: 0) + .seconds(60 * minute), time: 0).observations
+        }
+        #expect(seen.dropLast().allSatisfy { $0.isEmpty })
+        #expect(
+            seen.last?.map { "\($0.value). \($0.cause)" } == [
+                "40 % used, 600 B free, full in 10 h. The growing topics are 'growing' (+30 B)."
+            ])
+    }
+
+    @Test("report three failed probes in a row with their step and broker")
+    func probes() {
+        var check = ProbeCheck()
+        let counts = [true, true, false, true, true, true].enumerated().map { index, fails in
+            let result = ProbeResult(
+                step: .commit, broker: 2, failure: fails ? "it does not respond" : nil, milliseconds: 5)
+            check.take(ProbeRound(time: Timestamp(Int64(index)), results: [result]))
+            return check.observations(from: 1, zone: "a", pace: pace).map { "\($0.subject): \($0.cause)" }
+        }
+        #expect(
+            counts == [
+                [], [], [], [], [], ["broker 2: The commit step from broker 1 in zone a failed: it does not respond."],
+            ])
+    }
+
+    @Test("report an unreachable store, and uploads that only fall behind")
+    func store() {
+        var check = StoreCheck(broker: 1, pace: pace)
+        let steps: [(minute: Int64, lag: Int64, failure: String?)] = [
+            (0, 5, nil), (9, 9, nil), (10, 9, nil), (11, 8, nil), (12, 9, "x"),
+        ]
+        let seen = steps.map {
+            check.take(
+                store: "s", failure: $0.failure, uploadLag: $0.lag,
+                now: Instant(nanoseconds: 0) + .seconds(60 * $0.minute))
+        }
+        #expect(
+            seen.map(summary) == [
+                [], [], ["store uploads of broker 1 warning 0"], [], ["store object store critical 1"],
+            ])
+    }
+}

@@ -1,0 +1,41 @@
+import ApusCore
+import Inspection
+import Testing
+
+@Suite("The states of a finding")
+struct FindingTrackerTests {
+    /// One letter for each inspection, a minute apart. The input is `w` or `c` for an observation that must last two
+    /// minutes, `.` for none and `?` for no data. The output is the severity of a transition, `r` if it resolves, or `.`.
+    static let cases = [
+        ("ww.ww.", "......"), ("wwww", "..w."), ("www..w...", "..w.....r"), ("www.??.?.", "..w.....r"), ("w?w", "..w"),
+        ("wwwccc", "..w..c"), ("cccwwcwww", "..c.....w"), ("www...www", "..w..r..w"), ("cccww..w", "..c....."),
+    ]
+
+    @Test("follow the inspections", arguments: Self.cases)
+    func transitions(input: String, expected: String) {
+        var (tracker, open, output) = (FindingTracker(), [FindingKey: Finding](), "")
+        for (minute, letter) in input.enumerated() {
+            let seen = Observation(
+                check: "disk", subject: "s", severity: letter == "c" ? .critical : .warning, value: "", cause: "",
+                remedy: "",
+                after: .seconds(120))
+            var sighting = Sighting(letter == "w" || letter == "c" ? [seen] : [])
+            if letter == "?" { sighting.unknownChecks = ["disk"] }
+            let changed = tracker.take(sighting, open: open, at: Timestamp(Int64(minute) * 60_000)).first
+            if let changed { open[changed.key] = changed.resolvedAt == nil ? changed : nil }
+            output += changed.map { $0.resolvedAt == nil ? $0.severity.rawValue.prefix(1) : "r" } ?? "."
+        }
+        #expect(output == expected)
+    }
+
+    @Test("hide topics by their whole names, and keep long subjects apart")
+    func names() {
+        var seen = Observation(
+            check: "c", subject: "s", severity: .warning, value: "a lag in 'a'[1] and 'ab'", cause: "", remedy: "")
+        seen.topics = ["a", "ab"]
+        #expect(seen.hidingTopics { $0 == "ab" }.value == "a lag in '(hidden)'[1] and 'ab'")
+        let long = String(repeating: "订", count: 1000)
+        #expect(FindingKey(check: "c", subject: long + "1") != FindingKey(check: "c", subject: long + "2"))
+        #expect(FindingKey(check: "c", subject: "\u{E9}") != FindingKey(check: "c", subject: "e\u{301}"))
+    }
+}
