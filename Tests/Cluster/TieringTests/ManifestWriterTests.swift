@@ -106,7 +106,7 @@ struct ManifestWriterTests {
             while let offsets = leader.next(log) { leader.upload(offsets) }
             leader.confirm(log)
         }
-        #expect(leader.ranges == [0..<3, 3..<6, 6..<8])
+        #expect(leader.ranges == [0..<5, 5..<6, 6..<8])
         leader.writer.want(upTo: 12)
         let merged = leader.next(Leader.log([0, 6, 12]))
         leader.writer.compactionBegins()

@@ -95,18 +95,19 @@ struct TieredScenarios {
 
     @Test("An unclean leader continues at the end of the store, and serves only after its own manifest")
     func uncleanLeader() throws {
-        try Scenario.run(self.cluster) { s in
+        try Scenario.run(self.cluster.with("replica.lag.time.max.ms", "500")) { s in
             let configs = self.tiered(["unclean.leader.election.enable": "true", "min.insync.replicas": "1"])
             let events = try s.topic("events", on: [1, 2], configs)
             try s.write(3, to: events)
             try s.inflict(.cut(1, 2))
+            try s.append(to: events)
             try s.wait(until: "broker 1 is alone") { s.replica(of: events, on: 1)?.isr == [1] }
             try s.write(20, to: events)
             try s.waitForLocalDeletion(of: events, on: 1)
             let end = s.manifest(of: events)?.endOffset
             let manifest = s.hold(.put, s.folder(.manifest, of: events), of: 2)
             try s.inflict(.kill(1))
-            try s.pass(.seconds(2))
+            try s.wait(for: manifest)
             #expect(s.replica(of: events, on: 2)?.role == .offline)
             try s.release(manifest)
             #expect(try s.replica(of: events, on: s.leader(of: events))?.logEndOffset == end)

@@ -186,7 +186,9 @@ extension Partition.State {
         case .tiered:
             let isUnclean = assignment.recoveryState == .recovering && !self.replica.isLeader
             guard previous != nil || isUnclean || !self.hasHadLeader && assignment.leaderEpoch > 0 else { return nil }
-            hold.isPrecaution = previous?.isPrecaution ?? (!isUnclean && self.log.logEndOffset > 0)
+            // The only replica is elected uncleanly after every crash, but it has flushed all that it has uploaded.
+            let isLikelyWhole = self.log.logEndOffset > 0 && (!isUnclean || assignment.replicas.count == 1)
+            hold.isPrecaution = previous?.isPrecaution ?? isLikelyWhole
         }
         var leaderless = assignment
         leaderless.leader = .none
