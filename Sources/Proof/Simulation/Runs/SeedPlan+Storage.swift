@@ -31,6 +31,9 @@ extension SeedPlan {
             kinds == [.cloud] && self.groupMembers.isEmpty && self.transactionalClients == 0 && !self.hasQuotas
         // Uploads, retention and collection need time, and fast producers would use up the events.
         self.writerPause = max(self.writerPause, .milliseconds(20))
+        // A takeover needs many steps in a row, so most seeds keep only a few of their other faults.
+        let share = [1, 8, 8, 64][Int.random(in: 0..<4, using: &random)]
+        self.plan.steps = self.plan.steps.filter { _ in Int.random(in: 0..<share, using: &random) == 0 }
         self.plan.addStoreFaults(tree.branch("faults"), shape: self.shape, duration: self.durationMax)
     }
 

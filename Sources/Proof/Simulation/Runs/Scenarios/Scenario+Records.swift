@@ -96,6 +96,7 @@ extension Scenario {
         var request = ProduceRequest(
             value, key: key, padding: Self.padding, to: partition, at: self.client.host.wallClock, options: options)
         request.acks = acks
+        let isFirst = value.map { self.sentValues.insert($0).inserted } ?? false
         let began = context.world.now
         let open = self.start { _ in OpenRequest() }
         return self.send(request, newest: ProduceRequest.versionWithNames, to: leader) { response in
@@ -103,7 +104,7 @@ extension Scenario {
             let result = response?.responses.first?.partitionResponses.first
             let offset = result?.errorCode == .noError ? result?.baseOffset : nil
             // The history knows topics by name, and a deleted one may be created again.
-            if let value, !context.doomed.contains(partition.topic) {
+            if let value, isFirst, !context.doomed.contains(partition.topic) {
                 context.record(
                     context.makeProcess(), from: began, offset == nil ? .info : .ok,
                     .steps([.send(SentValue(key: partition, value: value, offset: offset))]))

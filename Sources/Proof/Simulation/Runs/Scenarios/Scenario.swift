@@ -1,5 +1,6 @@
 package import ApusCore
 import ClusterMetadata
+import History
 import NodeAssembly
 package import Replicas
 
@@ -21,6 +22,8 @@ package final class Scenario {
     let context: WorkloadContext
     let client: SimulatedClient
     var retention: [String: RetentionCheck] = [:]
+    /// The history has only the first attempt to send a value.
+    var sentValues: Set<WrittenValue> = []
     /// They are wound down after the script.
     private(set) var workloads: [any Workload] = []
     private let injector: FaultInjector
