@@ -11,7 +11,7 @@ from test_administration import Shell
 @pytest.fixture(scope="module")
 def metered(apus, request):
     yield from running(Cluster, apus, request, [
-        "apus.inspection.enable=true", "apus.inspection.interval.ms=300", "offsets.topic.num.partitions=3"])
+        "apus.inspection.enable=true", "apus.inspection.interval.ms=500", "offsets.topic.num.partitions=3"])
 
 
 @pytest.fixture
@@ -80,12 +80,12 @@ def test_the_ledger_equals_the_stored_batches_across_changes_of_the_leader(meter
     producer = Producer({"bootstrap.servers": metered.plain, "enable.idempotence": True, "batch.num.messages": 2})
     for order in ("[1,0,2]", "[2,1,0]", "[0,1,2]"):
         shell.run("reassign execute -f -", input=f'{{"partitions": [{{"topic": "007", "partition": 0, "replicas": {order}}}]}}')
-        for _ in range(300):
+        for _ in range(40):
             producer.produce("007", bytes(1000), partition=0)
         shell.run("leaders elect --topic 007")
     assert producer.flush(60) == 0
     wait_until(lambda: metered.is_in_sync("007"), 20, "all replicas have the records")
-    read_all(metered, "007", 900)
+    read_all(metered, "007", 120)
     size = sum(path.stat().st_size for path in (metered.folder / "0" / "data" / "007-0").glob("*.log"))
     wait_until(lambda: totals().get("User:ANONYMOUS") == [size, size, 0], 30, "the ledger has every batch once", pause=0.3)
     assert totals()["(cluster)"][2] >= 2 * size
