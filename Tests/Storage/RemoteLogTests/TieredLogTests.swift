@@ -106,6 +106,32 @@ struct TieredLogTests {
         #expect([tiered.log.logStartOffset, tiered.log.logEndOffset] == [0, 0])
     }
 
+    @Test("A new log start never leaves a range that neither the log nor the store has, even after a crash")
+    func lostLogStart() throws {
+        let tiered = try self.filled(18)
+        _ = try tiered.log.advanceLogStart(to: 14)
+        try tiered.dropSegments()
+        #expect(tiered.log.segmentBaseOffsets == [0, 5, 10, 15])
+        try tiered.upload(to: 10)
+        #expect(tiered.manifest.epochs.map(\.epoch) == [0, 1, 2])
+        try tiered.truncate(.restart(40))
+        tiered.disk.restartAfterPowerLoss(seed: 1)
+        try tiered.reopen()
+        #expect(tiered.log.logStartOffset == 40)
+    }
+
+    @Test("Without uploads, a log expires like a local one when the store has nothing older")
+    func disabledUploads() throws {
+        let tiered = try self.filled(18) { ($0.isUploadDisabled, $0.retentionBytes) = (true, 500) }
+        try tiered.upload(to: 5)
+        try tiered.dropSegments()
+        try tiered.log.expireWithoutUpload(now: TieredLog.now, highWatermark: 18)
+        #expect(tiered.log.logStartOffset == 0)
+        _ = try tiered.log.advanceLogStart(to: 5)
+        try tiered.log.expireWithoutUpload(now: TieredLog.now, highWatermark: 18)
+        #expect(tiered.log.logStartOffset == 10)
+    }
+
     @Test("A copy in another log directory has the log start of its original")
     func copy() throws {
         let (tiered, target) = (try self.filled(18), try TieredLog())

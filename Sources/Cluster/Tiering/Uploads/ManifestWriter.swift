@@ -115,9 +115,10 @@ package struct ManifestWriter: Sendable {
     ) {
         precondition(endOffset >= self.draft.endOffset, "an upload must not shorten the manifest")
         let start = upload.offsets.lowerBound
-        if start > self.draft.endOffset, self.draft.segments.isEmpty {
-            self.draft.logStartOffset = start
-            self.draft.epochs = []
+        if start > self.draft.endOffset {
+            if self.draft.segments.isEmpty { self.draft.logStartOffset = start }
+            // The old last epoch need not be that of the skipped records.
+            if self.draft.segments.isEmpty || epochs.isEmpty { self.draft.epochs = [] }
         }
         self.draft.segments.removeSubrange(self.draft.segmentIndex(endingAfter: start)...)
         self.draft.segments += segments

@@ -219,16 +219,12 @@ extension Partition.State {
     /// Deletes the segments that the replica no longer needs, and returns their number.
     mutating func dropSegments(time: Timestamp) throws(LogError) -> Int {
         let (log, highWatermark) = (self.log, self.replica.highWatermark)
-        // Without uploads, the log expires like a local one as soon as the store has nothing older.
-        let isSelfContained = log.configuration.isUploadDisabled && log.localStartOffset == log.logStartOffset
-        guard log.configuration.storage == .local || isSelfContained else {
-            let count = log.droppableSegmentCount(manifest: self.remote, now: time, highWatermark: highWatermark)
-            try log.deleteSegments(count, now: time)
-            return count
-        }
-        let count = log.expiredSegmentCount(now: time, highWatermark: highWatermark)
+        try log.expireWithoutUpload(now: time, highWatermark: highWatermark)
+        let count =
+            log.configuration.storage == .local
+            ? log.expiredSegmentCount(now: time, highWatermark: highWatermark)
+            : log.droppableSegmentCount(manifest: self.remote, now: time, highWatermark: highWatermark)
         try log.deleteSegments(count, now: time)
-        _ = try log.advanceLogStart(to: log.localStartOffset)
         return count
     }
 

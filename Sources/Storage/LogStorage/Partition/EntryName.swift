@@ -21,7 +21,7 @@ enum EntryName: Hashable {
     private static let stateNames: Set<String> = Set(
         CompactionGaps.allCases.map(\.rawValue) + [
             LeaderEpochCheckpoint.name, LoweredRecoveryPoint.name, CompactionGaps.markName,
-            ListedTransactionIndex.fileName,
+            ListedTransactionIndex.fileName, RestartOffset.name,
         ])
     private static let externalNames: Set<String> = [
         PartitionMetadata.name, QuorumState.fileName, LogDirectory.cacheMarkName,

@@ -102,7 +102,10 @@ struct LogOpener {
         }
         let first = self.segments.first?.baseOffset ?? self.origin.logStartOffset
         let isLocal = self.origin.configuration.storage == .local
-        let start = isLocal ? max(self.origin.logStartOffset, first) : self.origin.logStartOffset
+        let known = try LogError.storage { [folder, fileSystem] () throws(FileSystemError) in
+            isLocal ? first : min(first, try RestartOffset.read(folder: folder, fileSystem))
+        }
+        let start = max(self.origin.logStartOffset, known)
         if max(start, end) < self.origin.recoveryPoint, self.origin.recoveryPoint.rawValue < .max {
             self.origin.report(
                 RecoveryNotice(

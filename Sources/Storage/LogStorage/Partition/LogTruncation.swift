@@ -31,7 +31,7 @@ package struct LogTruncation: Sendable {
         do throws(LogError) {
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
-            case .restart(let offset): try log.truncateFully(startingAt: offset)
+            case .restart(let offset): try log.restart(atLeaderStart: offset)
             case .beginning(let beginning): try log.restart(at: beginning)
             }
         } catch {

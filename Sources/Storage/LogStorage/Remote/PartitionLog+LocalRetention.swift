@@ -11,7 +11,7 @@ extension PartitionLog {
     /// Rolls the active segment if its records are past the local retention, so that it can be uploaded and deleted. Returns
     /// whether it did; flush the log then.
     package func rollIfPastLocalRetention(now: Timestamp) throws(LogError) -> Bool {
-        guard self.configuration.storage != .local, !self.configuration.isUploadDisabled, self.active.size > 0,
+        guard self.configuration.storage != .local, self.active.size > 0,
             self.segmentCountPastLocalRetention(now: now) == self.segments.count
         else {
             return false
@@ -20,31 +20,39 @@ extension PartitionLog {
         return true
     }
 
-    /// How many of the oldest segments can be deleted without a loss: those that the store has, if they are past the local
-    /// retention or were compacted there, and those below the log start offset. Never the active segment.
+    /// How many of the oldest segments can be deleted: those below the manifest's end that are past the local retention,
+    /// compacted in the store, or below the log start offset. Never the active segment.
+    ///
+    /// Even deleted records wait for the manifest, because a crash can undo a new log start offset.
     ///
     /// - Parameter manifest: confirmed or trusted; nil if none is known.
     package func droppableSegmentCount(manifest: Manifest?, now: Timestamp, highWatermark: Offset) -> Int {
         let uploadedEnd = manifest?.endOffset ?? 0
         let expired = self.segmentCountPastLocalRetention(now: now)
-        // The stream of a cloud partition continues its manifest, so the records in between must be uploaded first.
-        let deletedEnd =
-            self.configuration.storage == .cloud ? min(self.logStartOffset, uploadedEnd) : self.logStartOffset
-        let unneededEnd = max(deletedEnd, manifest?.compactedEnd ?? 0)
+        let unneededEnd = max(self.logStartOffset, manifest?.compactedEnd ?? 0)
         var count = 0
         while count + 1 < self.segments.count {
             let end = self.segments[count + 1].baseOffset
-            guard end <= highWatermark, end <= unneededEnd || count < expired && end <= uploadedEnd else { break }
+            guard end <= highWatermark, end <= uploadedEnd, end <= unneededEnd || count < expired else { break }
             count += 1
         }
         return count
+    }
+
+    /// Without uploads, a log expires like a local one as soon as the store has nothing older. Advances the log start offset
+    /// then, with the durability of `advanceLogStart`.
+    package func expireWithoutUpload(now: Timestamp, highWatermark: Offset) throws(LogError) {
+        guard self.configuration.isUploadDisabled, self.localStartOffset == self.logStartOffset else { return }
+        let count = self.expiredSegmentCount(now: now, highWatermark: highWatermark)
+        if count > 0 { _ = try self.advanceLogStart(to: self.endOffset(ofSegment: count - 1)) }
     }
 
     /// Whether a newer manifest than `manifest` could let this log delete a segment.
     package func awaitsManifest(after manifest: Manifest?, now: Timestamp) -> Bool {
         guard self.segments.count > 1 else { return false }
         if self.configuration.cleanupPolicy.contains(.compact) { return true }
-        let expired = min(self.segmentCountPastLocalRetention(now: now), self.segments.count - 1)
+        let deleted = self.segmentCountBelowStart(highWatermark: self.logEndOffset)
+        let expired = min(max(deleted, self.segmentCountPastLocalRetention(now: now)), self.segments.count - 1)
         return expired > 0 && self.segments[expired].baseOffset > manifest?.endOffset ?? 0
     }
 

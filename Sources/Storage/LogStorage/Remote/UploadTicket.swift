@@ -14,7 +14,7 @@ package struct UploadTicket: Sendable {
         /// Ascending. None crosses the end of a local segment, so retention is as precise as it is for local logs.
         package var objects: [SegmentObject] = []
         package var endOffset: Offset
-        /// The epochs of the log below `endOffset`, and the producers there.
+        /// The leader epochs below `endOffset`, as far as the log still knows them, and the producers there.
         package var epochs: [Manifest.EpochStart] = []
         package var producers = ByteSlice.empty
     }
@@ -35,10 +35,16 @@ package struct UploadTicket: Sendable {
         let log = PartitionLog(self.image)
         var producers = try self.producers(of: log, now: now)
         var upload = Upload(endOffset: self.offsets.upperBound)
+        // The log forgets the epochs below its start, so those of the uploaded records come from their batches.
+        var epochs = log.epochs
+        _ = epochs.truncate(to: self.offsets.lowerBound)
         var (offset, byteCount) = (self.offsets.lowerBound, 0)
         while offset < self.offsets.upperBound, byteCount < self.bytesMax, upload.objects.count < Self.objectCountMax {
             guard let index = log.segmentIndex(for: offset) else { preconditionFailure("the range is in the log") }
-            guard let object = try self.object(from: offset, in: log.segments[index], producers: &producers) else {
+            guard
+                let object = try self.object(
+                    from: offset, in: log.segments[index], producers: &producers, epochs: &epochs)
+            else {
                 offset = log.endOffset(ofSegment: index)
                 continue
             }
@@ -48,8 +54,7 @@ package struct UploadTicket: Sendable {
         }
         producers.removeExpired(now: now, expirationMs: log.configuration.producerIDExpirationMilliseconds)
         upload.producers = Manifest.encode(producers)
-        upload.epochs = log.epochs.entries.filter { $0.startOffset < upload.endOffset }
-            .map { Manifest.EpochStart(epoch: $0.epoch, startOffset: $0.startOffset) }
+        upload.epochs = epochs.entries.map { Manifest.EpochStart(epoch: $0.epoch, startOffset: $0.startOffset) }
         return upload
     }
 
@@ -78,7 +83,7 @@ package struct UploadTicket: Sendable {
 
     /// The object with the next batches of a segment; nil if it has no more in the range.
     private func object(
-        from offset: Offset, in segment: LogSegment, producers: inout ProducerStateTable
+        from offset: Offset, in segment: LogSegment, producers: inout ProducerStateTable, epochs: inout LeaderEpochCache
     ) throws(LogError) -> SegmentObject? {
         guard let first = try segment.batch(atOrAfter: offset) else { return nil }
         let available =
@@ -95,6 +100,7 @@ package struct UploadTicket: Sendable {
         var batches = CheckedBatches(bytes, following: available - count)
         var builder = SegmentObjectBuilder(baseOffset: offset)
         while let piece = try batches.next() {
+            _ = epochs.noteBatch(of: piece.batch.leaderEpoch, after: builder.entry.endOffset)
             try builder.add(piece.batch)
             guard let header = piece.batch.header, header.baseOffset >= producers.endOffset else { continue }
             do throws(RecordError) {

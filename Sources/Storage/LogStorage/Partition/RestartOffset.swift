@@ -1,0 +1,35 @@
+import ApusCore
+import FileSystem
+import KafkaPrimitives
+
+/// Records that a tiered follower was restarted at its leader's log start offset.
+///
+/// A tiered log may start before its first segment, and the checkpoint has the new offset only seconds later. Without this
+/// file, which Kafka ignores, a crash in between would leave a log that claims records which the store may never have had.
+///
+/// Format: like the checkpoints, with one line `offset`.
+enum RestartOffset {
+    static let name = "restart-offset"
+    private static let bytesMax = 4096
+
+    /// 0 if there is no valid file.
+    static func read(folder: String, _ fileSystem: FileSystemPort) throws(FileSystemError) -> Offset {
+        let bytes = try fileSystem.contents(of: "\(folder)/\(Self.name)", maxBytes: Self.bytesMax)
+        return Offset(bytes.flatMap { CheckpointText.decode($0)?.first?.first }.flatMap { Int64($0) } ?? 0)
+    }
+}
+
+extension PartitionLog {
+    /// Like `truncateFully`. The new log start offset survives a power loss also if the log is tiered.
+    func restart(atLeaderStart offset: Offset) throws(LogError) {
+        if self.configuration.storage != .local {
+            try self.changing { () throws(LogError) in
+                try LogError.storage { () throws(FileSystemError) in
+                    try self.fileSystem.replaceContents(
+                        of: "\(self.folder)/\(RestartOffset.name)", with: CheckpointText.encode(["\(offset)"]))
+                }
+            }
+        }
+        try self.truncateFully(startingAt: offset)
+    }
+}
