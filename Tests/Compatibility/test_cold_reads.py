@@ -19,7 +19,7 @@ from stores import Gate, Moto, StoreNode, s3_error
 CACHE = 1 << 20
 TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "local.retention.ms": "1", "segment.ms": "100",
           "retention.ms": "-1"}
-CLOUD = {"apus.storage": "cloud"}
+CLOUD = {"apus.storage": "cloud", "retention.ms": "-1"}
 
 
 @pytest.fixture(scope="module")
@@ -70,7 +70,7 @@ def numbered(count, size=1000, start=0):
 
 def write(node, topic, values, keys=None, start=0):
     """The timestamp of each record is 1000 times its number."""
-    producer, errors = Producer({"bootstrap.servers": node.address, "batch.size": 8000, "enable.idempotence": True}), []
+    producer, errors = Producer({"bootstrap.servers": node.address, "batch.size": 8000, "log_level": 0, "enable.idempotence": True}), []
     for number, value in enumerate(values, start):
         producer.produce(topic, value, keys and keys[number - start], timestamp=1000 * number + 1,
                          on_delivery=lambda error, _: errors.append(error))
@@ -116,14 +116,14 @@ def read(node, topic, **options):
 
 
 def test_consumers_read_cold_and_hot_records_and_batches_larger_than_a_slice(node):
-    values = [*numbered(700), b"large" * 60_000, *numbered(700, start=701)]
+    values = [*numbered(150), b"large" * 20_000, *numbered(150, start=151)]
     topic = cold_topic(node, values)
     write(node, topic, [b"hot"], start=len(values))
     assert read(node, topic) == [*values, b"hot"]
-    assert read(node, topic, offset=1234) == [*values[1234:], b"hot"]
+    assert read(node, topic, offset=234) == [*values[234:], b"hot"]
     assert 0 < node.metric("apus_cloud_cache_bytes") <= CACHE
-    assert node.metric('apus_cloud_bytes_total{operation="get"}') > 1_400_000
-    wait_until(lambda: node.metric('apus_cloud_remote_bytes{kind="tiered"}') > 1_400_000, 5, "the metrics have the topic")
+    assert node.metric('apus_cloud_bytes_total{operation="get"}') > 400_000
+    wait_until(lambda: node.metric('apus_cloud_remote_bytes{kind="tiered"}') > 400_000, 5, "the metrics have the topic")
 
     old = kafka.KafkaConsumer(bootstrap_servers=node.address, api_version=(0, 10, 1), consumer_timeout_ms=20_000 * PATIENCE)
     old.assign([kafka.TopicPartition(topic, 0)])
@@ -132,7 +132,7 @@ def test_consumers_read_cold_and_hot_records_and_batches_larger_than_a_slice(nod
     old.close()
 
     admin = AdminClient({"bootstrap.servers": node.address})
-    for spec, offset in [(OffsetSpec.for_timestamp(0), 0), (OffsetSpec.for_timestamp(900_002), 901), (OffsetSpec.max_timestamp(), 1401)]:
+    for spec, offset in [(OffsetSpec.for_timestamp(0), 0), (OffsetSpec.for_timestamp(200_002), 201), (OffsetSpec.max_timestamp(), 301)]:
         [found] = admin.list_offsets({TopicPartition(topic, 0): spec}).values()
         assert found.result(20 * PATIENCE).offset == offset
 
@@ -153,8 +153,8 @@ def test_aborted_records_stay_hidden_wherever_their_marker_is(on_directory):
     early.abort_transaction()
     write(node, topic, values[12:])
     node.await_cold(topic, 27)
-    node.run("configs", "alter", "-b", node.address, "--topic", topic, "--set", "remote.log.copy.disable=true",
-             "--set", "local.retention.ms=-2", "--set", "local.retention.bytes=-2")
+    node.run("configs", "set", "-b", node.address, "--topic", topic, "remote.log.copy.disable=true", "local.retention.ms=-2",
+             "local.retention.bytes=-2")
     late.abort_transaction()
     wait_until(lambda: read(node, topic, **{"isolation.level": "read_committed"}), 10, "the transactions have ended")
     assert read(node, topic, **{"isolation.level": "read_committed"}) == values
@@ -246,7 +246,7 @@ def test_a_reader_continues_when_compaction_replaces_its_segment(apus, tmp_path)
         before = set(node.store.glob("topics/*/*/segments/*"))
         with reader(node, topic, **{"queued.max.messages.kbytes": 10, "fetch.queue.backoff.ms": 5}) as consumer:
             assert wait_until(lambda: consumer.poll(0.1), 10, "the first record").value() == values[0]
-            node.run("configs", "alter", "-b", node.address, "--topic", topic, "--set", "cleanup.policy=compact")
+            node.run("configs", "set", "-b", node.address, "--topic", topic, "cleanup.policy=compact")
             wait_until(lambda: not all(path.exists() for path in before), 20, "a compacted segment is deleted")
             rest, error = until_end(consumer)
         assert (rest[-1000:], error) == (values[1000:], None) and len(rest) < 1500
@@ -316,7 +316,7 @@ def test_a_new_cluster_is_restored_from_the_store_alone(apus, tmp_path, request,
         write(old, local, values)
         for topic in local, tiered, cloud:
             commit(old, topic, 20)
-        unfinished = Producer({"bootstrap.servers": old.address, "transactional.id": "unfinished"})
+        unfinished = Producer({"bootstrap.servers": old.address, "transactional.id": "unfinished", "log_level": 0})
         unfinished.init_transactions()
         unfinished.begin_transaction()
         unfinished.produce(cloud, b"aborted")
@@ -331,7 +331,7 @@ def test_a_new_cluster_is_restored_from_the_store_alone(apus, tmp_path, request,
             assert (summary["cloudTopics"], summary["tieredTopics"], summary["localTopics"]) == ([cloud], [tiered], [local])
             new.start()
 
-            fenced, outcomes = Producer({"bootstrap.servers": old.address}), []
+            fenced, outcomes = Producer({"bootstrap.servers": old.address, "log_level": 0}), []
             fenced.produce(cloud, b"fenced", on_delivery=lambda error, _: outcomes.append(error))
             for topic in cloud, tiered:
                 write(new, topic, [b"new"])

@@ -12,7 +12,7 @@ import botocore.config
 import pytest
 from cluster import PATIENCE, wait_until
 from stores import KEY, Gate, Moto, StoreNode, call, s3_error, sealed
-from test_cold_reads import TIERED, new_topic, numbered, read, write
+from test_cold_reads import CLOUD, TIERED, new_topic, numbered, read, write
 
 EMPTY = 200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>", {}
 NO_IDENTITY = "has no identity"
@@ -134,7 +134,7 @@ def test_a_node_replaces_credentials_that_the_store_rejects(apus, tmp_path):
 
         gate.rule = rule
         node.environment = sealed(gate.url, AWS_CONTAINER_CREDENTIALS_FULL_URI=f"{gate.url}/container")
-        topic = new_topic(node.format().start(), {"apus.storage": "cloud"})
+        topic = new_topic(node.format().start(), CLOUD)
         write(node, topic, [b"before"])
         valid[0] = "second"
         write(node, topic, [b"after"])
@@ -171,7 +171,7 @@ def test_a_server_that_checks_signatures_accepts_every_operation(apus, tmp_path,
 def test_the_bucket_of_another_cluster_is_refused_and_not_written(apus, tmp_path):
     with Moto() as moto, Gate(moto.port) as gate:
         with StoreNode(apus, tmp_path / "first", gate.url).format().start() as first:
-            write(first, new_topic(first, {"apus.storage": "cloud"}), [b"mine"])
+            write(first, new_topic(first, CLOUD), [b"mine"])
         gate.seen.clear()
         with StoreNode(apus, tmp_path / "second", gate.url).format().start() as second:
             assert "s3://bucket/apus" in wait_until(second.problem, 10, "/health fails")

@@ -1,0 +1,89 @@
+import ApusCore
+import ByteSlices
+import FileSystem
+import ObjectStore
+import SimulatedStorage
+import Testing
+
+@Suite("The store in a directory")
+struct ObjectDirectoryTests {
+    private let files = SimulatedFileSystem()
+    private let parts = [ByteSlice([1, 2]), ByteSlice([3])]
+
+    init() throws {
+        try self.files.createDirectory("/store")
+        try self.files.synchronizeDirectory("/")
+    }
+
+    /// The store as a new process sees it.
+    private func open(anchor: String? = nil) -> ObjectDirectory {
+        ObjectDirectory(root: "/store", anchor: anchor, files: self.files)
+    }
+
+    private func code(_ request: ObjectRequest, _ store: ObjectDirectory) -> ObjectStoreError.Code? {
+        if case .failure(let error) = store.perform(request) { error.code } else { nil }
+    }
+
+    @Test("after a power loss at any step, an object is whole or absent, and whole if its put has succeeded")
+    func powerLoss() throws {
+        for step in 0..<120 {
+            let key = "topics/\(step)/a"
+            self.files.crash(afterOperations: step / 6)
+            let isStored = self.code(.put(key: key, parts: self.parts), self.open()) == nil
+            self.files.restartAfterPowerLoss(seed: UInt64(step))
+            let found = self.open().perform(.get(key: key, range: nil)).map(\.bytes.array)
+            #expect(found == .success([1, 2, 3]) || (!isStored && found == .failure(.missing(key))), "step \(step)")
+        }
+    }
+
+    @Test("listings ascend across folders, ranges are shortened, and a delete removes empty folders")
+    func operations() throws {
+        let store = self.open()
+        for key in ["a/b/c", "a/b-c", "a/d/e", "b"] { _ = try store.perform(.put(key: key, parts: self.parts)).get() }
+        _ = try self.files.open("/store/a/.nfs01", .createNew)
+        func keys(_ request: ObjectRequest) throws -> [String] { try store.perform(request).get().entries.map(\.key) }
+        #expect(try keys(.list(prefix: "", after: nil)) == ["a/b-c", "a/b/c", "a/d/e", "b"])
+        #expect(try keys(.list(prefix: "a/b", after: "a/b-c")) == ["a/b/c"])
+        #expect(try [1..<9, 5..<9].map { try store.perform(.get(key: "b", range: $0)).get().bytes.array } == [[2, 3], []])
+        _ = try store.perform(.delete(keys: ["a/b/c", "absent/key"])).get()
+        #expect(try keys(.folders(prefix: "a/")) == ["a/d/"])
+    }
+
+    @Test("an unmounted directory is refused and never passes for an empty store")
+    func unmounted() throws {
+        let store = self.open(anchor: "identity/")
+        #expect(self.code(.put(key: "a", parts: []), store) == .refused)
+        #expect(self.code(.put(key: "identity/a", parts: []), store) == nil)
+        try self.files.rename("/store", to: "/elsewhere")
+        try self.files.createDirectory("/store")
+        let requests: [ObjectRequest] = [
+            .put(key: "identity/a", parts: []), .get(key: "a", range: nil), .list(prefix: "", after: nil), .delete(keys: ["a"]),
+        ]
+        #expect(requests.allSatisfy { self.code($0, store) == .refused })
+        #expect(try self.files.list("/store").isEmpty)
+    }
+
+    @Test("a key cannot leave the store")
+    func keys() {
+        #expect(["", "/a", "a/", "a//b", "../a", "a/.incoming", "a b", "a?b", "é"].filter(ObjectKey.isValid) == [])
+    }
+
+    @Test("a store has a problem when one operation keeps failing or when it hangs, but not after one failure")
+    func status() {
+        var status = ObjectStoreStatus()
+        func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
+        func complete(_ operation: ObjectOperation, _ code: ObjectStoreError.Code?, at seconds: Int64) -> Bool {
+            status.began(at: at(seconds))
+            let error = code.map { ObjectStoreError($0, key: "a", "failed") }
+            status.completed(operation, error: error, requests: 1, bytes: 0, at: at(seconds))
+            return status.problem(at: at(seconds)) != nil
+        }
+        let problems = [
+            complete(.put, .retriable, at: 0), complete(.put, .retriable, at: 2), complete(.get, .missing, at: 3),
+            complete(.put, nil, at: 4),
+        ]
+        #expect(problems == [false, true, true, false])
+        status.began(at: at(100))
+        #expect(status.problem(at: at(105)) == nil && status.problem(at: at(110)) != nil)
+    }
+}
