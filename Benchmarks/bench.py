@@ -25,6 +25,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
+from harness import storage  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 
@@ -34,21 +35,22 @@ KAFKA = ROOT / "scripts/kafka/bin/kafka"
 #: Those with many partitions or many clients: `--only scale`.
 SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "gzip"]
 #: What `--only` accepts instead of several names.
-GROUPS = {"inspection": list(inspection.MEASUREMENTS),
+GROUPS = {"inspection": list(inspection.MEASUREMENTS), "storage": list(storage.MEASUREMENTS),
           "scale": SCALE, "transactions": sorted(transactions.NAMES), "security": ["security"],
           "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS)}
 #: Measurements that take Kafka half an hour.
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", "changes", "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
-         *inspection.MEASUREMENTS]
+         *inspection.MEASUREMENTS, *storage.ALONE]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},
          {"security"}, {"failover"}, {"commit", "transaction-cpu", "read-committed"}, {"transaction-pause"},
          {"transaction-load"}, {"small-producers", "idle-consumers", "gzip"},
          *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", "changes", "growth", "planning", "ceiling",
-                                 "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS, *SLOW])]
+                                 "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS, *storage.MEASUREMENTS,
+                                 *SLOW])]
 
 
 def say(text):
@@ -120,7 +122,7 @@ def measure(kind, make, plan, wanted, found):
             cluster.start()
             measure_clients(kind, cluster, plan, wanted, found)
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
-                      | elasticity.MEASUREMENTS | inspection.MEASUREMENTS
+                      | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)

@@ -18,11 +18,11 @@ class SteadyProducer(threading.Thread):
     default grows to 10 s if a broker is killed twice within a short time, and would dominate the result.
     """
 
-    def __init__(self, cluster, name, rate=300):
+    def __init__(self, cluster, name, rate=300, partitions=PARTITIONS):
         super().__init__(daemon=True)
-        self.label, self.rate = name, rate
-        self.acknowledged = [[] for _ in range(PARTITIONS)]
-        self.times = [[] for _ in range(PARTITIONS)]
+        self.label, self.rate, self.partitions = name, rate, partitions
+        self.acknowledged = [[] for _ in range(partitions)]
+        self.times = [[] for _ in range(partitions)]
         self.failed = []
         self.must_end = threading.Event()
         self.producer = Producer({
@@ -31,7 +31,7 @@ class SteadyProducer(threading.Thread):
             "log_level": 0})
 
     def delivered(self, number):
-        partition = number % PARTITIONS
+        partition = number % self.partitions
 
         def note(error, _):
             if error is None:
@@ -46,7 +46,7 @@ class SteadyProducer(threading.Thread):
         while not self.must_end.is_set():
             while number < (time.monotonic() - begin) * self.rate:
                 self.producer.produce(
-                    TOPIC, f"{self.label}:{number}".encode(), partition=number % PARTITIONS,
+                    TOPIC, f"{self.label}:{number}".encode(), partition=number % self.partitions,
                     on_delivery=self.delivered(number))
                 number += 1
             self.producer.poll(0.002)
@@ -68,7 +68,7 @@ def violations(values, producers):
     lost = duplicated = reordered = failed = 0
     for producer in producers:
         failed += len(producer.failed)
-        for partition in range(PARTITIONS):
+        for partition in range(producer.partitions):
             pairs = (value.split(b":") for value in values[partition])
             numbers = [int(number) for label, number in pairs if int(label) == producer.label]
             present = set(numbers)
@@ -78,10 +78,10 @@ def violations(values, producers):
     return lost, duplicated, reordered, failed
 
 
-def run(cluster, kills, observe, report=lambda text: None):
+def run(cluster, kills, observe, report=lambda text: None, partitions=PARTITIONS):
     """Kills one node after the other; returns the longest pause of each kill in seconds, and the violations."""
-    traffic.create_topic(cluster, TOPIC, PARTITIONS)
-    producers = [SteadyProducer(cluster, name) for name in range(PRODUCERS)]
+    traffic.create_topic(cluster, TOPIC, partitions)
+    producers = [SteadyProducer(cluster, name, max(300, 20 * partitions), partitions) for name in range(PRODUCERS)]
     for producer in producers:
         producer.start()
     time.sleep(2)
@@ -105,5 +105,5 @@ def run(cluster, kills, observe, report=lambda text: None):
             producer.must_end.set()
         for producer in producers:
             producer.join(70)
-    return pauses, violations(traffic.read_all(cluster, TOPIC, PARTITIONS), producers), sum(
+    return pauses, violations(traffic.read_all(cluster, TOPIC, partitions), producers), sum(
         len(numbers) for producer in producers for numbers in producer.acknowledged)

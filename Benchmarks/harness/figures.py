@@ -121,6 +121,20 @@ FIGURES = [
            "s", 1, None, 1 / 3),
     Figure("compaction-memory", "the same: additional memory of a node", "MB", 0, 135),
     Figure("compaction-latency", "the same: produce p99, compared with the time before", "x", 2, 1.5),
+    Figure("store-local-cpu", "local topics on nodes with an object store: CPU, compared with nodes without", "x", 2, 1.02),
+    Figure("tiered-time", "tiered topic: time to produce {p.stored} GB, compared with a local one", "x", 2, round(1 / 0.85, 2)),
+    Figure("cloud-time", "cloud topic: the same", "x", 2, round(1 / 0.7, 2)),
+    Figure("tiered-requests", "tiered topic: requests to the store until the last acknowledgement", "/GB", 0, None),
+    Figure("cloud-requests", "cloud topic: the same", "/GB", 0, None),
+    Figure("tiered-latency", "tiered topic: produce p99 at 5 MB/s", "ms", 0, None),
+    Figure("cloud-latency", "cloud topic: the same, with a linger of 250 ms and a store delay of 30 ms", "ms", 0, 250 + 3 * 30),
+    Figure("cloud-puts", "puts a second with {p.cloud_partitions:,} cloud partitions, compared with 10", "x", 2, 1.1),
+    Figure("cloud-move", "moving a cloud partition of {p.moved} GB (Kafka: a local one)", "s", 2, None, 1 / 20),
+    Figure("cloud-move-growth", "the same, compared with a 40th of the size", "x", 2, 1.5),
+    Figure("cloud-pause", "kill -9 with 100 cloud partitions (Kafka: local ones): longest pause", "ms", 0, None, 1 / 5),
+    Figure("remote-read", "time to read {p.stored} GB from the store, compared with no read-ahead", "x", 2, 1 / 5),
+    Figure("remote-read-latency", "the same: produce p99, compared with the time before", "x", 2, 1.5),
+    Figure("remote-read-memory", "50 consumers read from the store: memory of a node beyond its cache", "MB", 0, 100),
 ]
 
 

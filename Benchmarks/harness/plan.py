@@ -20,6 +20,9 @@ class Plan:
         self.idle_seconds = self.latency_seconds = pick(5, 10, 15)
         # In GB.
         self.warm_up, self.volume, self.compressed, self.cold = pick((1, 0.5, 0.2, 0.1), (4, 1.2, 0.5, 2), (4, 2, 2, 4))
+        self.stored, self.moved = pick((0.05, 0.1), (1, 1), (2, 4))
+        self.cloud_partitions = pick(100, 1000, 1000)
+        self.cloud_kills = {"apus": pick(1, 3, 6), "kafka": pick(1, 1, 2)}
         self.slices = pick(2, 3, 5)
         # On a shared machine, a single run of two or three seconds is not reliable.
         self.reads = pick(1, 3, 3)

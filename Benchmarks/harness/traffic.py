@@ -16,15 +16,15 @@ def admin(cluster):
     return AdminClient({**cluster.client, "log_level": 0})
 
 
-def create_topic(cluster, name, partitions, deadline=60):
-    """Creates a topic with three replicas as soon as all three brokers are available."""
+def create_topic(cluster, name, partitions, deadline=60, config=None, replicas=3):
+    """Creates a topic as soon as all three brokers are available."""
     end = time.monotonic() + deadline
     while True:
         try:
             # A new client for each attempt, because one that was created before the cluster was ready may wait too
             # long.
             client = admin(cluster)
-            client.create_topics([NewTopic(name, partitions, 3)], request_timeout=3)[name].result(4)
+            client.create_topics([NewTopic(name, partitions, replicas, config=config or {})], request_timeout=3)[name].result(4)
             break
         except Exception as error:
             if "ALREADY_EXISTS" in str(error):
@@ -42,7 +42,7 @@ def await_full(cluster, topics, deadline=60):
         try:
             metadata = client.list_topics(timeout=5)
             partitions = [p for t in topics for p in metadata.topics[t].partitions.values()]
-            if partitions and all(p.leader >= 0 and len(p.isrs) == 3 for p in partitions):
+            if partitions and all(p.leader >= 0 and len(p.isrs) == len(p.replicas) for p in partitions):
                 return metadata
         except Exception:
             pass
