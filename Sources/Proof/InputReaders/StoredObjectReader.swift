@@ -19,7 +19,11 @@ enum StoredObjectReader {
             case 3: try self.readPage(body)
             case 4: try self.readIndexes(body)
             case 5: _ = try StoreIdentity(self.sealed(.identity, body), key: ObjectKeys.identity(.zero))
-            default: _ = (ObjectKeys.parse(body.text), ObjectKeys.topicID(ofFolder: body.text))
+            case 7: _ = try Backup(self.sealed(.backup, body), key: Backup.Subject.metadata.prefix + "0-0-0")
+            default:
+                _ = (
+                    ObjectKeys.parse(body.text), Backup.subject(of: body.text), ObjectKeys.topicID(ofFolder: body.text)
+                )
             }
         } catch let damage as DamagedObject {
             precondition(!damage.key.isEmpty, "an error does not name its object")

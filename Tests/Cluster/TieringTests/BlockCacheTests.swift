@@ -74,7 +74,9 @@ struct BlockCacheTests {
         #expect(failed.ended == [[large]] && cache.byteCount == 0)
     }
 
-    @Test("twenty readers that need two blocks at a time all finish in a cache of five", arguments: 1...5 as ClosedRange<UInt64>)
+    @Test(
+        "twenty readers that need two blocks at a time all finish in a cache of five",
+        arguments: 1...5 as ClosedRange<UInt64>)
     func progress(seed: UInt64) {
         var (cache, random, now) = (Cache(capacity: 500), SeededRandom(seed: seed), Self.start)
         var (positions, inFlight) = (Array(repeating: 0, count: 20), [SegmentBlock]())

@@ -22,7 +22,8 @@ struct RestorePlannerTests {
         for (number, name) in [(1, InternalTopic.offsets), (2, "orders")] as [(UInt64, String)] {
             var topic = TopicRecord()
             (topic.name, topic.topicId) = (name, Self.id(number))
-            let state = PartitionState(replicas: [7, 8], directories: [.zero, .zero], isr: [7], leader: 7, leaderEpoch: 3)
+            let state = PartitionState(
+                replicas: [7, 8], directories: [.zero, .zero], isr: [7], leader: 7, leaderEpoch: 3)
             records += [.topic(topic), .partition(state.record(topic: topic.topicId, partition: 0))]
         }
         var backup = Backup(.metadata, metadataOffset: 100, metadataEpoch: 2, time: 5, writer: 7)
@@ -34,7 +35,9 @@ struct RestorePlannerTests {
         return backup
     }
 
-    private static func manifest(_ name: String, _ number: UInt64, partition: PartitionIndex = 0, at offset: Offset) -> Manifest {
+    private static func manifest(_ name: String, _ number: UInt64, partition: PartitionIndex = 0, at offset: Offset)
+        -> Manifest
+    {
         var manifest = Manifest(partition: TopicIDPartition(topicID: Self.id(number), partition: partition))
         (manifest.topic, manifest.configs, manifest.metadataOffset) = (name, Self.tiered, offset)
         (manifest.id, manifest.endOffset) = (ObjectID(epoch: 9, number: 0), 50)

@@ -44,7 +44,8 @@ struct ObjectDirectoryTests {
         func keys(_ request: ObjectRequest) throws -> [String] { try store.perform(request).get().entries.map(\.key) }
         #expect(try keys(.list(prefix: "", after: nil)) == ["a/b-c", "a/b/c", "a/d/e", "b"])
         #expect(try keys(.list(prefix: "a/b", after: "a/b-c")) == ["a/b/c"])
-        #expect(try [1..<9, 5..<9].map { try store.perform(.get(key: "b", range: $0)).get().bytes.array } == [[2, 3], []])
+        #expect(
+            try [1..<9, 5..<9].map { try store.perform(.get(key: "b", range: $0)).get().bytes.array } == [[2, 3], []])
         _ = try store.perform(.delete(keys: ["a/b/c", "absent/key"])).get()
         #expect(try keys(.folders(prefix: "a/")) == ["a/d/"])
     }
@@ -57,7 +58,8 @@ struct ObjectDirectoryTests {
         try self.files.rename("/store", to: "/elsewhere")
         try self.files.createDirectory("/store")
         let requests: [ObjectRequest] = [
-            .put(key: "identity/a", parts: []), .get(key: "a", range: nil), .list(prefix: "", after: nil), .delete(keys: ["a"]),
+            .put(key: "identity/a", parts: []), .get(key: "a", range: nil), .list(prefix: "", after: nil),
+            .delete(keys: ["a"]),
         ]
         #expect(requests.allSatisfy { self.code($0, store) == .refused })
         #expect(try self.files.list("/store").isEmpty)

@@ -33,7 +33,9 @@ struct S3StoreTests {
             ("bucket", "https://oss-eu.aliyuncs.com:443/", "https://bucket.oss-eu.aliyuncs.com/a/b"),
             ("bucket", "http://[::1]:9000", "http://[::1]:9000/bucket/a/b"),
         ]
-        let urls = try cases.map { try Self.request(S3Request("GET", key: "a/b"), bucket: $0.bucket, endpoint: $0.endpoint).url }
+        let urls = try cases.map {
+            try Self.request(S3Request("GET", key: "a/b"), bucket: $0.bucket, endpoint: $0.endpoint).url
+        }
         #expect(urls == cases.map(\.url))
     }
 
@@ -53,7 +55,10 @@ struct S3StoreTests {
     func wrongSources() {
         let environments = [
             ["AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://agent.invalid/"],
-            ["AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1:1/", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "a\r\nb: c"],
+            [
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1:1/",
+                "AWS_CONTAINER_AUTHORIZATION_TOKEN": "a\r\nb: c",
+            ],
             ["AWS_ACCESS_KEY_ID": "a\nb", "AWS_SECRET_ACCESS_KEY": "c"], ["AWS_PROFILE": "absent"],
             ["AWS_WEB_IDENTITY_TOKEN_FILE": "/absent", "AWS_ROLE_ARN": "role"], [:],
         ]
