@@ -46,7 +46,7 @@ struct RestorePlannerTests {
 
     private static func plan(_ manifests: [Manifest], offsets: [Backup] = []) throws -> (MetadataImage, Backup) {
         let plan = try RestorePlanner(metadata: Self.metadata, manifests: manifests, brokers: [1, 2, 3])
-            .plan(metadataOffset: 1 << 40, offsets: offsets, time: 6, writer: 1)
+            .plan(metadataOffset: Offset(1 << 40), offsets: offsets, time: 6, writer: 1)
         var image = MetadataImage()
         for record in plan.records where record.partition == nil {
             try image.apply(try MetadataRecord(decoding: record.value), at: 0, epoch: 0)
