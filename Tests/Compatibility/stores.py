@@ -110,7 +110,7 @@ class StoreNode:
     def __init__(self, program, folder, store, *extra, prefix="apus"):
         self.program, self.folder, self.port = program, pathlib.Path(folder), free_port()
         self.address, self.config, self.process = f"127.0.0.1:{self.port}", str(self.folder / "server.properties"), None
-        self.store, is_s3 = store, isinstance(store, str)
+        self.store, self.prefix, is_s3 = store, prefix, isinstance(store, str)
         self.environment = sealed(store, **KEY) if is_s3 else sealed()
         self.folder.mkdir(parents=True, exist_ok=True)
         where = [f"apus.cloud.store=s3://bucket/{prefix}", f"apus.cloud.s3.endpoint={store}"] if is_s3 else [f"apus.cloud.store={store}"]

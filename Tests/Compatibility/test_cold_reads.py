@@ -322,8 +322,7 @@ def test_a_new_cluster_is_restored_from_the_store_alone(apus, tmp_path, request,
         unfinished.produce(cloud, b"aborted")
         unfinished.flush()
 
-        prefix = next(line.split("/")[-1] for line in open(old.config).read().split() if line.startswith("apus.cloud.store="))
-        with StoreNode(apus, tmp_path / "new", old.store, prefix=prefix) as new:
+        with StoreNode(apus, tmp_path / "new", old.store, prefix=old.prefix) as new:
             wait_until(lambda: new.cloud("restore", "--brokers", "0", "--dry-run")["committedOffsets"] == 2, 10, "a backup has the offsets")
             assert "no restore has begun" in new.run("cloud", "restore", "-c", new.config, "--join", status=1).stderr
             assert "is not empty" in old.run("cloud", "restore", "-c", old.config, "--brokers", "0", status=1).stderr

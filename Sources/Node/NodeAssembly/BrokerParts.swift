@@ -84,19 +84,13 @@ package struct BrokerParts: Sendable {
         ) { [listeners] in listeners.requestMetrics }
         self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
         self.storeMonitor = StoreMonitor(replication, metrics: node.metrics, log: replication.log)
-        if let monitor = self.storeMonitor { self.reporter.add { monitor.figures } }
-        let ofStore: [(any NodeComponent)?] = [
-            self.storeMonitor, BackupWriter(replication, groups: self.coordinators.groups),
-        ]
         self.components =
             [
                 ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
-                self.coordinators,
-                self.calls, self.reporter, self.reports,
+                self.coordinators, self.calls, self.reporter, self.reports,
                 BrokerAPIs.ofBroker(
                     self.services, store, self.coordinators.transactions, producerIDs: producerIDs,
-                    forwarded: forwarded,
-                    loggers: node.loggers),
+                    forwarded: forwarded, loggers: node.loggers),
                 ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
                 BrokerMetrics(registry: node.metrics, services: self.services, store: store),
                 ZoneRiskMonitor(
@@ -105,6 +99,16 @@ package struct BrokerParts: Sendable {
                 BalancerDriver(
                     configuration: configuration, loop: platform.largeRequests, access: access,
                     log: logs.logger("balancer"), metrics: node.metrics),
-            ] + ofStore.compactMap(\.self) + [self.listeners]
+            ] + Self.ofStore(self.storeMonitor, replication, self.coordinators, self.reporter) + [self.listeners]
+    }
+
+    /// The components for the object store; none without one.
+    private static func ofStore(
+        _ monitor: StoreMonitor?, _ services: ReplicaServices, _ coordinators: BrokerCoordinators,
+        _ reporter: BrokerReporter
+    ) -> [any NodeComponent] {
+        guard let monitor else { return [] }
+        reporter.add { monitor.figures }
+        return [monitor] + (BackupWriter(services, groups: coordinators.groups).map { [$0] } ?? [])
     }
 }

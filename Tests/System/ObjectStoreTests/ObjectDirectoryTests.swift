@@ -44,7 +44,9 @@ struct ObjectDirectoryTests {
         func keys(_ request: ObjectRequest) throws -> [String] { try store.perform(request).get().entries.map(\.key) }
         #expect(try keys(.list(prefix: "", after: nil)) == ["a/b-c", "a/b/c", "a/d/e", "b"])
         #expect(try keys(.list(prefix: "a/b", after: "a/b-c")) == ["a/b/c"])
-        func bytes(_ range: Range<Int>) throws -> [UInt8] { try store.perform(.get(key: "b", range: range)).get().bytes.array }
+        func bytes(_ range: Range<Int>) throws -> [UInt8] {
+            try store.perform(.get(key: "b", range: range)).get().bytes.array
+        }
         #expect(try bytes(1..<9) == [2, 3])
         #expect(try bytes(5..<9).isEmpty)
         _ = try store.perform(.delete(keys: ["a/b/c", "absent/key"])).get()
