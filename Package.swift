@@ -415,6 +415,8 @@ let targets: [Target] =
             tests("CommandLineArguments"),
             tests("RegularExpressions"),
             tests("FileSystem", ["ByteSlices", "SimulatedStorage"]),
+            tests("ObjectStore", ["ApusCore", "ByteSlices", "FileSystem", "SimulatedStorage"]),
+            tests("S3Store", ["ApusCore", "ByteSlices"]),
         ])
     + room(
         "Formats",
@@ -534,6 +536,12 @@ let targets: [Target] =
             tests(
                 "ManagementAPI",
                 ["ApusCore", "Authorization", "Configuration", "EventLoop", "KafkaClient", "Serving", "Telemetry"]),
+            tests(
+                "StoreAdministration",
+                [
+                    "ApusCore", "ClusterMetadata", "Groups", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine",
+                    "StoredObjects",
+                ]),
         ])
     + room(
         "Proof",

@@ -121,7 +121,7 @@ class StoreNode:
             "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=2", "transaction.state.log.min.isr=1",
             "transaction.state.log.replication.factor=1", "transaction.state.log.num.partitions=1",
             "group.initial.rebalance.delay.ms=0", "remote.log.manager.task.interval.ms=50", "log.retention.check.interval.ms=50",
-            "log.initial.task.delay.ms=0", "apus.cloud.linger.ms=2", *where, *extra]) + "\n")
+            "log.initial.task.delay.ms=0", "log.retention.ms=-1", "apus.cloud.linger.ms=2", *where, *extra]) + "\n")
 
     def run(self, *words, status=0):
         result = subprocess.run([self.program, *map(str, words)], capture_output=True, text=True, env=self.environment,

@@ -17,9 +17,8 @@ from stores import Gate, Moto, StoreNode, s3_error
 
 # Slices have a 32nd of it.
 CACHE = 1 << 20
-TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "local.retention.ms": "1", "segment.ms": "100",
-          "retention.ms": "-1"}
-CLOUD = {"apus.storage": "cloud", "retention.ms": "-1"}
+TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "local.retention.ms": "1", "segment.ms": "5000"}
+CLOUD = {"apus.storage": "cloud"}
 
 
 @pytest.fixture(scope="module")
@@ -69,10 +68,10 @@ def numbered(count, size=1000, start=0):
 
 
 def write(node, topic, values, keys=None, start=0):
-    """The timestamp of each record is 1000 times its number."""
+    """The timestamp of each record is its number plus one, so a segment is old enough to be rolled at once."""
     producer, errors = Producer({"bootstrap.servers": node.address, "batch.size": 8000, "log_level": 0, "enable.idempotence": True}), []
     for number, value in enumerate(values, start):
-        producer.produce(topic, value, keys and keys[number - start], timestamp=1000 * number + 1,
+        producer.produce(topic, value, keys and keys[number - start], timestamp=number + 1,
                          on_delivery=lambda error, _: errors.append(error))
     assert (producer.flush(20 * PATIENCE), set(errors)) == (0, {None})
 
@@ -132,7 +131,7 @@ def test_consumers_read_cold_and_hot_records_and_batches_larger_than_a_slice(nod
     old.close()
 
     admin = AdminClient({"bootstrap.servers": node.address})
-    for spec, offset in [(OffsetSpec.for_timestamp(0), 0), (OffsetSpec.for_timestamp(200_002), 201), (OffsetSpec.max_timestamp(), 301)]:
+    for spec, offset in [(OffsetSpec.for_timestamp(0), 0), (OffsetSpec.for_timestamp(202), 201), (OffsetSpec.max_timestamp(), 301)]:
         [found] = admin.list_offsets({TopicPartition(topic, 0): spec}).values()
         assert found.result(20 * PATIENCE).offset == offset
 
@@ -330,14 +329,15 @@ def test_a_new_cluster_is_restored_from_the_store_alone(apus, tmp_path, request,
             assert (summary["cloudTopics"], summary["tieredTopics"], summary["localTopics"]) == ([cloud], [tiered], [local])
             new.start()
 
-            fenced, outcomes = Producer({"bootstrap.servers": old.address, "log_level": 0}), []
-            fenced.produce(cloud, b"fenced", on_delivery=lambda error, _: outcomes.append(error))
             for topic in cloud, tiered:
                 write(new, topic, [b"new"])
                 wait_until(lambda topic=topic: read(new, topic)[-1:] == [b"new"], 10, "no transaction is open")
                 assert read(new, topic) == [*values, b"new"]
             assert read(new, local) == []
             assert [committed(new, topic) for topic in (cloud, tiered, local)] == [20, 20, -1001]
+
+            fenced, outcomes = Producer({"bootstrap.servers": old.address, "log_level": 0}), []
+            fenced.produce(cloud, b"fenced", on_delivery=lambda error, _: outcomes.append(error))
             assert "restored elsewhere" in wait_until(old.problem, 10, "the old cluster notices the restore")
             assert (fenced.flush(0), outcomes) == (1, [])
             fenced.purge()

@@ -41,16 +41,16 @@ struct ObjectDirectoryTests {
         let store = self.open()
         for key in ["a/b/c", "a/b-c", "a/d/e", "b"] { _ = try store.perform(.put(key: key, parts: self.parts)).get() }
         _ = try self.files.open("/store/a/.nfs01", .createNew)
-        func keys(_ request: ObjectRequest) throws -> [String] { try store.perform(request).get().entries.map(\.key) }
-        #expect(try keys(.list(prefix: "", after: nil)) == ["a/b-c", "a/b/c", "a/d/e", "b"])
-        #expect(try keys(.list(prefix: "a/b", after: "a/b-c")) == ["a/b/c"])
+        func listed(_ request: ObjectRequest) throws -> [String] { try store.perform(request).get().entries.map(\.key) }
+        #expect(try listed(.list(prefix: "", after: nil)) == ["a/b-c", "a/b/c", "a/d/e", "b"])
+        #expect(try listed(.list(prefix: "a/b", after: "a/b-c")) == ["a/b/c"])
         func bytes(_ range: Range<Int>) throws -> [UInt8] {
             try store.perform(.get(key: "b", range: range)).get().bytes.array
         }
         #expect(try bytes(1..<9) == [2, 3])
         #expect(try bytes(5..<9).isEmpty)
-        _ = try store.perform(.delete(keys: ["a/b/c", "absent/key"])).get()
-        #expect(try keys(.folders(prefix: "a/")) == ["a/d/"])
+        #expect(self.code(ObjectRequest.delete(keys: ["a/b/c", "absent/key"]), store) == nil)
+        #expect(try listed(.folders(prefix: "a/")) == ["a/d/"])
     }
 
     @Test("an unmounted directory is refused and never passes for an empty store")
@@ -70,7 +70,9 @@ struct ObjectDirectoryTests {
 
     @Test("a key cannot leave the store")
     func keys() {
-        #expect(["", "/a", "a/", "a//b", "../a", "a/.incoming", "a b", "a?b", "é"].filter(ObjectKey.isValid) == [])
+        let keys: [String] = ["", "/a", "a/", "a//b", "../a", "a/.incoming", "a b", "a?b", "é"]
+        let accepted = keys.filter { ObjectKey.isValid($0) }
+        #expect(accepted.isEmpty)
     }
 
     @Test("a store has a problem when one operation keeps failing or when it hangs, but not after one failure")
