@@ -132,6 +132,7 @@ class Cluster:
 
     # Further options of `apus server`.
     options = ()
+    certificate_days = 2
 
     def __init__(self, program, folder, port, extra=(), directories=("data",)):
         """`extra` contains additional configuration lines for all nodes, or maps a node id to such lines."""
@@ -200,7 +201,7 @@ class Cluster:
                 "-subj", "/CN=localhost")
         (self.folder / "names.txt").write_text("subjectAltName=DNS:localhost,IP:127.0.0.1\n")
         openssl("x509", "-req", "-in", "node.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial",
-                "-out", "node.crt", "-days", "2", "-extfile", "names.txt")
+                "-out", "node.crt", "-days", str(self.certificate_days), "-extfile", "names.txt")
         (self.folder / "node.pem").write_text(
             (self.folder / "node.key").read_text() + (self.folder / "node.crt").read_text())
 

@@ -9,7 +9,7 @@ import urllib.parse
 
 SECRET = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 # Inspections twice a second, so that the minutes of the checks are half seconds.
-QUICK = ["apus.inspection.enable=true", "apus.inspection.interval.ms=500", "apus.inspection.probe.interval.ms=500"]
+QUICK = ["apus.inspection.enable=true", "apus.inspection.interval.ms=500", "apus.inspection.probe.interval.ms=1000"]
 
 
 @dataclasses.dataclass

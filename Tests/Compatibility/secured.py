@@ -23,6 +23,9 @@ class SecuredCluster(Cluster):
     `nodes` is the mechanism between nodes, `entry` its JAAS entry if it is not PLAIN or SCRAM. `extra` contains additional
     lines for all nodes, or maps a node id to such lines."""
 
+    # Inspection reports a certificate that expires within 30 days.
+    certificate_days = 90
+
     def __init__(self, program, folder, port, nodes="PLAIN", extra=(), scram=(), entry=None):
         self.scram = list(scram)
         module, entries = (PLAIN, {"user_admin": SECRETS["admin"]}) if nodes == "PLAIN" else (SCRAM, {})

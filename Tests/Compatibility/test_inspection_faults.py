@@ -18,6 +18,10 @@ MONITORING = ROOT / "cluster-configs" / "monitoring"
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
+class LastingCluster(Cluster):
+    certificate_days = 90
+
+
 @pytest.fixture
 def receivers():
     with running_receivers() as server:
@@ -27,7 +31,7 @@ def receivers():
 @contextlib.contextmanager
 def inspected(apus, request, *origins):
     configs = [*QUICK, "offsets.topic.num.partitions=3", f"apus.alert.allowed.urls={','.join(origins)}"]
-    with contextlib.contextmanager(running)(Cluster, apus, request, configs) as cluster:
+    with contextlib.contextmanager(running)(LastingCluster, apus, request, configs) as cluster:
         wait_until(lambda: ask(cluster, "inspect").get("inspected_at"), 20, "the first inspection")
         yield cluster
 

@@ -38,7 +38,7 @@ struct ClusterSecurity {
                 program: "/bin/sh",
                 arguments: [
                     "-c", #"openssl "$@" && cat "$0.key" "$0.crt" > "$0.pem""#, "\(folder)/node",
-                    "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
+                    "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90",
                     "-subj", "/CN=node", "-addext", "subjectAltName=\(names.joined(separator: ","))",
                     "-keyout", "\(folder)/node.key", "-out", self.certificateFile,
                 ],

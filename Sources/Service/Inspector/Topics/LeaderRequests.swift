@@ -5,6 +5,7 @@ import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
+import RequestChannels
 import Serving
 
 /// Sends requests to the leaders of internal partitions, and repeats them until they succeed or their time is over. Use it
@@ -25,6 +26,7 @@ struct LeaderRequests: Sendable {
 
     /// The last version of Produce and Fetch that names topics.
     private static let namingVersion: Int16 = 12
+    private static let pendingMax = 8
     private static let fetchBytes: Int32 = 256 << 10
 
     func leader(of partition: TopicPartition) -> NodeID {
@@ -125,9 +127,15 @@ struct LeaderRequests: Sendable {
         let attempts = Attempts<Value>(loop: self.client.loop, deadline: deadline, completion: completion) {
             self.leader(of: partition)
         } send: { leader, finished in
-            // The client waits for a connection until this time, and for the response without a limit.
-            let patience = min(deadline, self.client.loop.now + .milliseconds(250))
-            self.client.ask(message, newest: newest, of: .broker(leader), deadline: patience) { result in
+            guard let channel = self.client.channel(to: leader) else {
+                if self.client.metadata.brokers[leader] == nil { self.client.requestRefresh() }
+                return finished(.failure(Failure(broker: leader, reason: "there is no connection")))
+            }
+            // Requests of a connection are answered in order, so more would only lengthen the wait of a slow broker.
+            guard channel.pendingCount < Self.pendingMax else {
+                return finished(.failure(Failure(broker: leader, reason: "it does not respond")))
+            }
+            channel.send(message, newest: newest, timeout: self.client.configuration.requestTimeout) { result in
                 switch result.map(read) {
                 case .success((.noError, let value)?): finished(.success(value))
                 case .success(let answer):
@@ -141,7 +149,7 @@ struct LeaderRequests: Sendable {
                         .failure(
                             Failure(
                                 broker: leader,
-                                reason: error.code == .timedOut ? "there is no connection" : error.message)))
+                                reason: "\(error)")))
                 }
             }
         }
@@ -158,7 +166,9 @@ private final class Attempts<Value> {
     private var completion: LeaderRequests.Completion<Value>?
     /// The broker whose response is awaited.
     private var awaited: NodeID?
-    private var failure = LeaderRequests.Failure(broker: .none, reason: "the partition has no leader")
+    private var failure: LeaderRequests.Failure
+    /// Whether `failure` is the result of an attempt.
+    private var isAnswered = false
     private var timer: TimerID?
 
     init(
@@ -170,6 +180,7 @@ private final class Attempts<Value> {
         self.completion = completion
         self.leader = leader
         self.send = send
+        self.failure = LeaderRequests.Failure(broker: leader(), reason: "the earlier steps have used up the time")
     }
 
     func look() {
@@ -182,12 +193,11 @@ private final class Attempts<Value> {
         }
         guard leader != self.awaited else { return }
         self.awaited = leader
-        if self.failure.broker != leader {
-            self.failure = LeaderRequests.Failure(broker: leader, reason: "it does not respond")
-        }
+        let earlier = self.isAnswered && self.failure.broker == leader ? self.failure.reason : "it does not respond"
+        self.failure = LeaderRequests.Failure(broker: leader, reason: earlier)
         self.send(leader) { result in
             guard case .failure(let failure) = result else { return self.finish(result) }
-            if self.awaited == leader { (self.awaited, self.failure) = (nil, failure) }
+            if self.awaited == leader { (self.awaited, self.failure, self.isAnswered) = (nil, failure, true) }
         }
     }
 
