@@ -166,8 +166,7 @@ package struct ScalingSurvey: Sendable {
         let running = Dictionary(listed.topics.map { ($0.name, $0.partitions) }, uniquingKeysWith: +)
         let zones =
             includesLeaderZones ? try await admin.setting(ZoneConfigKey.leaders, of: described.map(\.name)) : [:]
-        let single = described.filter { $0.partitions.first?.replicas.count == 1 }.map(\.name)
-        let storage = single.isEmpty ? [:] : try await admin.setting(CloudConfigKey.storage, of: single)
+        let cloud = try await admin.cloudTopics(among: described)
         return described.map { topic in
             var partitions = topic.partitions.map {
                 ClusterLoad.Partition(replicas: $0.replicas, isr: $0.isr, leader: $0.leader)
@@ -183,7 +182,7 @@ package struct ScalingSurvey: Sendable {
                 zones: MetadataImage.zoneList(zones[topic.name]), drainedZones: drainedZones)
             return ClusterLoad.Topic(
                 name: topic.name, id: topic.id, preference: preference, partitions: partitions,
-                isCloud: CloudConfigKey.isCloud(storage[topic.name]))
+                isCloud: cloud.contains(topic.name))
         }
     }
 }

@@ -33,8 +33,10 @@ extension Admin {
     /// - Parameter zone: a zone that was just drained, in case the broker does not know it yet.
     package func zoneLeaders(drained zone: String? = nil) async throws(ClientError) -> ZoneSurvey {
         let drained = try await self.drainedZones() + (zone.map { [$0] } ?? [])
+        let cluster = try await self.describeCluster(includesFenced: true)
+        let topics = try await self.topics()
         return ZoneSurvey(
-            try await self.describeCluster(includesFenced: true), topics: try await self.topics(), drained: drained)
+            cluster, topics: topics, drained: drained, cloudTopics: try await self.cloudTopics(among: topics))
     }
 
     fileprivate func drainedZones() async throws(ClientError) -> [String] {
@@ -49,7 +51,8 @@ extension ZoneSurvey {
         let minimums = try await admin.setting("min.insync.replicas", of: topics.map(\.name))
         return ZoneSurvey(
             try await admin.describeCluster(includesFenced: true), topics: topics,
-            drained: try await admin.drainedZones(), minInsyncReplicas: minimums.compactMapValues { Int($0) })
+            drained: try await admin.drainedZones(), minInsyncReplicas: minimums.compactMapValues { Int($0) },
+            cloudTopics: try await admin.cloudTopics(among: topics))
     }
 
     fileprivate func unknownZone(_ zone: String) -> ClientError {

@@ -74,14 +74,6 @@ package struct ZoneSurvey: Equatable, Sendable {
         }
     }
 
-    /// Asks the cluster which of the topics are cloud topics.
-    static func cloudTopics(among topics: [TopicMetadata], _ admin: Admin) async throws(ClientError) -> Set<String> {
-        let single = topics.filter { $0.partitions.first?.replicas.count == 1 }.map(\.name)
-        guard !single.isEmpty else { return [] }
-        return Set(
-            try await admin.setting(CloudConfigKey.storage, of: single).filter { CloudConfigKey.isCloud($1) }.keys)
-    }
-
     package func zone(_ name: String) -> Zone? { self.zones.first { $0.name == name } }
 }
 
