@@ -45,7 +45,7 @@ class Client:
         self.credentials = base64.b64encode(f"{user}:{password or SECRETS[user]}".encode()).decode()
 
     def request(self, method, path, body=None, **query):
-        """The status and the JSON of the response. A body of bytes is sent as it is."""
+        """The status and the JSON or the text of the response. A body of bytes is sent as it is."""
         target = (path if path.startswith("/") else f"/apus/v1/{path}")
         target += f"?{urllib.parse.urlencode(query, doseq=True)}" if query else ""
         headers = {"Authorization": f"Basic {self.credentials}", "Content-Type": "application/json"}
@@ -53,7 +53,8 @@ class Client:
             connection.request(method, target, body if isinstance(body, bytes | None) else json.dumps(body), headers)
             response = connection.getresponse()
             content = response.read()
-        return response.status, json.loads(content) if content else None
+        is_json = response.getheader("Content-Type") == "application/json"
+        return response.status, json.loads(content) if is_json else content.decode() or None
 
     def __call__(self, method, path, body=None, **query):
         """The JSON of a response that must be a success."""
