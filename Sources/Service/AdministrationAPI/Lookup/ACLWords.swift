@@ -38,9 +38,11 @@ enum ACLWords {
         }
     }
 
-    /// Declares the parameters of a filter. One that is absent or empty matches everything.
+    /// Declares the parameters of a filter. One that is absent matches everything.
+    ///
+    /// - Parameter isEmptyAbsent: whether an empty text matches everything too, as in REST v3, or only an empty text.
     static func filter(
-        _ r: inout RouteDeclaration, requiring required: Set<String> = []
+        _ r: inout RouteDeclaration, requiring required: Set<String> = [], isEmptyAbsent: Bool = true
     ) -> @Sendable (Call) -> AccessControlFilter {
         func code<Code: RawRepresentable<Int8> & CustomStringConvertible & Sendable>(
             _ name: String, _ any: Code
@@ -50,7 +52,7 @@ enum ACLWords {
         }
         let (type, pattern) = (code("resource_type", ResourceType.any), code("pattern_type", PatternType.any))
         let (operation, permission) = (code("operation", AccessOperation.any), code("permission", AccessPermission.any))
-        let text = Input<String>.string.map { $0.isEmpty ? nil : $0 }
+        let text = Input<String>.string.map { $0.isEmpty && isEmptyAbsent ? nil : $0 }
         let name = r.query("resource_name", text, default: nil)
         let (principal, host) = (r.query("principal", text, default: nil), r.query("host", text, default: nil))
         return { call in

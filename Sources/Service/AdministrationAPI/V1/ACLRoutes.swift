@@ -59,7 +59,7 @@ enum ACLRoutes {
     private static let delete = V1.route(
         .delete, "/acls", id: "deleteAcls", tag: "Access", "Remove the ACLs that match a filter."
     ) { r in
-        let filter = ACLWords.filter(&r, requiring: ["resource_type"])
+        let filter = ACLWords.filter(&r, requiring: ["resource_type"], isEmptyAbsent: false)
         return r.returns(ACLWords.output.data("AclList")) { call in
             try await call.admin.deleteAccessControlEntries([filter(call)])
         }

@@ -53,7 +53,7 @@ package struct Router: Sendable {
         let call: Call
         do {
             var arguments = try self.arguments(of: route, segments: segments, query: exchange.query)
-            try await Self.readBody(of: exchange, route.declaration, into: &arguments)
+            try await Self.readBody(of: exchange, route, into: &arguments)
             call = Call(exchange, caller: caller, admin: admin, node: self.node, arguments: arguments)
         } catch {
             return exchange.respond(error)
@@ -93,8 +93,9 @@ package struct Router: Sendable {
             let name = String(percentEncoded: key, isQuery: true) ?? ""
             if let index = parameters.firstIndex(where: { !$0.isInPath && $0.property.name == name }) {
                 try add(pair.dropFirst(key.count + 1), to: index)
-            } else if segments.first != "v3" {
-                // Clients of REST v3 may send parameters of Confluent's products.
+            } else if segments.first != "v3" || route.method != .get {
+                // Reads of REST v3 may have parameters of Confluent's products. A change that ignored one could do
+                // more than was asked.
                 let names = parameters.filter { !$0.isInPath }.map(\.property.name)
                 throw APIError.unknown(name, "parameter", among: names).inside(name.excerpt)
             }
@@ -107,10 +108,12 @@ package struct Router: Sendable {
     }
 
     private static func readBody(
-        of exchange: any APIExchange, _ declaration: RouteDeclaration, into arguments: inout Arguments
+        of exchange: any APIExchange, _ route: Route, into arguments: inout Arguments
     ) async throws(APIError) {
-        let readWhole = declaration.body?.read
-        guard readWhole != nil || !declaration.members.isEmpty else { return }
+        let (declaration, readWhole) = (route.declaration, route.declaration.body?.read)
+        // A change without members refuses a body that has some, because they may be meant to narrow it.
+        let isStreamed = declaration.body != nil && readWhole == nil
+        guard !isStreamed, route.method != .get else { return }
         let bytes = try await exchange.readBody()
         var reader = JSONReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
         do {

@@ -46,7 +46,9 @@ struct OffsetRoutes: Sendable {
                 case (let entries?, nil):
                     for (index, entry) in entries.enumerated() {
                         for partition in try entry.choice.resolved(call, field: "offsets[\(index)].partition") {
-                            offsets[partition] = entry.offset
+                            guard offsets.updateValue(entry.offset, forKey: partition) == nil else {
+                                throw APIError.invalid("names \(partition) again", field: "offsets[\(index)]")
+                            }
                         }
                     }
                 case (nil, let cursor?): offsets = try Self.offsets(of: cursor, call)

@@ -48,7 +48,9 @@ struct ReadRoute: Sendable {
         self.offset = r.query("offset", optional: .offset, "The first offset in each partition.")
         self.time = r.query("time", optional: .time, "Only records from this time on.")
         self.untilOffset = r.query("until_offset", optional: .offset, "Only records before this offset.")
-        self.until = r.query("until", optional: .time, "Only records before this time.")
+        self.until = r.query(
+            "until", optional: .time,
+            "Only records before this time. Without until_offset, a partition ends at its first record that is not.")
         self.group = r.query("group", optional: .string, "Start at the committed offsets of this group.")
         self.text = r.query("text", optional: .text(1...1000), "Only records that contain this text.")
         self.regex = r.query("regex", optional: .text(1...1000), "Only records in which this RE2 expression matches.")
@@ -74,7 +76,7 @@ struct ReadRoute: Sendable {
         var filter = try RecordFilter(
             text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
         )
-        (filter.since, filter.until) = (call[self.time], call[self.until])
+        (filter.since, filter.until, filter.firstOffset) = (call[self.time], call[self.until], call[self.offset] ?? 0)
         var form = FoundRecord.Form()
         (form.bytesMax, form.isBase64) = (call[self.truncation], call[self.isBase64])
         let scan = BatchScan(

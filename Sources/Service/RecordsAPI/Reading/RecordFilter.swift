@@ -18,6 +18,8 @@ package struct RecordFilter: Sendable {
     /// From this time on, and before that one.
     var since: Timestamp?
     var until: Timestamp?
+    /// A read that is to begin beyond the end of a log stands at that end, so it scans lower offsets as they arrive.
+    var firstOffset: Offset = 0
     private var pattern: Pattern?
     private var (inKey, inValue, inHeaders) = (true, true, true)
 
@@ -60,6 +62,7 @@ package struct RecordFilter: Sendable {
     }
 
     func matches(_ record: Record) -> Bool {
+        if record.offset < self.firstOffset { return false }
         if let since = self.since, record.timestamp < since { return false }
         if let until = self.until, record.timestamp >= until { return false }
         guard self.pattern != nil else { return true }

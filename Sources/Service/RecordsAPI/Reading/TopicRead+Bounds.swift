@@ -25,7 +25,8 @@ extension TopicRead {
         let all = Array(self.readers.indices)
         for index in all { self.readers[index].ceiling = bounds.untilOffset ?? Offset(.max) }
         let unplaced = all.filter { self.readers[$0].position < 0 }
-        if let until = bounds.until {
+        // Older records may follow a newer one, but only a scan finds them. The caller asks for it by giving its end.
+        if let until = bounds.until, bounds.untilOffset == nil {
             for (index, offset) in try await self.offsets(at: until, self.scan.isBackward ? unplaced : all)
             where offset >= 0 {
                 self.readers[index].ceiling = min(self.readers[index].ceiling, offset)

@@ -18,7 +18,8 @@ function actions(topic) {
   return [
     !topic.internal && button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
     menu("More actions", [
-      ["Edit remark and tags", () => editNote(topic)],
+      // Saving replaces the note, so it must be known.
+      topic.tags !== null && ["Edit remark and tags", () => editNote(topic)],
       !topic.internal && ["Add partitions", () => addPartitions(topic)],
       ["Reassign partitions", () => reassign(topic)],
       ["Elect preferred leaders", () => electLeaders(topic.name)],
