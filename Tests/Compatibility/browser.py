@@ -29,7 +29,7 @@ def chromium():
     program = shutil.which("chromium-headless-shell")
     assert program, "chromium-headless-shell is not installed; run `make setup`"
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=program, args=["--disable-background-networking"])
+        browser = playwright.chromium.launch(executable_path=program, args=["--disable-background-networking", "--disable-gpu"])
         yield browser
         browser.close()
 
@@ -55,7 +55,9 @@ class Console:
 
     def __init__(self, browser, url, **options):
         self.url, self._problems, self._forgiven = url, [], []
-        self.context = browser.new_context(**{"viewport": {"width": 1280, "height": 800}, **options})
+        # Without a graphics card, animations would take most of the browser's time.
+        defaults = {"viewport": {"width": 1280, "height": 800}, "reduced_motion": "reduce"}
+        self.context = browser.new_context(**defaults | options)
         self.context.set_default_timeout(TIMEOUT_MS)
         self.page = self.context.new_page()
         self.page.on("pageerror", lambda error: self._problems.append(error.stack or error.message))

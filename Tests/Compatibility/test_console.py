@@ -406,6 +406,7 @@ def test_a_user_gets_access_and_sees_only_that(site, console, new_tab):
     console.complete("Deleted")
 
 
+@pytest.mark.long
 def test_tokens_and_address_lists(console):
     console.open("access", tab="tokens")
     console.click("Create token")
@@ -426,6 +427,7 @@ def test_tokens_and_address_lists(console):
     console.sees("No address lists")
 
 
+@pytest.mark.long
 def test_zones_directories_moves_and_the_balancer(site, console):
     zone = console.main.locator(".zone", has_text="zone-2")
     console.open("brokers")
@@ -454,6 +456,7 @@ def test_zones_directories_moves_and_the_balancer(site, console):
     console.complete("Uncordoned")
 
 
+@pytest.mark.long
 def test_alerts_throughput_and_reports(site, console):
     class Receiver(http.server.BaseHTTPRequestHandler):
         def do_POST(self):

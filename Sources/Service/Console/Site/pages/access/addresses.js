@@ -24,6 +24,7 @@ function setLists(entry) {
         name: "scope",
         label: "Applies to",
         options: [["account", "An account"], ["listener", "A listener"], ["", "All clients"]],
+        value: "account",
         short: true,
         when: () => !entry,
       },
