@@ -245,7 +245,8 @@ def test_features_change_and_status_follows_the_nodes(own_cluster):
 def test_a_local_cluster_grows(apus, tmp_path):
     local = Shell(apus, "--dir", tmp_path / "local")
     try:
-        servers = local.json(f"cluster up --port {free_port()} -c log.retention.ms=3d")["bootstrapServers"]
+        configs = "-c log.retention.ms=3d -c apus.inspection.enable=false"
+        servers = local.json(f"cluster up --port {free_port()} {configs}")["bootstrapServers"]
         shell = Shell(apus, "-b", servers.split(",")[0])
         shell.run("topics create -t orders -p 4")
         assert local.json("cluster up --nodes 4")["added"] == [3]

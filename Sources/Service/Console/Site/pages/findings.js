@@ -32,7 +32,9 @@ export function finding(one) {
       muted(one.rule ? `rule ${one.rule}` : `check ${one.check}`),
       h(
         "span.actions",
-        isOpen ? ["began ", relative(one.since)] : `${dateTime(one.since)}, for ${duration(one.duration_seconds)}`,
+        isOpen
+          ? h("span", "began ", relative(one.since))
+          : `${dateTime(one.since)}, for ${duration(one.duration_seconds)}`,
         isOpen && (one.silenced ? badge("Silenced") : button("Silence", () => addSilence(one), { kind: "small" })),
       ),
     ),

@@ -29,7 +29,8 @@ export function lineChart({ label, times, series, format, start = times[0], end 
     return svg(
       `g.series-${index}`,
       svg("path.area", { d: runs(points).map(area).join("") }),
-      svg("path.line", { d: runs(points).map((run) => `M${run}h0`).join("") }),
+      svg("path.line", { d: runs(points).map((run) => `M${run}`).join("") }),
+      svg("path.line.dots", { d: runs(points).map((run) => run.includes(" ") ? "" : `M${run}h0`).join("") }),
     );
   });
 

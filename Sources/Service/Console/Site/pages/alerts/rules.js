@@ -100,7 +100,7 @@ const columns = [
     title: "Receivers",
     kind: "text",
     minor: true,
-    cell: ({ receivers }) => receivers.map((receiver) => badge(receiver)),
+    cell: ({ receivers }) => receivers.length > 0 ? receivers.map((receiver) => badge(receiver)) : muted("None named"),
   },
   {
     title: "Actions",

@@ -123,7 +123,7 @@ function layout(view) {
     const zone = zones.find((one) => one.zone === name);
     if (!zone || name === null || zones.length < 2) return null;
     return [
-      zone.partitions_at_risk > 0 && badge(`${count(zone.partitions_at_risk)} depend on it`, "warn"),
+      zone.partitions_at_risk > 0 && badge(`Needed by ${plural(zone.partitions_at_risk, "partition")}`, "warn"),
       zone.state !== "leads" && badge(words(zone.state), "info"),
       zone.state === "leads"
         ? button("Drain", () => drainZone(name), { kind: "small" })
