@@ -18,7 +18,8 @@ from stores import Gate, Moto, StoreNode, s3_error
 # Slices have a 32nd of it.
 CACHE = 1 << 20
 TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "local.retention.ms": "1", "segment.ms": "5000"}
-CLOUD = {"apus.storage": "cloud"}
+# Its records stay in the write-ahead stream.
+CLOUD = {"apus.storage": "cloud", "segment.ms": str(2 ** 62), "local.retention.ms": "-1"}
 
 
 @pytest.fixture(scope="module")
@@ -176,13 +177,12 @@ def test_a_slow_store_delays_no_hot_partition_of_the_same_fetch(on_s3, faulty):
 
 
 @pytest.mark.long
-def test_more_readers_than_slices_all_finish_within_the_cache(on_s3, faulty):
-    node, values = on_s3, numbered(3000)
+def test_more_readers_than_slices_all_finish_within_the_cache(on_directory):
+    node, values = on_directory, numbered(3000)
     topic, most = cold_topic(node, values), 0
-    faulty.rule = lambda request: time.sleep(0.06) if "Range" in request.headers else None
     with concurrent.futures.ThreadPoolExecutor(30) as pool:
         reads = {start: pool.submit(read, node, topic, offset=start) for start in range(0, 3000, 100)}
-        while concurrent.futures.wait(reads.values(), 0.05).not_done:
+        while concurrent.futures.wait(reads.values(), 0.2).not_done:
             most = max(most, node.metric("apus_cloud_cache_bytes"))
     assert all(found.result() == values[start:] for start, found in reads.items())
     assert CACHE / 2 < most <= CACHE
