@@ -323,6 +323,25 @@ def test_bad_input_is_refused_with_its_field(api, method, path, body, status, fi
     assert (found, error.get("field")) == (status, field), error
 
 
+@pytest.mark.parametrize("method, path, body, query, field, words", [
+    ("POST", "topics/kept/delete-records", {"all": True, "dry_run": True}, {}, None, "cleanup.policy"),
+    ("POST", "topics/kept/delete-records", {"all": True}, {}, None, "POLICY_VIOLATION"),
+    ("POST", "topics/kept/delete-records", {"before_offset": 5}, {}, "before_offset", "OFFSET_OUT_OF_RANGE"),
+    ("POST", "acls", {"acls": [acl("bob", "READ", "TOPIC", "kept") | {"principal": "user:bob"}]}, {}, "acls[0].principal", "User:"),
+    ("POST", "acls", {"acls": [acl("bob", "READ", "TOPIC", "kept") | {"host": "localhost"}]}, {}, "acls[0].host", "numeric"),
+    ("POST", "acls", {"acls": [acl("bob", "READ", "TOPIC", "kept") | {"resource_name": "ke*"}]}, {}, "acls[0].resource_name", "PREFIXED"),
+    ("PATCH", "configs", {"delete": ["retention.sm"]}, {"type": "topic", "name": "kept"}, "delete", "retention.sm"),
+    ("PATCH", "quotas", {"user": "bob", "values": {"producer_byte_rate": "1MB"}}, {}, "values.producer_byte_rate", "integer"),
+    ("POST", "group/offsets", {"offsets": [{"topic": "kept", "partition": 0, "offset": 0}]}, {"id": ""}, "id", "empty"),
+    ("GET", "records", None, {"topic": "kept", "from": "latest", "offset": 1}, "from", "offset"),
+    ("GET", "records", None, {"topic": "kept", "regex": "("}, "regex", "brackets"),
+])
+def test_a_common_mistake_is_refused_with_its_field(api, method, path, body, query, field, words):
+    api.request("POST", "topics", {"name": "kept", "partitions": 1, "configs": {"cleanup.policy": "compact"}})
+    status, error = api.request(method, path, body, **query)
+    assert (status, error.get("field"), words in error["message"]) == (400, field, True), error
+
+
 # The description
 
 

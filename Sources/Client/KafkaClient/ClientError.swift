@@ -53,6 +53,7 @@ package struct ClientError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// An error returned by a broker, with its error message if there is one.
     package static func refused(_ code: ErrorCode, _ words: String? = nil, _ what: String) -> ClientError {
-        ClientError(.refused(code), "\(what): \(words.map { "\($0) (\(code))" } ?? code.description)")
+        ClientError(
+            .refused(code), "\(what): \(words.flatMap { $0.isEmpty ? nil : "\($0) (\(code))" } ?? code.description)")
     }
 }

@@ -32,7 +32,7 @@ package struct AdminOutcome<Subject: Sendable, Value: Sendable>: Sendable {
 extension ClientError {
     /// An error returned by a broker, with the remedy if the code has one.
     static func explained(_ code: ErrorCode, _ words: String?, _ what: String) -> ClientError {
-        var error = ClientError.refused(code, words.flatMap { $0.isEmpty ? nil : $0 }, what)
+        var error = ClientError.refused(code, words, what)
         let remedy: String? =
             switch code {
             case .unknownTopicOrPartition: "'apus topics describe' shows the topics and their partitions"

@@ -27,6 +27,12 @@ package struct ManagementConfiguration: Hashable, Sendable {
             throw source.conflict(
                 key, "\(other.name) is not a listener of this broker; use one of \(names.joined(separator: ", "))")
         }
+        for own in self.listeners where own.port != 0 {
+            guard let other = plan.listeners.first(where: { $0.port == own.port && $0.host == own.host }) else {
+                continue
+            }
+            throw source.conflict(key, "listener \(other.name) has port \(own.port); the API needs a port of its own")
+        }
         if let host = self.hosts.first(where: { $0.contains { "/:*".contains($0) } }) {
             throw source.conflict("apus.management.hosts", "'\(host)' must be a name without scheme, port or wildcard")
         }

@@ -51,9 +51,27 @@ enum ACLRoutes {
     }
 
     private static let create = V1.route(.post, "/acls", id: "createAcls", tag: "Access", "Add ACLs.") { r in
-        let entries = r.field("acls", ACLWords.entry("AclDraft", hasDefaults: true).list(1...Inputs.countMax))
+        let entries = r.field(
+            "acls", ACLWords.entry("AclDraft", hasDefaults: true).map(Self.effective).list(1...Inputs.countMax))
         r.blame("acls", for: .invalidRequest)
         return r.returnsNothing { call in try await call.admin.createAccessControlEntries(call[entries]) }
+    }
+
+    /// Refuses an ACL that can never match. Kafka stores it, and the mistake shows only as a denial.
+    private static func effective(_ entry: AccessControlEntry) throws(APIError) -> AccessControlEntry {
+        let type = entry.principal.prefix { $0 != ":" }
+        if type != Principal.userType, type.lowercased() == Principal.userType.lowercased() {
+            throw .invalid("must begin with User:, in this spelling", field: "principal")
+        }
+        if entry.host != AccessControlEntry.wildcard, HostAddress(String(entry.host.prefix { $0 != "/" })) == nil {
+            throw .invalid("must be * or a numeric address, because host names never match", field: "host")
+        }
+        let isWildcard = entry.patternType == .literal && entry.resourceName == AccessControlEntry.wildcard
+        if entry.resourceType == .topic, !isWildcard, entry.resourceName.contains("*") {
+            throw .invalid(
+                "has * only as the whole name; for a prefix use pattern_type PREFIXED", field: "resource_name")
+        }
+        return entry
     }
 
     private static let delete = V1.route(

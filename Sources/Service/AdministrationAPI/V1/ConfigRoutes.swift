@@ -1,4 +1,5 @@
 import ApusCore
+import Configuration
 import KafkaClient
 import ManagementAPI
 
@@ -73,8 +74,11 @@ enum ConfigRoutes {
         let append = r.field("append", values, default: [:], "Values to add to lists.")
         let subtract = r.field("subtract", values, default: [:], "Values to remove from lists.")
         let isTrial = r.field("validate_only", .bool, default: false, "Only checks the request.")
-        r.blame("body", for: .invalidConfig)
+        r.blame("set", for: .invalidConfig)
         return r.returnsNothing { call in
+            if case .topic = try owner(call), let name = call[delete].first(where: { ConfigTable.topic[$0] == nil }) {
+                throw APIError.invalid("'\(name.excerpt)' is not a config of topics", field: "delete")
+            }
             var changes = call[delete].map { SettingChange(.delete, $0, nil) }
             for (operation, values) in [(SettingChange.Operation.set, set), (.append, append), (.subtract, subtract)] {
                 changes += call[values].sorted { $0.key < $1.key }.map { SettingChange(operation, $0.key, $0.value) }

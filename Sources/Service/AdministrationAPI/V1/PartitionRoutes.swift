@@ -89,7 +89,11 @@ struct PartitionRoutes: Sendable {
         let (offset, time) = (r.field("before_offset", optional: .offset), r.field("before_time", optional: .time))
         let isAll = r.field("all", .bool, default: false, "Deletes all records.")
         let isDryRun = r.field("dry_run", .bool, default: false, "Only shows the new start offsets.")
-        r.discussion = "Exactly one of before_offset, before_time and all is required."
+        r.discussion = """
+            Exactly one of before_offset, before_time and all is required. The status is an error only if all partitions \
+            fail, so check the error of each.
+            """
+        r.blame("before_offset", for: .offsetOutOfRange)
         return r.returns(Self.deletion.data("RecordDeletionList")) { call in
             try V1.requireOne(of: [
                 "before_offset": call[offset] != nil, "before_time": call[time] != nil, "all": call[isAll],
@@ -100,7 +104,16 @@ struct PartitionRoutes: Sendable {
                 try call[indexes]?.map { try call.partition($0, of: call[name]).name }
                 ?? call.partitions(of: [call[name]])
             let cutoffs = Dictionary(partitions.map { ($0, cutoff) }, uniquingKeysWith: { $1 })
-            return try await call.admin.deleteRecords(cutoffs, isDryRun: call[isDryRun])
+            if call[isDryRun], call.allows(.describeConfigs, on: .topic, call[name]),
+                let policy = try await call.admin.setting("cleanup.policy", of: [call[name]])[call[name]],
+                !policy.split(separator: ",").contains(where: { $0.trimmed == "delete" })
+            {
+                throw APIError(
+                    .policyViolation, "records can be deleted only if the topic's cleanup.policy includes delete")
+            }
+            let outcomes = try await call.admin.deleteRecords(cutoffs, isDryRun: call[isDryRun])
+            if let error = outcomes.first?.error, outcomes.allSatisfy({ $0.error != nil }) { throw error }
+            return outcomes
         }
     }
 }

@@ -11,6 +11,16 @@ enum QuotaRoutes {
         (key: "user", value: "user"), (key: "client_id", value: "client-id"), (key: "ip", value: "ip"),
     ]
 
+    /// A number, or a whole number as a string.
+    private static let amount: Input<Double> = {
+        let (number, whole) = (Input<Double>.double(0...1e18), Input<Int64>.int64(0...1_000_000_000_000_000_000))
+        guard case .plain(let first) = number.schema, case .plain(let second) = whole.schema else { return number }
+        return Input(schema: .plain(.object(["anyOf": .array([first, second])]))) { reader throws(APIError) in
+            let bytes = try reader.raw()
+            return bytes.first == UInt8(ascii: "\"") ? Double(try whole.value(of: bytes)) : try number.value(of: bytes)
+        }
+    }()
+
     private static let quota = Output<ClientQuota>.object("Quota") { o in
         for (field, type) in Self.types { o.field(field, .string.orNull) { $0.entity[type] ?? nil } }
         o.field(
@@ -38,7 +48,7 @@ enum QuotaRoutes {
             "defaults", Input.among(Self.types).list(0...Self.types.count), default: [],
             "The parts that stand for all without a quota of their own.")
         let values = r.field(
-            "values", .double(0...1e18).orNull.dictionary(max: 16), "Such as producer_byte_rate. Null removes a quota.")
+            "values", Self.amount.orNull.dictionary(max: 16), "Such as producer_byte_rate. Null removes a quota.")
         r.blame("body", for: .invalidRequest)
         return r.returnsNothing { call in
             var entity: [String: String?] = [:]

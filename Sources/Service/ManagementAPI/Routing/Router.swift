@@ -1,4 +1,6 @@
 import ApusCore
+import Authorization
+import ClusterMetadata
 package import KafkaClient
 package import Serving
 
@@ -43,7 +45,9 @@ package struct Router: Sendable {
                 && zip(resource.segments, segments).allSatisfy { $0 == nil ? !$1.isEmpty : $0 == $1 }
         }
         guard let resource else {
-            return exchange.respond(.notFound("there is no such path; /apus/v1/openapi.json lists the paths"))
+            let start =
+                segments.first == "v3" ? ", and those of REST v3 begin with /v3/clusters/\(self.node.clusterID)" : ""
+            return exchange.respond(.notFound("there is no such path; /apus/v1/openapi.json lists the paths\(start)"))
         }
         let method = exchange.method == "HEAD" ? "GET" : exchange.method
         guard let route = resource.routes.first(where: { $0.method.rawValue == method }) else {
@@ -61,10 +65,24 @@ package struct Router: Sendable {
         do {
             try await route.handler.run(call)
             call.finish(nil)
-        } catch {
-            var error = APIError(error)
+        } catch let thrown {
+            var error = APIError(thrown)
             error.field = error.field ?? route.declaration.field(blamedFor: error)
+            if !(thrown is APIError), let remedy = self.remedy(for: error, of: caller) { error.reason += "; \(remedy)" }
             call.finish(error)
+        }
+    }
+
+    /// What Kafka's error codes leave out.
+    private func remedy(for error: APIError, of caller: Caller) -> String? {
+        switch error.kafkaError {
+        case .securityDisabled: "set authorizer.class.name on all nodes"
+        case .coordinatorNotAvailable where self.node.image.topic(named: InternalTopic.offsets) == nil:
+            "\(InternalTopic.offsets) does not exist, because it needs offsets.topic.replication.factor running brokers"
+        case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed,
+            .transactionalIDAuthorizationFailed:
+            "no ACL allows this to \(caller.principal), and the brokers' audit logs name the operation"
+        default: nil
         }
     }
 

@@ -41,6 +41,7 @@ struct OffsetRoutes: Sendable {
             let entries = r.field("offsets", optional: Self.entry.list(1...Self.partitionsMax))
             let cursor = r.field("cursor", optional: ReadCursor.input, "Of a read of the oldest records first.")
             return r.returnsNothing { call in
+                guard !call[id].isEmpty else { throw APIError.invalid("must not be empty", field: "id") }
                 var offsets: [TopicPartition: Offset] = [:]
                 switch (call[entries], call[cursor]) {
                 case (let entries?, nil):

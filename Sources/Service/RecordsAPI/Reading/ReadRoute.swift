@@ -72,6 +72,9 @@ struct ReadRoute: Sendable {
         let topic = try call.topic(named: call[self.topic])
         // A read that ends before its first fetch must be refused too.
         try call.require(.read, on: .topic, topic.name)
+        if call[self.start] == .latest, call[self.offset] != nil || call[self.time] != nil {
+            throw APIError.invalid("cannot be latest together with offset or time", field: "from")
+        }
         var cursor = try await self.cursor(topic, call)
         var filter = try RecordFilter(
             text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]

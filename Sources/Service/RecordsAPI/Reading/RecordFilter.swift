@@ -44,8 +44,11 @@ package struct RecordFilter: Sendable {
             }
             self.pattern = .expression(expression)
         case (nil, let regex?):
-            guard let expression = RegularExpression(flags + regex), expression.size <= Self.instructionsMax else {
-                throw .invalid("must be an expression of RE2 with at most 2000 instructions", field: "regex")
+            guard let expression = RegularExpression(flags + regex) else {
+                throw .invalid("is not an expression of RE2; check its brackets, or search with text", field: "regex")
+            }
+            guard expression.size <= Self.instructionsMax else {
+                throw .invalid("needs more than \(Self.instructionsMax) instructions of RE2", field: "regex")
             }
             self.pattern = .expression(expression)
         }
