@@ -36,7 +36,7 @@ struct DailyReportTests {
         #expect(
             all.map { "\($0.good)/\($0.due) \($0.downtimeMilliseconds)" } == ["5/8 15000", "3/8 25000", "2/8 30000"])
         let month = MonthlyAvailability(days: [report, report], target: report.target, milliseconds: 30 * 86_400_000)
-        #expect(month.allowedDowntimeMilliseconds == 1_296_000 - 30_000)
+        #expect(month.allowedDowntimeMilliseconds == 1_266_000)
         #expect(DailyReport(stored: report.stored) == report)
     }
 
