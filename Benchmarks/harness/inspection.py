@@ -98,7 +98,7 @@ def many_groups(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]
 
     def totals() -> list[float]:
         text = "".join(DIRECT.open(f"http://127.0.0.1:{port}/metrics").read().decode() for port in ports)
-        return [sum(map(float, re.findall(rf"^apus_inspection_seconds_{name} (\S+)", text, re.M))) for name in ("sum", "count")]
+        return [sum(map(float, re.findall(rf"^apus_inspection_seconds_{name} (\S+)", text, re.MULTILINE))) for name in ("sum", "count")]
 
     def seconds_each(groups: range) -> float:
         lagging_groups(cluster, groups)
@@ -123,7 +123,8 @@ def many_groups(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]
 
 def kills(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     """Each inspector dies with an alert that it has committed and could not deliver."""
-    count, heard, accepting = plan.kills["apus"], set(), threading.Event()
+    count, accepting = plan.kills["apus"], threading.Event()
+    heard: set[str] = set()
 
     class Receiver(http.server.BaseHTTPRequestHandler):
         def do_POST(self) -> None:

@@ -7,13 +7,12 @@ import json
 import subprocess
 
 import pytest
+from cluster import PATIENCE, wait_until
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
-from standardwebhooks import Webhook
-
-from cluster import PATIENCE, wait_until
 from managed import Client, managed_cluster
 from receivers import QUICK, SECRET, running_receivers
+from standardwebhooks import Webhook
 
 OWN = ["__apus_history", "__apus_management", "__apus_probe"]
 MARKUP = "<script>alert(1)</script> <!channel> & \x1b[31m"
@@ -40,7 +39,7 @@ def api(cluster):
 def command(cluster, *words, user="admin"):
     return subprocess.run(
         [cluster.program, *words, "-b", cluster.plain, "--command-config", cluster.client_file(user)],
-        capture_output=True, text=True, timeout=30 * PATIENCE)
+        check=False, capture_output=True, text=True, timeout=30 * PATIENCE)
 
 
 def succeed(cluster, *words, user="admin"):

@@ -8,9 +8,8 @@ import subprocess
 import urllib.request
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
-
 from cluster import PATIENCE, ROOT, Cluster, free_port, is_listening, paused, wait_until
+from confluent_kafka import Consumer, Producer, TopicPartition
 from conftest import running
 from receivers import QUICK, SECRET, running_receivers
 
@@ -46,7 +45,7 @@ def cluster(apus, request, receivers):
 def ask(cluster, *words, node=None):
     """The JSON that a command prints; empty if it fails."""
     servers = f"127.0.0.1:{cluster.port + (min(cluster.processes) if node is None else node)}"
-    result = subprocess.run([cluster.program, *words, "--json", "-b", servers], capture_output=True, text=True, timeout=30 * PATIENCE)
+    result = subprocess.run([cluster.program, *words, "--json", "-b", servers], check=False, capture_output=True, text=True, timeout=30 * PATIENCE)
     return json.loads(result.stdout or "{}")
 
 
@@ -138,7 +137,7 @@ def test_alertmanager_shows_an_alert_until_it_is_resolved(apus, request, tmp_pat
 
 @pytest.mark.long
 def test_without_inspection_nothing_is_created_and_the_commands_name_the_config(own_cluster):
-    result = subprocess.run([own_cluster.program, "inspect", "-b", own_cluster.plain], capture_output=True, text=True)
+    result = subprocess.run([own_cluster.program, "inspect", "-b", own_cluster.plain], check=False, capture_output=True, text=True)
     assert result.returncode == 1 and "apus.inspection.enable=true" in result.stderr
     assert "__" not in json.dumps(ask(own_cluster, "topics", "list"))
 
