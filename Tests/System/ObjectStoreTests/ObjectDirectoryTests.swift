@@ -17,7 +17,7 @@ struct ObjectDirectoryTests {
 
     /// The store as a new process sees it.
     private func open(anchor: String? = nil) -> ObjectDirectory {
-        ObjectDirectory(root: "/store", anchor: anchor, files: self.files)
+        ObjectDirectory(root: "/store", anchor: anchor, files: MovingFiles(self.files))
     }
 
     private func code(_ request: ObjectRequest, _ store: ObjectDirectory) -> ObjectStoreError.Code? {
@@ -26,7 +26,7 @@ struct ObjectDirectoryTests {
 
     @Test("after a power loss at any step, an object is whole or absent, and whole if its put has succeeded")
     func powerLoss() throws {
-        for step in 0..<120 {
+        for step in 0..<150 {
             let key = "topics/\(step)/a"
             self.files.crash(afterOperations: step / 6)
             let isStored = self.code(.put(key: key, parts: self.parts), self.open()) == nil
@@ -93,4 +93,38 @@ struct ObjectDirectoryTests {
         status.began(at: at(100))
         #expect(status.problem(at: at(105)) == nil && status.problem(at: at(110)) != nil)
     }
+}
+
+/// Adds renames between folders, which the simulated disk lacks. The new name is not flushed; the contents always are.
+private final class MovingFiles: FileSystemPort, @unchecked Sendable {
+    private let files: SimulatedFileSystem
+
+    init(_ files: SimulatedFileSystem) { self.files = files }
+
+    override func rename(_ source: String, to target: String) throws(FileSystemError) {
+        let hidden = "\(Self.parent(of: target))/.moved"
+        let file = try self.files.open(hidden, .createOrTruncate)
+        try file.write(self.files.content(of: source) ?? [], at: 0)
+        try file.synchronize()
+        try self.files.rename(hidden, to: target)
+        try self.files.remove(source)
+    }
+
+    override func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> OpenFile {
+        try self.files.open(path, mode)
+    }
+
+    override func remove(_ path: String) throws(FileSystemError) { try self.files.remove(path) }
+
+    override func createDirectory(_ path: String) throws(FileSystemError) { try self.files.createDirectory(path) }
+
+    override func removeDirectory(_ path: String) throws(FileSystemError) { try self.files.removeDirectory(path) }
+
+    override func synchronizeDirectory(_ path: String) throws(FileSystemError) {
+        try self.files.synchronizeDirectory(path)
+    }
+
+    override func list(_ path: String) throws(FileSystemError) -> [Entry] { try self.files.list(path) }
+
+    override func attributes(_ path: String) throws(FileSystemError) -> Attributes? { try self.files.attributes(path) }
 }
