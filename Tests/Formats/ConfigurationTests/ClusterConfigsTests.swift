@@ -20,10 +20,11 @@ struct ClusterConfigsTests {
     }
 
     private static let zonedClusters = [
-        "three-node", "three-zone", "three-zone-cloud", "three-zone-secure", "split-roles",
+        "three-node", "three-zone", "three-zone-cloud", "three-zone-secure", "split-roles", "professional",
     ]
+    private static let clusters = ["single-node", "basic", "standard"] + Self.zonedClusters
 
-    @Test("the nodes of every directory form a valid cluster", arguments: ["single-node"] + Self.zonedClusters)
+    @Test("the nodes of every directory form a valid cluster", arguments: Self.clusters)
     func consistency(cluster: String) throws {
         let nodes = try Self.load(cluster)
         #expect(nodes.flatMap(\.warnings) == [])
@@ -51,7 +52,7 @@ struct ClusterConfigsTests {
     func complete() throws {
         let names = try FileManager.default.contentsOfDirectory(atPath: Self.folder.path).filter { !$0.contains(".") }
         // test_connect.py runs Kafka Connect and MirrorMaker 2 with their files.
-        #expect(Set(names) == Set(["connect", "mirror-maker", "single-node"] + Self.zonedClusters))
+        #expect(Set(names) == Set(["connect", "mirror-maker", "monitoring"] + Self.clusters))
     }
 
     @Test("every node of the cluster with listeners by zone advertises itself to the clients of every zone")
