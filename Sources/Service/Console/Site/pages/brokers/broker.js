@@ -33,7 +33,7 @@ function summary(broker) {
   const isLeaving = broker.state === "decommissioning" || broker.state === "decommissioned";
   const actions = menu("More actions", [
     isLeaving ? ["Recommission", () => recommission(id)] : ["Decommission", () => decommission(id), "danger"],
-    isDown(broker) && ["Unregister", () => unregister(id), "danger"],
+    (isDown(broker) || broker.state === "decommissioned") && ["Unregister", () => unregister(id), "danger"],
   ]);
   const text = [broker.address, broker.zone].filter(Boolean).join(" · ");
   return [
