@@ -67,11 +67,11 @@ struct RecordConversionTests {
         _ partition: Partition, from offset: Offset, bytesMax: Int = 1 << 20
     ) throws -> [Offset] {
         let conversion = RecordConversion(
-            partition: partition,
             fetch: ConsumerFetch(
                 fetchOffset: offset, currentLeaderEpoch: nil, lastFetchedEpoch: nil, isolation: .highWatermark,
                 mayReadFollower: false),
-            reader: .init(magic: 1, firstOffset: offset, bytesMax: bytesMax, largeMessage: .whole))
+            reader: .init(magic: 1, firstOffset: offset, bytesMax: bytesMax, largeMessage: .whole),
+            source: { partition.fetch($0, budget: $1) })
         var offsets: [Offset] = []
         var scanner = LogEntryScanner(try conversion.perform().get())
         while case .legacy(let message)? = try scanner.next() { offsets.append(message.offset) }
