@@ -24,6 +24,7 @@ struct LogTruncationTests {
         switch target {
         case .end(let offset): _ = try other.truncate(to: offset)
         case .restart(let offset): try other.truncateFully(startingAt: offset)
+        case .beginning: preconditionFailure("these tests have no object store")
         }
         var operations = disk.operationCount
         let truncation = log.prepareTruncation(target)
