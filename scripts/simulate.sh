@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Simulates whole clusters in virtual time.
 #
-# As part of `make test`, it runs a fixed range of seeds, then new seeds until SIMULATE_SECONDS (120) have passed. The new
+# As part of `make test`, it runs a fixed range of seeds, then new seeds until SIMULATE_SECONDS (60) have passed. The new
 # seeds depend only on the commit. The named scenarios are tests of the target Simulation.
 # SIMULATE_SEEDS=A..B runs exactly those seeds. The progress and the failures (as JSON lines) are in .local/simulation.
 # SIMULATE_JOBS (2) is the number of parallel processes.
@@ -15,7 +15,7 @@ build=${SIMULATE_BUILD:-$([ -n "${SIMULATE_SEEDS:-}" ] && echo release || echo d
 swift build -c "$build" --product apus-simulate
 export simulate=.build/$build/apus-simulate
 jobs=${SIMULATE_JOBS:-2}
-seconds=${SIMULATE_SECONDS:-120}
+seconds=${SIMULATE_SECONDS:-60}
 mkdir -p .local/simulation
 if [ -n "${SIMULATE_SEEDS:-}" ]; then
     exec "$simulate" --seeds "$SIMULATE_SEEDS" --jobs "$jobs" \

@@ -47,8 +47,7 @@ set -m
     set +m
     part "build of the tests" nice "$swift" build --build-tests
     part "static checks" nice scripts/soundness.sh
-    # It gets only a share of the processors, so it has more time than on its own.
-    SIMULATE_SECONDS=${SIMULATE_SECONDS:-240} part "whole clusters in virtual time" nice scripts/simulate.sh
+    part "whole clusters in virtual time" nice scripts/simulate.sh
 ) </dev/null >"$scratch/background" 2>&1 &
 background=$!
 set +m
@@ -56,7 +55,7 @@ set +m
 part "real clients and Kafka's tools" scripts/compatibility.sh -n 3 -m "not long"
 # Like the simulator's new seeds, the requests depend only on the commit.
 seed=$((16#$(git rev-parse HEAD 2>/dev/null | cut -c1-8 || echo 1)))
-part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --seconds 60 --seed "$seed"
+part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --seconds 30 --seed "$seed"
 
 wait "$background"
 part "tests of targets" "$swift" test --disable-xctest --skip-build

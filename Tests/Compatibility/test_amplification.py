@@ -197,6 +197,7 @@ def test_configs_that_are_refused(node, kind, name, configs, error):
     assert alter(node, kind, name, configs) == error
 
 
+@pytest.mark.long
 def test_a_node_reads_its_snapshot_of_large_records(node, tmp_path):
     def largest_snapshot():
         try:

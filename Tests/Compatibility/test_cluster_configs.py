@@ -30,6 +30,8 @@ def test_it_starts(folder, tmp_path, fixed_ports):
                                 text=True).stdout.strip()
     nodes = []
     secured = (folder / "prepare.sh").exists()
+    if folder.name == "three-zone-cloud":
+        (tmp_path / ".local" / folder.name / "store").mkdir(parents=True)
     try:
         if secured:
             subprocess.run([folder / "prepare.sh"], check=True, cwd=tmp_path, capture_output=True,

@@ -40,7 +40,7 @@ def checkpointed(folder):
     return [int(row[2]) for row in rows if row[0] == TOPIC]
 
 
-@pytest.mark.parametrize("hard", [4096, 1024])
+@pytest.mark.parametrize("hard", [pytest.param(4096, marks=pytest.mark.long), 1024])
 def test_a_node_with_many_connections_and_partitions_keeps_its_log_directory(apus, tmp_path, many_files, hard):
     node = Node(limited(apus, tmp_path, hard), tmp_path, free_port(), [
         "replica.high.watermark.checkpoint.interval.ms=200"])

@@ -83,7 +83,7 @@ def written(cluster, java_clients):
 
 @needs_java_clients
 @pytest.mark.parametrize("release", [
-    release if release in ("0.9.0.1", "0.11.0.3", "4.4.0") else pytest.param(release, marks=pytest.mark.long)
+    release if release in ("0.9.0.1", "4.4.0") else pytest.param(release, marks=pytest.mark.long)
     for release in GENERATIONS])
 def test_a_release_reads_what_all_releases_write(cluster, java_clients, written, release):
     if release == "0.9.0.1" and not finds_coordinators(cluster.port):

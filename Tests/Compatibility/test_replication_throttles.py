@@ -14,7 +14,7 @@ SIZE = 8_000_000
 
 
 @pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
-@pytest.mark.parametrize("side", ["leader", "follower"])
+@pytest.mark.parametrize("side", ["leader", pytest.param("follower", marks=pytest.mark.long)])
 def test_a_restarted_replica_catches_up_at_the_throttled_rate(apus, tmp_path, side):
     cluster = Cluster(apus, tmp_path / "cluster", free_port(), extra=["replica.fetch.max.bytes=200000"])
     cluster.start()

@@ -101,7 +101,10 @@ struct RouterTests {
     }
 
     private static let failures: [(String, Int, String)] = [
-        ("GET /v3/c//", 404, "there is no such path; /apus/v1/openapi.json lists the paths"),
+        (
+            "GET /v3/c//", 404,
+            "there is no such path; /apus/v1/openapi.json lists the paths, and those of REST v3 begin with /v3/clusters/c"
+        ),
         ("GET /v3/d/a", 404, "cluster_id: this is cluster c"),
         ("PUT /apus/things", 405, "this path takes GET, POST"),
         ("GET /v3/c/%FF", 400, "name: must be percent-encoded UTF-8"),

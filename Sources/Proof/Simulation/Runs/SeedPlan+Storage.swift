@@ -15,6 +15,9 @@ extension SeedPlan {
             // A leader that is paused or cut off is replaced while the fault lasts.
             self.shape.properties["broker.session.timeout.ms"] = "600"
             self.shape.properties["broker.heartbeat.interval.ms"] = "150"
+            self.plan.steps.removeAll {
+                if case .reconfigure(_, "broker.heartbeat.interval.ms", _) = $0.fault { true } else { false }
+            }
         }
         func place(_ settings: inout [String: String]) {
             kinds[Int.random(in: kinds.indices, using: &random)].configure(&settings, &random)

@@ -144,28 +144,28 @@ struct VoterChangeTests {
         let (listed, moved) = (Self.voter(1).endpoints, Self.voter(8).endpoints)
         #expect(scene.node.voters == Self.set(1, 2, 3) && scene.node.endpoint(of: 1) == moved.first)
         var wrong = scene
-        #expect(wrong.fail(7, .unreachable).contains(.report(.silentOwnAddress(moved[0]))))
+        #expect(wrong.fail(8, .unreachable).contains(.report(.silentOwnAddress(moved[0]))))
         #expect(wrong.node.endpoint(of: 1) == listed.first)
         #expect(
             wrong.pass(.seconds(2)).contains {
                 if case .send(_, .none, .supportedVersions) = $0 { true } else { false }
             })
         let voters = VoterSet(members: [Voter(key: Scene.key(1), endpoints: moved), Self.voter(2), Self.voter(3)])
-        #expect(scene.receive(.versions(.supported), to: 7) == [.appendVoters(voters, isUpgrade: false)])
+        #expect(scene.receive(.versions(.supported), to: 8) == [.appendVoters(voters, isUpgrade: false)])
     }
 
     @Test("a voter is not replaced by another directory with its node id while it still fetches")
     func twin() {
         var scene = Self.leader()
-        func remove() -> [ErrorCode] {
+        func remove() -> [RaftEffect] {
             _ = scene.pass(.milliseconds(900))
             _ = scene.fetch(Scene.key(3), from: 3) + scene.fetch(Self.wiped, from: 3)
-            return scene.receive(.changeVoters(.remove(Scene.key(2)))).answers
+            return scene.receive(.changeVoters(.remove(Scene.key(2))))
         }
-        #expect(remove() == [.requestTimedOut])
+        #expect(remove().answers == [.requestTimedOut])
         _ = scene.pass(.milliseconds(1)) + scene.fetch(Scene.key(2), from: 3)
-        #expect([remove(), remove(), remove()] == [[.invalidRequest], [.invalidRequest], []])
-        #expect(scene.fetch(Scene.key(3), from: 3).contains(.appendVoters(Self.set(1, 3), isUpgrade: false)))
+        #expect(remove().answers + remove().answers == [.invalidRequest, .invalidRequest])
+        #expect(remove().contains(.appendVoters(Self.set(1, 3), isUpgrade: false)))
     }
 
     @Test("a new disk with the id of a voter neither acknowledges records nor votes")
