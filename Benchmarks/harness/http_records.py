@@ -19,7 +19,7 @@ PARTITIONS = 6
 #: The records of one request, and the requests in flight.
 BATCH, CONNECTIONS = 1000, 4
 #: For each size: the GB that each way writes, and the number and the seconds of the periods with and without a console.
-LOADS = {"quick": (0.012, 1, 2), "short": (0.6, 3, 5), "full": (1.2, 5, 10)}
+LOADS = {"quick": (0.012, 1, 2), "short": (0.6, 8, 3), "full": (1.2, 12, 5)}
 #: What the console asks each second while it shows the overview, the topics and the groups at once.
 POLLED = ["/apus/v1/overview", "/apus/v1/topics?sort=bytes&order=desc&limit=50",
           "/apus/v1/groups?sort=lag_records&order=desc&limit=50"]
@@ -122,7 +122,7 @@ def open_console(port: int) -> Iterator[None]:
 
 
 def console_cost(make: Callable[..., Cluster], kind: str, plan: Plan, say: Say) -> dict[str, float]:
-    """Periods with and without a console take turns, so that a drift of the machine affects both."""
+    """Periods with and without a console take turns, and so does the first of each pair. A drift then affects both."""
     _, periods, length = LOADS[plan.size]
     rate = 1000 if plan.size == "quick" else 20_000
     busy: dict[bool, list[float]] = {False: [], True: []}
@@ -134,7 +134,7 @@ def console_cost(make: Callable[..., Cluster], kind: str, plan: Plan, say: Say) 
             for group in range(10):
                 ask(connection, f"/apus/v1/group/offsets?id=group-{group}", json.dumps({"offsets": offsets}).encode())
         traffic.latencies(cluster, "load", PARTITIONS, length, rate, warm_up=0)
-        for is_open in [False, True] * periods:
+        for is_open in ([False, True, True, False] * periods)[:2 * periods]:
             with open_console(port) if is_open else contextlib.nullcontext():
                 before = cluster.cpu_seconds()
                 p99[is_open].append(percentile(traffic.latencies(cluster, "load", PARTITIONS, length, rate, warm_up=1)))
