@@ -76,7 +76,7 @@ final class BrokerWatch: @unchecked Sendable {
     func examine() {
         let loop = self.parts.loop
         self.parts.surroundings.measure { vitals in loop.execute { self.measured(vitals) } }
-        self.sources.observe(on: loop) { self.others = $0 }
+        self.others = self.sources.observe(at: loop.clock.wall)
         self.probeAddresses()
     }
 

@@ -45,5 +45,5 @@ extension InspectorParts.Surroundings {
 extension StoreProbe: FindingSource {
     package var checks: [String] { ["store"] }
 
-    package func observe(at time: Timestamp) async -> [Observation]? { self.observations() }
+    package func observe(at time: Timestamp) -> [Observation]? { self.observations() }
 }

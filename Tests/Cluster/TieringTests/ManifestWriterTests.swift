@@ -144,6 +144,14 @@ struct ManifestWriterTests {
         }
     }
 
+    @Test("Retention does not count on an estimate of a segment that is partly uploaded")
+    func retentionOfPartialSegment() {
+        var leader = Leader()
+        for offsets: Range<Offset> in [0..<10, 10..<20] { leader.upload(offsets) }
+        leader.policy.retentionBytes = 1001
+        #expect(leader.confirm(Leader.log([10, 25]))?.logStartOffset == 0)
+    }
+
     @Test("If the log lacks the records at the manifest's end, the manifest continues where the log begins")
     func jump() {
         var leader = Leader()

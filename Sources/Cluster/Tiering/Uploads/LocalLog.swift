@@ -40,6 +40,11 @@ package struct LocalLog: Equatable, Sendable {
         }
     }
 
+    /// The size of the segments that begin at `offset` or later. Retention must not delete because of an estimate.
+    func leastByteCount(from offset: Offset) -> Int64 {
+        self.segments.reduce(0) { $0 + ($1.offsets.lowerBound >= offset ? Int64($1.byteCount) : 0) }
+    }
+
     /// The base offset of the segment with `offset`; that of the first one if there is none.
     func segmentBase(of offset: Offset) -> Offset {
         (self.segments.last { $0.offsets.lowerBound <= offset } ?? self.segments[0]).offsets.lowerBound

@@ -200,7 +200,7 @@ package struct ManifestWriter: Sendable {
 
     private mutating func expire(_ log: LocalLog, policy: TierPolicy, time: Timestamp) {
         var start = max(self.draft.logStartOffset, min(log.logStartOffset, self.draft.endOffset))
-        var rest = self.draft.byteCount + log.byteCount(from: self.draft.endOffset)
+        var rest = self.draft.byteCount + log.leastByteCount(from: self.draft.endOffset)
         var count = 0
         for segment in self.draft.segments {
             rest -= Int64(segment.batchBytes)

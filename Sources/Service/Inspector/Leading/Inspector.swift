@@ -126,7 +126,7 @@ final class Inspector: @unchecked Sendable {
         let (voters, figures, others) = (gathering.expect(), gathering.expect(), gathering.expect())
         self.describeQuorum { found in voters { $0.voters = found } }
         self.parts.surroundings.collect { found in figures { $0.figures = found } }
-        self.sources.observe(on: loop) { found in others { $0.others = found } }
+        others { [found = self.sources.observe(at: loop.clock.wall)] in $0.others = found }
         gathering.finish(within: Self.patience, completion: completion)
     }
 

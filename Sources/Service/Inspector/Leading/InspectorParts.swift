@@ -17,8 +17,8 @@ package protocol FindingSource: Sendable {
     /// The availability that the cluster's edition promises.
     var availabilityTarget: AvailabilityTarget? { get }
 
-    /// Called once for each inspection. Nil means that there is no data, so its findings keep their state.
-    func observe(at time: Timestamp) async -> [Observation]?
+    /// Called once for each inspection. It runs on the service loop and must not block. Nil means that there is no data, so its findings keep their state.
+    func observe(at time: Timestamp) -> [Observation]?
 }
 
 extension FindingSource {
@@ -33,22 +33,12 @@ final class FindingSources: Sendable {
 
     func add(_ source: any FindingSource) { self.list.withLock { $0.append(source) } }
 
-    /// Asks all sources, and calls `completion` on `loop`. One that takes too long has no data.
-    func observe(on loop: EventLoop, completion: @escaping @Sendable (Sighting) -> Void) {
-        let (sources, time) = (self.all, loop.clock.wall)
-        let gathering = Gathering([[Observation]?](repeating: nil, count: sources.count), on: loop)
-        for (index, source) in sources.enumerated() {
-            let part = gathering.expect()
-            Task {
-                let seen = await source.observe(at: time)
-                part { $0[index] = seen }
-            }
-        }
-        gathering.finish(within: .seconds(5)) { results in
-            var sighting = Sighting(results.flatMap { $0 ?? [] })
-            sighting.unknownChecks = Set(zip(sources, results).filter { $1 == nil }.flatMap(\.0.checks))
-            completion(sighting)
-        }
+    /// Asks all sources.
+    func observe(at time: Timestamp) -> Sighting {
+        let results = self.all.map { (checks: $0.checks, seen: $0.observe(at: time)) }
+        var sighting = Sighting(results.flatMap { $0.seen ?? [] })
+        sighting.unknownChecks = Set(results.filter { $0.seen == nil }.flatMap(\.checks))
+        return sighting
     }
 }
 
