@@ -13,6 +13,9 @@ package final class ClusterMemory {
     private var metadataEnds: [LeaderEpoch: Offset] = [:]
     /// The committed records of each partition: everything that any leader has had below its high watermark.
     package internal(set) var committed: [TopicIDPartition: BatchList] = [:]
+    /// The batches that owners of cloud partitions have had beyond the committed ones, by offset. That of the latest epoch
+    /// counts.
+    var uncommitted: [TopicIDPartition: [Offset: BatchDigest]] = [:]
     /// All committed records of the partitions that may be compacted.
     var keyed: [TopicIDPartition: KeyedLog] = [:]
     /// Partitions with an unclean election, which may lose committed records.
