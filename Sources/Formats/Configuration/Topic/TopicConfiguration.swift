@@ -30,7 +30,6 @@ package struct TopicConfiguration: Hashable, Sendable {
     package var minInsyncReplicas: Int
     package var preallocate: Bool
     package var remoteLogCopyDisable: Bool
-    package var remoteLogDeleteOnDisable: Bool
     package var retentionBytes: Int64
     package var retentionMs: Int64
     package var segmentBytes: Int
@@ -87,7 +86,6 @@ package struct TopicConfiguration: Hashable, Sendable {
         self.minInsyncReplicas = settings.int("min.insync.replicas")
         self.preallocate = settings.boolean("preallocate")
         self.remoteLogCopyDisable = settings.boolean("remote.log.copy.disable")
-        self.remoteLogDeleteOnDisable = settings.boolean("remote.log.delete.on.disable")
         self.retentionBytes = settings.integer("retention.bytes")
         self.retentionMs = settings.integer("retention.ms")
         self.segmentBytes =

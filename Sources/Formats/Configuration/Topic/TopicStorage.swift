@@ -16,6 +16,11 @@ package enum TopicStorage: String, Hashable, Sendable {
             isRemote: overrides["remote.storage.enable"]?.trimmed.lowercased() == "true")
     }
 
+    /// Whether a topic with these configs of its own gives up its records in the store when it becomes local.
+    package static func deletesRemoteRecords(overrides: [String: String]) -> Bool {
+        overrides["remote.log.delete.on.disable"]?.trimmed.lowercased() == "true"
+    }
+
     init(name: String?, isRemote: Bool) {
         self = name == Self.cloud.rawValue ? .cloud : isRemote ? .tiered : .local
     }
@@ -34,7 +39,7 @@ struct TopicStorageCheck {
         let values = TopicConfiguration(layers: self.layers, overrides: self.overrides)
         switch storage {
         case .local:
-            guard !values.remoteLogDeleteOnDisable else { return nil }
+            guard !TopicStorage.deletesRemoteRecords(overrides: self.overrides) else { return nil }
             return "It is invalid to disable remote storage without deleting remote data. If you want to keep the "
                 + "remote data and turn to read only, please set "
                 + "`remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote storage "

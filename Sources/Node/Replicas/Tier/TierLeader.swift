@@ -26,7 +26,7 @@ final class TierLeader: @unchecked Sendable {
             switch TopicStorage(overrides: configs) {
             case .tiered: self = .tiered
             case .cloud: self = .cloud
-            case .local where configs["remote.log.delete.on.disable"]?.trimmed.lowercased() == "true": self = .purge
+            case .local where TopicStorage.deletesRemoteRecords(overrides: configs): self = .purge
             case .local: return nil
             }
         }
