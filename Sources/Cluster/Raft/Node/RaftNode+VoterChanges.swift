@@ -36,7 +36,8 @@ extension RaftNode {
                 deadline: min(now + timeout, patience), commitDeadline: waitsForCommit ? now + timeout : nil)
         case .remove(let key):
             leader.change = VoterChange(
-                requestID: id, voters: self.voters.removing(key.id), phase: .confirming(since: now), deadline: patience,
+                requestID: id, voters: self.voters.removing(key.id), phase: .confirming(since: now, isRepeat: false),
+                deadline: patience,
                 commitDeadline: patience + self.configuration.requestTimeout)
         case .update(let voter, _) where !self.isDynamic:
             leader.reportedVoters.removeAll { $0.key.id == voter.key.id }
@@ -237,12 +238,17 @@ extension RaftNode {
             guard isLate else { return }
             let message = "\(key) is not an observer that has caught up with the leader. Check its directory id."
             self.finishVoterChange(Refusal(.requestTimedOut, message), &effects)
-        case .confirming(let since):
+        case .confirming(let since, let isRepeat):
             let silent = change.voters.others(than: self.localID).filter { key in
                 !leader.voters.contains { $0.replica == key && $0.lastFetch.map { $0 >= since } == true }
             }
             if change.voters.voters.count - silent.count >= change.voters.majority {
-                return self.append(change, &effects)
+                let isAlone = change.voters.others(than: self.localID).isEmpty
+                if isRepeat || isAlone { return self.append(change, &effects) }
+                var leader = leader
+                leader.change?.phase = .confirming(since: now + Interval(nanoseconds: 1), isRepeat: true)
+                self.role = .leader(leader)
+                return self.answerParked(now, &effects) { _ in true }
             }
             guard isLate else { return }
             let message =

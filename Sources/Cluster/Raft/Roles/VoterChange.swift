@@ -7,7 +7,7 @@ import ApusCore
 /// | probing | catchingUp | the new voter supports `kraft.version` 1 |
 /// | probing | ready | a voter that has moved answers at its new address |
 /// | catchingUp | appending | it is an observer that has recently had the whole log |
-/// | confirming | appending | a majority of the remaining voters has fetched since the request arrived |
+/// | confirming | appending | a majority of the remaining voters has fetched twice since the request arrived |
 /// | ready | appending | at once |
 /// | appending | committing | the record is appended, and the request waits for its commit |
 ///
@@ -27,8 +27,9 @@ struct VoterChange: Hashable, Sendable {
         /// The leader asks the new or moved voter for its supported versions.
         case probing(Voter)
         case catchingUp(ReplicaKey)
-        /// The leader waits for signs of life from the voters that remain after a removal.
-        case confirming(since: Instant)
+        /// The leader waits for signs of life from the voters that remain after a removal. The first fetch of a
+        /// voter may have been on its way when the voter died. The second shows that it got the answer.
+        case confirming(since: Instant, isRepeat: Bool)
         case ready
         /// The driver appends the record.
         case appending

@@ -165,7 +165,19 @@ struct VoterChangeTests {
         #expect(remove().answers == [.requestTimedOut])
         _ = scene.pass(.milliseconds(1)) + scene.fetch(Scene.key(2), from: 3)
         #expect(remove().answers + remove().answers == [.invalidRequest, .invalidRequest])
-        #expect(remove().contains(.appendVoters(Self.set(1, 3), isUpgrade: false)))
+        #expect(remove().answers == [])
+        _ = scene.pass(.milliseconds(1))
+        #expect(scene.fetch(Scene.key(3), from: 3).contains(.appendVoters(Self.set(1, 3), isUpgrade: false)))
+    }
+
+    @Test("a fetch that was on its way when its voter died does not let a removal pass")
+    func lateFetch() {
+        var scene = Self.leader()
+        var effects = scene.receive(.changeVoters(.remove(Scene.key(2))))
+        effects += scene.pass(.milliseconds(1)) + scene.fetch(Scene.key(3), from: 3)
+        for _ in 0..<3 { effects += scene.pass(.milliseconds(900)) + scene.fetch(Scene.key(2), from: 3) }
+        #expect(effects.answers == [.invalidRequest])
+        #expect(!effects.contains(.appendVoters(Self.set(1, 3), isUpgrade: false)))
     }
 
     @Test("a new disk with the id of a voter neither acknowledges records nor votes")
@@ -213,7 +225,8 @@ struct VoterChangeTests {
     func removedLeader() {
         var scene = Self.leader()
         _ = scene.receive(.changeVoters(.remove(Scene.key(1))), id: 50)
-        _ = scene.fetch(Scene.key(2), from: 3)
+        _ = scene.fetch(Scene.key(2), from: 3) + scene.fetch(Scene.key(3), from: 3)
+        _ = scene.pass(.milliseconds(1)) + scene.fetch(Scene.key(2), from: 3)
         #expect(scene.fetch(Scene.key(3), from: 3).contains(.appendVoters(Self.set(2, 3), isUpgrade: false)))
         _ = scene.append(3..<4, Self.set(2, 3)) + scene.flush() + scene.fetch(Scene.key(2), from: 4)
         #expect(scene.node.isLeader && scene.node.highWatermark == 3)
