@@ -55,22 +55,6 @@ def test_settings_and_schedules_are_shown_and_invalid_ones_are_refused(shell):
     assert limits("throughput set --unset edition --unset produce-reserved") == [None] * 4
 
 
-def test_producers_and_consumers_are_throttled_at_the_ceiling(metered, shell):
-    new_topic(metered, "limited")
-    shell.run("throughput set --produce-ceiling 300kB --fetch-ceiling 300kB")
-    wait_until(lambda: shell.json("throughput show")["produce"]["used"], 20, "the brokers have leases", pause=0.2)
-    throttles = []
-    producer = Producer({"bootstrap.servers": metered.plain, "throttle_cb": throttles.append, "batch.num.messages": 1})
-    for _ in range(5):
-        producer.produce("limited", bytes(100_000), partition=0)
-    assert producer.flush(60) == 0
-    wait_until(lambda: producer.poll(0.1) >= 0 and throttles, 10, "the producer learns of its throttle")
-    throttles.clear()
-    read_all(metered, "limited", 5, throttle_cb=throttles.append)
-    assert throttles
-    shell.run("throughput set --unset produce-ceiling --unset fetch-ceiling")
-
-
 def test_the_ledger_equals_the_stored_batches_across_changes_of_the_leader(metered, shell):
     def totals():
         return {row["account"]: [int(row[f"bytes_{name}"]) for name in ("in", "out", "across_zones")]
@@ -91,3 +75,33 @@ def test_the_ledger_equals_the_stored_batches_across_changes_of_the_leader(meter
     assert totals()["(cluster)"][2] >= 2 * size
     assert f",User:ANONYMOUS,topic:007,{size},{size},0,0" in shell.run("usage --topic 007 --csv").stdout
     assert "from: must be" in shell.error("usage --from 2001-01-01")
+
+
+# Last, because a lease outlives its ceiling, and shortens responses to partial batches that are sent again.
+@pytest.fixture
+def ceiling(shell):
+    shell.run("throughput set --produce-ceiling 300kB --fetch-ceiling 300kB")
+    wait_until(lambda: shell.json("throughput show")["produce"]["used"], 20, "the brokers have leases", pause=0.2)
+    yield
+    shell.run("throughput set --unset produce-ceiling --unset fetch-ceiling")
+
+
+def test_producers_and_consumers_are_throttled_at_the_ceiling(metered, ceiling):
+    new_topic(metered, "limited")
+    throttles = []
+    producer = Producer({"bootstrap.servers": metered.plain, "throttle_cb": throttles.append, "batch.num.messages": 1})
+
+    def is_producer_throttled():
+        for _ in range(5):
+            producer.produce("limited", bytes(100_000), partition=0)
+        assert producer.flush(60) == 0
+        return throttles
+
+    def is_consumer_throttled():
+        read_all(metered, "limited", 5, throttle_cb=throttles.append)
+        return throttles
+
+    # A broker allows a burst, so the clients go on until they are beyond it.
+    wait_until(is_producer_throttled, 20, "the producer learns of its throttle")
+    throttles.clear()
+    wait_until(is_consumer_throttled, 20, "the consumer learns of its throttle")
