@@ -99,7 +99,7 @@ extension RaftNode {
             state.fetching = .waitingForSnapshotPiece(download)
             self.role = .follower(state)
             let request = RaftRequest.FetchSnapshot(
-                epoch: self.epoch, replica: self.configuration.local, snapshotID: download.snapshotID,
+                epoch: self.epoch, replica: self.fetchingKey, snapshotID: download.snapshotID,
                 position: download.position)
             self.send(
                 .fetchSnapshot(request), to: state.leaderID, timeout: self.configuration.requestTimeout, now, &effects)
@@ -110,7 +110,7 @@ extension RaftNode {
 
     private func fetch(maxWait: Interval) -> RaftRequest.Fetch {
         RaftRequest.Fetch(
-            epoch: self.epoch, replica: self.configuration.local, position: self.log.end, maxWait: maxWait,
+            epoch: self.epoch, replica: self.fetchingKey, position: self.log.end, maxWait: maxWait,
             highWatermark: self.highWatermark ?? .unknown)
     }
 

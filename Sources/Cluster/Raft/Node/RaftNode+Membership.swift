@@ -23,6 +23,13 @@ extension RaftNode {
 
     package var isVoter: Bool { !self.configuration.isBrokerOnly && self.voters.contains(self.configuration.local) }
 
+    /// The key in this replica's fetches. A voter that has lost the controller role cannot vote, so it leaves out its
+    /// directory id, and the leader does not take it for a live voter.
+    var fetchingKey: ReplicaKey {
+        let local = self.configuration.local
+        return self.configuration.isBrokerOnly && self.voters.contains(local) ? ReplicaKey(id: local.id) : local
+    }
+
     private var recordedVoters: VoterSet? {
         if let latest = self.voterHistory.entries.last { return latest.voters }
         return self.log.endOffset == 0 ? self.voterHistory.initial : nil

@@ -18,10 +18,11 @@ struct VoterChangeTests {
     }
 
     /// A replica that was formatted with voters 1, 2 and 3, and has other voters in its configuration.
-    private static func formatted(_ id: NodeID = 1, at address: NodeID? = nil) -> Scene {
+    private static func formatted(_ id: NodeID = 1, at address: NodeID? = nil, isBrokerOnly: Bool = false) -> Scene {
         var scene = Scene()
         var configuration = RaftConfiguration(local: Scene.key(id), voters: VoterSet(staticVoters: [7, 8]))
         configuration.endpoints = Self.voter(address ?? id).endpoints
+        configuration.isBrokerOnly = isBrokerOnly
         scene.node = RaftNode(
             configuration: configuration, election: .initial, log: EpochHistory(), snapshotID: .zero,
             voterHistory: VoterHistory(snapshotID: .zero, voters: Self.set(1, 2, 3)), seed: 1)
@@ -178,6 +179,22 @@ struct VoterChangeTests {
         for _ in 0..<3 { effects += scene.pass(.milliseconds(900)) + scene.fetch(Scene.key(2), from: 3) }
         #expect(effects.answers == [.invalidRequest])
         #expect(!effects.contains(.appendVoters(Self.set(1, 3), isUpgrade: false)))
+    }
+
+    @Test("a voter that restarts without the controller role does not count as live")
+    func withoutRole() throws {
+        var broker = Self.formatted(3, isBrokerOnly: true)
+        let sent = broker.pass(.seconds(5)) + broker.pass(.seconds(5))
+        let keys = sent.compactMap { effect -> ReplicaKey? in
+            if case .send(_, _, .fetch(let fetch)) = effect { fetch.replica } else { nil }
+        }
+        let key = try #require(keys.first)
+        var scene = Self.leader()
+        var effects = scene.receive(.changeVoters(.remove(Scene.key(2))))
+        for _ in 0..<3 {
+            effects += scene.pass(.milliseconds(900)) + scene.fetch(key, from: 3) + scene.fetch(Scene.key(2), from: 3)
+        }
+        #expect(key.id == 3 && effects.answers == [.invalidRequest])
     }
 
     @Test("a new disk with the id of a voter neither acknowledges records nor votes")
