@@ -50,6 +50,11 @@ package struct BrokerRegistration: Hashable, Sendable {
         DirectoryID.isOnline(directory, online: self.logDirectories)
     }
 
+    /// Whether the log directory of this broker's replica of `partition` is online; nil if it has no such replica.
+    package func isDirectoryOnline(of partition: PartitionState) -> Bool? {
+        partition.directory(of: self.id).map { self.hasOnlineDirectory($0) }
+    }
+
     /// The directory of a new replica: the only one, or "unassigned" if the broker has to choose.
     package var defaultDirectory: KafkaUUID {
         self.logDirectories.count == 1 ? self.logDirectories[0] : DirectoryID.unassigned

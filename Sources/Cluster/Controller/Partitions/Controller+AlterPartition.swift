@@ -128,7 +128,7 @@ extension Controller {
         _ member: AlterPartitionRequest.BrokerState, for partition: PartitionState, in image: MetadataImage
     ) -> Bool {
         guard let registration = image.brokers[member.brokerId], registration.isActive,
-            let directory = partition.directory(of: member.brokerId), registration.hasOnlineDirectory(directory)
+            registration.isDirectoryOnline(of: partition) == true
         else { return false }
         return member.brokerEpoch == .unknown || member.brokerEpoch == registration.epoch
     }

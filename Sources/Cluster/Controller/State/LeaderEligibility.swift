@@ -13,7 +13,6 @@ struct LeaderEligibility {
     func accepts(_ broker: NodeID, in partition: PartitionState) -> Bool {
         guard !self.excluded.contains(broker), let registration = self.brokers[broker] else { return false }
         guard registration.isActive || broker == self.included else { return false }
-        guard let directory = partition.directory(of: broker) else { return false }
-        return registration.hasOnlineDirectory(directory)
+        return registration.isDirectoryOnline(of: partition) == true
     }
 }

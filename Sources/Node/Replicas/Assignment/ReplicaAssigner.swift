@@ -349,15 +349,14 @@ private struct Round {
 
     /// Whether the metadata places the replica of a broker in a log directory that is offline.
     func isDirectoryOffline(of id: NodeID, in partition: PartitionState) -> Bool {
-        guard let directory = partition.directory(of: id) else { return false }
-        return self.brokers[id]?.registration.hasOnlineDirectory(directory) == false
+        self.brokers[id]?.registration.isDirectoryOnline(of: partition) == false
     }
 
     /// The status of a broker for one partition. If the replica's log directory is offline, the replica cannot join the
     /// ISR, and the leader must not wait for it.
     func status(of id: NodeID, in partition: PartitionState?) -> BrokerStatus {
         guard let broker = self.brokers[id] else { return BrokerStatus(id: id, epoch: nil) }
-        let isOffline = partition?.directory(of: id).map { !broker.registration.hasOnlineDirectory($0) } ?? false
+        let isOffline = partition.flatMap { broker.registration.isDirectoryOnline(of: $0) } == false
         return BrokerStatus(
             id: id, epoch: broker.registration.epoch, isFenced: broker.registration.isFenced || isOffline,
             isShuttingDown: broker.registration.isInControlledShutdown)

@@ -46,8 +46,7 @@ package struct ListenerView {
     /// The replicas of a partition on brokers that are down or unreachable, or in offline log directories.
     package func offlineReplicas(of partition: PartitionState) -> [NodeID] {
         partition.replicas.filter { id in
-            guard self.endpoint(of: id) != nil, let directory = partition.directory(of: id) else { return true }
-            return self.image.brokers[id]?.hasOnlineDirectory(directory) != true
+            self.endpoint(of: id) == nil || self.image.brokers[id]?.isDirectoryOnline(of: partition) != true
         }
     }
 
