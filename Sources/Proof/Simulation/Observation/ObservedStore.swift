@@ -72,7 +72,7 @@ final class ObservedStore {
     /// The consecutive batches at the start of a segment that no manifest lists yet, so that their size is unknown.
     func batches(ofUnlisted key: String) -> [BatchDigest] {
         guard let object = self.objects.object(key) else { return [] }
-        let start = RemoteSegment(id: ObjectID(epoch: 0, number: 0), baseOffset: 0, endOffset: 0).batchRange.lowerBound
+        let start = RemoteSegment.header.count
         var scanner = LogEntryScanner(object[min(start, object.count)..<object.count])
         var batches: [BatchDigest] = []
         do throws(RecordError) {
