@@ -211,7 +211,7 @@ interface Balancer {
   running: TopicPartition[];
   waiting_moves: number;
   remaining_bytes: Int64;
-  seconds_left: number | null;
+  seconds_left: number;
   held_up: boolean;
   obstacles: string[];
 }
