@@ -51,6 +51,9 @@ package struct PartitionState: Hashable, Sendable {
 
     package var isReassigning: Bool { !self.removingReplicas.isEmpty || !self.addingReplicas.isEmpty }
 
+    /// The number of replicas without those that a reassignment is adding.
+    package var replicationFactor: Int { self.replicas.count - self.addingReplicas.count }
+
     /// The log directory of the replica on `node`; nil if there is none.
     package func directory(of node: NodeID) -> KafkaUUID? {
         guard let index = self.replicas.firstIndex(of: node) else { return nil }

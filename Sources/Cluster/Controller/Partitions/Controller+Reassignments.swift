@@ -63,7 +63,7 @@ extension Controller {
             let storage = TopicKind(draft.image.configuration(of: .topic(name)))
             try storage.check(target, in: draft.image)
             if storage == .cloud { return try Self.reassignCloudPartition(partition, to: target, in: &draft) }
-            let before = change.before.replicas.count - change.before.addingReplicas.count
+            let before = change.before.replicationFactor
             guard mayChangeReplicationFactor || target.count == before else {
                 throw ControllerError(
                     .invalidReplicationFactor,

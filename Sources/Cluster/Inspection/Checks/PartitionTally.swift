@@ -66,7 +66,7 @@ struct PartitionTally {
                 image.dynamicValue(topic: topic.name, key: "min.insync.replicas").flatMap { Int($0) } ?? fallback
             for (index, state) in zip(topic.partitionIndexes, topic.partitions) {
                 if self.replicaHolders.count < image.brokers.count { self.replicaHolders.formUnion(state.replicas) }
-                let minimum = min(configured, state.replicas.count - state.addingReplicas.count)
+                let minimum = min(configured, state.replicationFactor)
                 let name = TopicPartition(topic: topic.name, partition: index)
                 if !state.hasLeader || state.isr.count < state.replicas.count {
                     self.add(name, state, minimum: minimum)

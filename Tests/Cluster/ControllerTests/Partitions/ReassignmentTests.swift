@@ -51,6 +51,34 @@ struct ReassignmentTests {
         #expect(try test.replay() == test.image)
     }
 
+    @Test("Partitions that are added during a reassignment get the replication factor without it")
+    func addedPartitions() throws {
+        var test = try TestController(minInsyncReplicas: 1)
+        try test.start([0, 1, 2])
+        let topic = try test.createTopic("t", replicas: [[0]])
+        let asked = self.request("t", to: [1])
+        try test.run { $0.alterPartitionReassignments(asked, context: $1) }
+        for (replicas, expected) in [([1, 2], .invalidReplicaAssignment), ([2], .noError)] as [([NodeID], ErrorCode)] {
+            var assignment = CreatePartitionsRequest.CreatePartitionsAssignment()
+            assignment.brokerIds = replicas
+            var addition = CreatePartitionsRequest.CreatePartitionsTopic()
+            addition.name = "t"
+            addition.count = 2
+            addition.assignments = [assignment]
+            var request = CreatePartitionsRequest()
+            request.topics = [addition]
+            request.validateOnly = true
+            let result = try test.run { $0.createPartitions(request, context: $1) }
+            #expect(result.response.results.map(\.errorCode) == [expected])
+        }
+        try test.addPartitions("t", count: 2)
+        // After a change of the target, broker 1 counts as an old replica of partition 0.
+        let redirected = self.request("t", to: [2])
+        try test.run { $0.alterPartitionReassignments(redirected, context: $1) }
+        try test.addPartitions("t", count: 3)
+        #expect(test.image.topic(id: topic)?.partitions.map(\.replicas.count) == [3, 1, 1])
+    }
+
     @Test("A reassignment that only adds replicas does not change the leader epoch")
     func addition() throws {
         var test = try TestController()
