@@ -51,7 +51,7 @@ package struct TopicQuery: Hashable, Sendable {
         guard self.includesInternal || !InternalTopic.isInternal(topic.name) else { return false }
         switch self.health {
         case nil: return true
-        case .underReplicated: return topic.partitions.contains { $0.isr.count < $0.replicas.count }
+        case .underReplicated: return topic.partitions.contains(where: \.isUnderReplicated)
         case .offline: return topic.partitions.contains { !$0.hasLeader }
         }
     }

@@ -54,6 +54,9 @@ package struct PartitionState: Hashable, Sendable {
     /// The number of replicas without those that a reassignment is adding.
     package var replicationFactor: Int { self.replicas.count - self.addingReplicas.count }
 
+    /// Whether the ISR is smaller than the replication factor. As in Kafka, a reassignment alone does not cause this.
+    package var isUnderReplicated: Bool { self.isr.count < self.replicationFactor }
+
     /// The log directory of the replica on `node`; nil if there is none.
     package func directory(of node: NodeID) -> KafkaUUID? {
         guard let index = self.replicas.firstIndex(of: node) else { return nil }

@@ -86,7 +86,14 @@ struct ClientSession: Sendable {
     ) throws -> Value {
         let session = try ClientSession(parsed)
         defer { session.close() }
-        let cluster = session.makeCluster()
+        return try session.administer(parsed, body)
+    }
+
+    /// Runs `body` with an `Admin`. The session stays open.
+    func administer<Value: Sendable>(
+        _ parsed: ParsedCommand, _ body: @escaping @Sendable (Admin) async throws -> Value
+    ) throws -> Value {
+        let cluster = self.makeCluster()
         defer { cluster.close() }
         var admin = Admin(cluster)
         admin.timeout = try parsed.interval("--timeout") ?? .seconds(30)

@@ -13,13 +13,15 @@ struct TopicDescription: Sendable {
     var offsets: [Int: (earliest: Offset, latest: Offset)]
     /// The zones of brokers; nil if there are fewer than two zones.
     var zones: [NodeID: String]?
+    /// The running reassignments of the cluster.
+    var moves: [TopicPartition: RunningMove]
+
+    /// How long to wait for the controller, unless --timeout is given. Topics can be described without one.
+    private static let controllerPatience = Interval.seconds(3)
 
     /// The flags that select partitions. A partition is shown if it fits all that are given.
     private static let filters: [(flag: String, fits: @Sendable (TopicDescription, Int) -> Bool)] = [
-        (
-            "--under-replicated-partitions",
-            { $0.topic.partitions[$1].isr.count < $0.topic.partitions[$1].replicas.count }
-        ),
+        ("--under-replicated-partitions", { $0.topic.partitions[$1].isr.count < $0.replicationFactor($1) }),
         ("--unavailable-partitions", { $0.topic.partitions[$1].leader < 0 }),
         ("--under-min-isr-partitions", { $0.inSyncCount($1) < $0.minInsyncReplicas }),
         ("--at-min-isr-partitions", { $0.inSyncCount($1) == $0.minInsyncReplicas }),
@@ -28,6 +30,17 @@ struct TopicDescription: Sendable {
 
     private var minInsyncReplicas: Int {
         self.settings.first { $0.name == "min.insync.replicas" }?.value.flatMap { Int($0) } ?? 1
+    }
+
+    /// Nil also if the metadata is from before or after the move.
+    private func move(_ index: Int) -> RunningMove? {
+        let move = self.moves[TopicPartition(topic: self.topic.name, partition: PartitionIndex(Int32(index)))]
+        return move?.replicas == self.topic.partitions[index].replicas ? move : nil
+    }
+
+    /// As in Kafka's tool, the replicas that a move is adding do not count.
+    private func replicationFactor(_ index: Int) -> Int {
+        (self.move(index)?.source ?? self.topic.partitions[index].replicas).count
     }
 
     private func inSyncCount(_ index: Int) -> Int {
@@ -53,14 +66,19 @@ struct TopicDescription: Sendable {
         let withOffsets = parsed.has("--offsets")
         let filters = self.filters.filter { parsed.has($0.flag) }
         let isFiltered = !filters.isEmpty
-        let (found, existing) = try ClientSession.administer(parsed) { admin in
+        let session = try ClientSession(parsed)
+        defer { session.close() }
+        let impatient = session.impatientAdmin(try parsed.interval("--timeout") ?? self.controllerPatience)
+        defer { impatient.cluster.close() }
+        let (found, existing) = try session.administer(parsed) { admin in
             var found: [TopicDescription] = []
             let zones = try await self.zones(admin)
             let topics = try await selection.topics(admin).filter { id == nil || $0.id.description == id }
+            let moves = await self.moves(of: topics, impatient, terminal)
             for topic in topics where !topic.isInternal || !parsed.has("--exclude-internal") {
                 var description = TopicDescription(
                     topic: topic, shown: [], settings: try await admin.settings(of: topic.name), offsets: [:],
-                    zones: zones)
+                    zones: zones, moves: moves)
                 if parsed.has("--topics-with-overrides"), !description.settings.contains(where: \.isOwn) { continue }
                 let shown = topic.partitions.indices.filter { index in
                     filters.allSatisfy { $0.fits(description, index) }
@@ -85,6 +103,25 @@ struct TopicDescription: Sendable {
             throw CommandFailure("no topic matches \(id == nil ? "--topic" : "--topic-id")")
         }
         return 0
+    }
+
+    /// Empty if the user may not list moves, or if the controller does not respond.
+    private static func moves(
+        of topics: [TopicMetadata], _ admin: Admin, _ terminal: Terminal
+    ) async -> [TopicPartition: RunningMove] {
+        // A move ends when all of its replicas are in sync.
+        guard topics.contains(where: { $0.partitions.contains { $0.isr.count < $0.replicas.count } }) else {
+            return [:]
+        }
+        do throws(ClientError) {
+            return Dictionary(try await admin.runningMoves().map { ($0.partition, $0) }, uniquingKeysWith: { $1 })
+        } catch {
+            if error.code != .refused(.clusterAuthorizationFailed), error.code != .unsupported {
+                terminal.complain(
+                    "warning: moves are not shown, because the controller did not list them: \(error.message)")
+            }
+            return [:]
+        }
     }
 
     /// The zones of brokers, if there are at least two.
@@ -114,7 +151,7 @@ struct TopicDescription: Sendable {
 
     var text: String {
         let own = self.settings.filter(\.isOwn).map { "\($0.name)=\($0.value ?? "(hidden)")" }
-        let replicas = self.topic.partitions.map(\.replicas.count).max() ?? 0
+        let replicas = self.topic.partitions.indices.map { self.replicationFactor($0) }.max() ?? 0
         var text = "Topic \(self.topic.name)  id \(self.topic.id)  partitions \(self.topic.partitions.count)"
         text += "  replicas \(replicas)"
         if !own.isEmpty { text += "  \(own.joined(separator: " "))" }
@@ -123,6 +160,8 @@ struct TopicDescription: Sendable {
             TextTable.Column("Epoch", .right),
             TextTable.Column("Replicas"), TextTable.Column("In sync"),
         ]
+        let hasMoves = self.shown.contains { self.move($0) != nil }
+        if hasMoves { columns += [TextTable.Column("Adding"), TextTable.Column("Removing")] }
         if self.zones != nil { columns.append(TextTable.Column("At risk with")) }
         if !self.offsets.isEmpty { columns += [TextTable.Column("Begin", .right), TextTable.Column("End", .right)] }
         var table = TextTable(columns)
@@ -133,6 +172,11 @@ struct TopicDescription: Sendable {
                 partition.replicas.map(\.description).joined(separator: ","),
                 partition.isr.map(\.description).joined(separator: ","),
             ]
+            if hasMoves {
+                let move = self.move(index)
+                cells.append((move?.adding ?? []).map(\.description).joined(separator: ","))
+                cells.append((move?.removing ?? []).map(\.description).joined(separator: ","))
+            }
             if self.zones != nil { cells.append(self.endangeringZones(index).joined(separator: ",")) }
             if !self.offsets.isEmpty {
                 let offsets = self.offsets[index]
@@ -153,6 +197,10 @@ struct TopicDescription: Sendable {
                 .init(name: "replicas", value: .array(partition.replicas.map { .integer(Int64($0.rawValue)) })),
                 .init(name: "isr", value: .array(partition.isr.map { .integer(Int64($0.rawValue)) })),
             ]
+            let move = self.move(index)
+            for (name, replicas) in [("addingReplicas", move?.adding), ("removingReplicas", move?.removing)] {
+                members.append(.init(name: name, value: .array((replicas ?? []).map { .integer(Int64($0.rawValue)) })))
+            }
             if self.zones != nil {
                 let zones = self.endangeringZones(index).map { JSONValue.string($0) }
                 members.append(.init(name: "atRiskWithZones", value: .array(zones)))

@@ -61,6 +61,9 @@ enum TopicsCommand {
         discussion: """
             If the cluster has several zones, 'At risk with' shows the zones whose loss would leave fewer in-sync \
             replicas than min.insync.replicas.
+
+            'Adding' and 'Removing' show the replicas of a running reassignment, which needs DESCRIBE on the cluster. \
+            Those that it adds do not count for the replication factor.
             """,
         options: [
             TopicsCommand.selectionOption,
@@ -71,7 +74,9 @@ enum TopicsCommand {
             .flag(
                 "--under-min-isr-partitions", "Only partitions with fewer in-sync replicas than min.insync.replicas."),
             .flag("--at-min-isr-partitions", "Only partitions with exactly min.insync.replicas in sync."),
-            .flag("--under-replicated-partitions", "Only partitions with replicas that are not in sync."),
+            .flag(
+                "--under-replicated-partitions",
+                "Only partitions with fewer in-sync replicas than their replication factor."),
             .flag("--unavailable-partitions", "Only partitions without a leader."),
             .flag("--at-zone-risk", "Only partitions that would reject acks=all after the loss of a zone."),
             .flag("--offsets", "Show the earliest and latest offset of each partition."),

@@ -69,7 +69,7 @@ final class TopicCensusCache: Sendable {
 extension TopicImage {
     var offlineCount: Int { self.partitions.count { !$0.hasLeader } }
 
-    var underReplicatedCount: Int { self.partitions.count { $0.isr.count < $0.replicas.count } }
+    var underReplicatedCount: Int { self.partitions.count(where: \.isUnderReplicated) }
 
     /// That of the first partition, without the replicas that are leaving it.
     var replicationFactor: Int { self.partitions.first.map { $0.replicas.count - $0.removingReplicas.count } ?? 0 }

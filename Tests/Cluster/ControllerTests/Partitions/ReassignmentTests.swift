@@ -79,6 +79,19 @@ struct ReassignmentTests {
         #expect(test.image.topic(id: topic)?.partitions.map(\.replicas.count) == [3, 1, 1])
     }
 
+    @Test("A replica that is being added does not make its partition under-replicated")
+    func underReplication() throws {
+        var test = try TestController(minInsyncReplicas: 1)
+        try test.start([0, 1, 2])
+        let topic = try test.createTopic("t", replicas: [[0, 1]])
+        let asked = self.request("t", to: [0, 2])
+        try test.run { $0.alterPartitionReassignments(asked, context: $1) }
+        #expect(test.image.topic(id: topic)?.partitions.map(\.isUnderReplicated) == [false])
+        let shrunk = try test.alterPartition(topic, isr: [0])
+        try test.run { $0.alterPartition(shrunk, context: $1) }
+        #expect(test.image.topic(id: topic)?.partitions.map(\.isUnderReplicated) == [true])
+    }
+
     @Test("A reassignment that only adds replicas does not change the leader epoch")
     func addition() throws {
         var test = try TestController()
