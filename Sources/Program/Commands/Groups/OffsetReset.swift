@@ -7,11 +7,19 @@ import KafkaClient
 enum OffsetReset {
     private enum Goal: Sendable {
         case same(PlannedOffset.Target)
+        /// The committed offsets as they are, and the end for partitions without one.
+        case current
         /// The lines of a file by their group, which is nil in a file for one group.
         case file([String?: [OffsetFile.Entry]])
     }
 
-    private typealias Reset = (group: String, rows: [PlannedOffset])
+    private struct Row: Sendable {
+        var partition: TopicPartition
+        var committed: Offset?
+        var new: Offset
+    }
+
+    private typealias Reset = (group: String, rows: [Row])
 
     private static let goalOptions: [OptionDeclaration] = [
         .flag("--to-earliest", "To the earliest record."),
@@ -83,16 +91,28 @@ enum OffsetReset {
     ///   - mayBeEmpty: whether a group without a partition to reset is left out instead of refused.
     private static func plan(
         _ group: String, _ chosen: [TopicPartition]?, to goal: Goal, mayBeEmpty: Bool, _ admin: Admin
-    ) async throws -> [PlannedOffset] {
-        let committed = try await admin.committedOffsets(of: group)
-        switch goal {
-        case .same(let target):
+    ) async throws -> [Row] {
+        let committed = try await admin.committedOffsets(of: group).filter { $0.value >= 0 }
+        func partitions() async throws -> [TopicPartition] {
             // Offsets of deleted topics cannot be reset.
             let partitions = if let chosen { chosen } else { try await admin.leaders(of: committed.keys).keys.sorted() }
             guard !partitions.isEmpty || mayBeEmpty else {
                 throw CommandFailure("group '\(group)' has no committed offsets; specify the topics with --topic")
             }
-            return try await admin.planReset(of: partitions, to: target, committed: committed)
+            return partitions
+        }
+        func rows(_ plan: [PlannedOffset]) -> [Row] {
+            plan.map { Row(partition: $0.partition, committed: committed[$0.partition], new: $0.new) }
+        }
+        switch goal {
+        case .same(let target):
+            return rows(try await admin.planReset(of: partitions(), to: target, committed: committed))
+        case .current:
+            // Only the partitions without an offset need a leader.
+            let all = try await partitions()
+            let ends = try await admin.planReset(of: all.filter { committed[$0] == nil }, to: .latest, committed: [:])
+            let kept = all.compactMap { name in committed[name].map { Row(partition: name, committed: $0, new: $0) } }
+            return (kept + rows(ends)).sorted { $0.partition < $1.partition }
         case .file(let file):
             let wanted = chosen.map(Set.init)
             let entries = (file[group] ?? file[nil] ?? []).filter { wanted?.contains($0.partition) != false }
@@ -106,11 +126,7 @@ enum OffsetReset {
             }
             // The plan to these offsets as if they were committed keeps them within their partitions.
             let offsets = Dictionary(entries.map { ($0.partition, $0.offset) }, uniquingKeysWith: { $1 })
-            var rows = try await admin.planReset(of: offsets.keys.sorted(), to: .shift(0), committed: offsets)
-            for index in rows.indices {
-                rows[index].committed = committed[rows[index].partition].flatMap { $0 >= 0 ? $0 : nil }
-            }
-            return rows
+            return rows(try await admin.planReset(of: offsets.keys.sorted(), to: .shift(0), committed: offsets))
         }
     }
 
@@ -130,6 +146,7 @@ enum OffsetReset {
         guard names.count(where: parsed.isGiven) == 1 else {
             throw CommandFailure("specify one of \(names.joined(separator: ", "))")
         }
+        if parsed.has("--to-current") { return .current }
         if parsed.has("--to-earliest") { return .same(.earliest) }
         if parsed.has("--to-latest") { return .same(.latest) }
         if let offset = try parsed.integer("--to-offset") { return .same(.offset(Offset(Int64(offset)))) }
@@ -190,7 +207,7 @@ enum OffsetReset {
         terminal.line(isExecuted ? "The offsets were set." : "Nothing was changed. Use --execute to set the offsets.")
     }
 
-    private static func json(_ row: PlannedOffset, group: String?) -> JSONValue {
+    private static func json(_ row: Row, group: String?) -> JSONValue {
         var members: [JSONValue.Member] = [
             .init(name: "topic", value: .string(row.partition.topic)),
             .init(name: "partition", value: AdminOutput.json(row.partition.partition)),
