@@ -231,13 +231,16 @@ def test_features_change_and_status_follows_the_nodes(own_cluster):
         return json.loads(result.stdout)["condition"], result.returncode
 
     shell.run("topics create -t single -p 3 -r 1")
+    shell.run("topics create -t stuck --replica-assignment 2")
     shell.run("groups reset-offsets -g saved -t single --to-earliest --execute")
     wait_until(lambda: condition() == ("healthy", 0), 20, "the cluster is healthy")
     own_cluster.leave(2)
     wait_until(lambda: condition() == ("impaired", 3), 20, "a partition has no leader")
     assert "first replica must be running" in shell.error("leaders elect", code=3)
     assert shell.run("groups reset-offsets -g saved --to-current --export").stdout == "single,0,0\nsingle,1,0\nsingle,2,0\n"
-    shell.run("topics delete -t single")
+    shell.run("reassign execute -t stuck --replicas 0")
+    assert "start the partition's brokers and cancel again" in shell.error("reassign cancel -t stuck")
+    shell.run("topics delete -t single -t stuck")
     wait_until(lambda: condition() == ("degraded", 0), 20, "only a broker is missing")
     with paused(own_cluster.processes[0]):
         assert condition() == ("down", 1)

@@ -140,6 +140,12 @@ extension Admin {
     ) async throws(ClientError) -> [AdminOutcome<TopicPartition, Void>] {
         let moving = try await self.runningMoves().map(\.partition).filter { partitions?.contains($0) ?? true }
         var errors = try await self.setTargets(Dictionary(moving.map { ($0, nil) }, uniquingKeysWith: { $1 }))
+        for (partition, error) in errors where error.code == .refused(.invalidReplicaAssignment) {
+            errors[partition]?.message +=
+                "; no replica from before the move is in sync, so start the partition's brokers and cancel again when "
+                + "one is. To cancel at the risk of losing records, set unclean.leader.election.enable=true on the "
+                + "topic; one of those replicas must be running"
+        }
         var reverted: [ReassignmentPlan.Entry] = []
         for (node, disks) in try await self.allDisks() {
             for partition in disks.futureReplicas.keys where partitions?.contains(partition) ?? true {
