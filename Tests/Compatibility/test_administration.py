@@ -111,6 +111,7 @@ def test_partitions_are_added(shell, topic):
     assert "INVALID_PARTITIONS" in shell.error(f"topics alter -t {topic} --partitions 2 -c retention.ms=2d")
     assert shell.configs(f"-t {topic}")["retention.ms"] == "86400000"
     assert not shell.json(f"topics alter -t missing-{topic} --partitions 2 --if-exists")["altered"]
+    assert "'apus topics list' shows the topics" in shell.error(f"topics delete -t missing-{topic}")
     assert [one["deleted"] for one in shell.json(f"topics delete -t missing-{topic} -t {topic}", code=3)] == [False, True]
 
 

@@ -230,7 +230,7 @@ def test_the_command(disks):
     assert {move["state"] for move in moves} == {"moved"}
     assert two not in disks.command("describe", "--broker", "2", "--replicas")
     assert disks.alter("cli", two, 2) == INVALID_ASSIGNMENT and "cordoned" in disks.command("describe")
-    assert "cordoned" in disks.command("move", "--broker", "2", "--to", two, "cli-0", status=1)
+    assert "apus log-dirs uncordon --broker 2" in disks.command("move", "--broker", "2", "--to", two, "cli-0", status=1)
     disks.command("uncordon", "--broker", "2", two)
     assert "cordoned" not in disks.command("describe")
     for words, message in [(["--broker", "7", "--to", one, "cli-0"], "the brokers are 0, 1, 2"),

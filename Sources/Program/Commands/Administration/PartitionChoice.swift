@@ -24,7 +24,7 @@ struct PartitionChoice: Sendable {
         var chosen: Set<TopicPartition> = []
         for choice in choices {
             guard let topic = topics.first(where: { $0.name == choice.topic }) else {
-                throw CommandFailure("topic '\(choice.topic)' does not exist")
+                throw CommandFailure("topic '\(choice.topic)' does not exist; 'apus topics list' shows the topics")
             }
             let all = topic.partitions.indices.map { PartitionIndex(Int32($0)) }
             for index in choice.partitions ?? all {

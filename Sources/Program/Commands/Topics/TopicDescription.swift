@@ -97,7 +97,7 @@ struct TopicDescription: Sendable {
         }
         guard !isFiltered, !parsed.has("--if-exists") else { return 0 }
         if let name = selection.names.first(where: { !existing.contains($0) }) {
-            throw CommandFailure("topic '\(name)' does not exist")
+            throw CommandFailure("topic '\(name)' does not exist; 'apus topics list' shows the topics")
         }
         guard !existing.isEmpty || (id == nil && !selection.hasPatterns) else {
             throw CommandFailure("no topic matches \(id == nil ? "--topic" : "--topic-id")")

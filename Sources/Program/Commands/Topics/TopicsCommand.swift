@@ -227,14 +227,19 @@ enum TopicsCommand {
         let outcomes = try ClientSession.administer(parsed) { admin in
             let matched = selection.hasPatterns ? try await selection.topics(admin).filter { !$0.isInternal } : []
             let names = selection.names + matched.map(\.name).filter { !selection.names.contains($0) }
-            guard !names.isEmpty || isLenient else { throw CommandFailure("no topic matches --topic") }
+            guard !names.isEmpty || isLenient else {
+                throw CommandFailure("no topic matches --topic; 'apus topics list' shows the topics")
+            }
             return try await AdminOutput.each(of: names) { name async throws(ClientError) in
                 do throws(ClientError) {
                     try await admin.deleteTopic(name)
                     return true
                 } catch {
-                    guard error.code == .refused(.unknownTopicOrPartition), isLenient else { throw error }
-                    return false
+                    guard error.code == .refused(.unknownTopicOrPartition) else { throw error }
+                    if isLenient { return false }
+                    var explained = error
+                    explained.message += "; 'apus topics list' shows the topics, and --if-exists skips a missing one"
+                    throw explained
                 }
             }
         }

@@ -36,13 +36,19 @@ extension Admin {
         let response = try await self.cluster.request(request, to: .broker(plan.broker), timeout: self.timeout)
         for topic in response.results {
             guard let refused = topic.partitions.first(where: { $0.errorCode != .noError }) else { continue }
-            let cause: String? =
-                switch refused.errorCode {
-                case .invalidReplicaAssignment: "the log directory is cordoned"
-                case .kafkaStorageError: "a log directory is offline or full; see the broker's log"
-                default: nil
-                }
+            let cause = Self.causeOfRefusedMove(refused.errorCode, on: plan.broker)
             throw .refused(refused.errorCode, cause, "moving \(topic.topicName)-\(refused.partitionIndex)")
+        }
+    }
+
+    /// The cause and the remedy for an error of AlterReplicaLogDirs, whose response has no message.
+    static func causeOfRefusedMove(_ code: ErrorCode, on broker: NodeID) -> String? {
+        switch code {
+        case .invalidReplicaAssignment:
+            "the log directory is cordoned; choose another, or run 'apus log-dirs uncordon --broker \(broker)' with its path"
+        case .kafkaStorageError: "a log directory is offline or full; see the broker's log"
+        case .logDirNotFound: "the path must be one of its log.dirs"
+        default: nil
         }
     }
 

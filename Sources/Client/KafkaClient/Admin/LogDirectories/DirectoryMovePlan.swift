@@ -86,8 +86,11 @@ package struct DirectoryMovePlan: Hashable, Sendable {
                     targets[index].room >= replica.size
                 else {
                     let lack = targets.isEmpty ? "is online and not cordoned" : "has room for \(replica.name)"
+                    let isAnyCordoned = found.directories.contains { $0.path != source.path && $0.isCordoned }
                     throw ClientError(
-                        .invalidArgument, "no other log directory of broker \(found.broker) \(lack); add one first")
+                        .invalidArgument,
+                        "no other log directory of broker \(found.broker) \(lack); add one first"
+                            + (isAnyCordoned ? ", or free a cordoned one with 'apus log-dirs uncordon'" : ""))
                 }
                 // Empty replicas are spread too.
                 targets[index].room -= max(1, replica.size)

@@ -245,7 +245,7 @@ extension Admin {
             for topic in try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).results {
                 for answer in topic.partitions where answer.errorCode != .noError {
                     let partition = TopicPartition(topic: topic.topicName, partition: answer.partitionIndex)
-                    let words = answer.errorCode == .logDirNotFound ? "the path must be one of its log.dirs" : nil
+                    let words = Self.causeOfRefusedMove(answer.errorCode, on: node)
                     errors[partition] = .explained(
                         answer.errorCode, words, "moving \(partition) to another log directory of broker \(node)")
                 }
