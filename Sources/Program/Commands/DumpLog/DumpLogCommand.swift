@@ -14,7 +14,8 @@ enum DumpLogCommand {
             The type of a file is determined by its name: segments (.log), offset, time and transaction indexes \
             (.index, .timeindex, .txnindex), producer snapshots (.snapshot), metadata snapshots (.checkpoint), \
             leader-epoch-checkpoint, the offset checkpoints, quorum-state, partition.metadata, meta.properties and \
-            .kafka_cleanshutdown. Indexes are compared with the segment in the same directory.
+            .kafka_cleanshutdown. A further suffix .set-aside, .deleted, .cleaned or .swap is ignored. Indexes are \
+            compared with the segment in the same directory.
 
             The files may be in use. The last batch of an active segment, or an index that is ahead of it, can then be \
             reported as damaged. Exits with 1 if there is a problem. Passwords in the config records of a metadata \

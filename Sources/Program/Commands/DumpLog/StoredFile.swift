@@ -32,7 +32,8 @@ struct StoredFile {
         ".kafka_cleanshutdown": .cleanShutdown, "cleaner-offset-checkpoint": .offsetCheckpoint,
         "gaps-recorded": .recoveryMarker, "compacted-gaps": .recoveryMarker, "copied-gaps": .recoveryMarker,
         "lowered-recovery-point": .recoveryMarker, "transaction-indexes": .recoveryMarker,
-        "compacted-ranges": .recoveryMarker, "store-mark": .recoveryMarker,
+        "compacted-ranges": .recoveryMarker, "store-mark": .recoveryMarker, "restart-offset": .recoveryMarker,
+        "replica.recreated": .recoveryMarker, "cloud.cache": .recoveryMarker,
     ]
 
     /// Returns nil for an unknown file name.
@@ -78,9 +79,15 @@ struct StoredFile {
         self.offset.map { "\(FileSystemPort.parent(of: self.path))/\(SegmentFileName.name($0, .log))" }
     }
 
-    /// The file name without the suffixes of temporary and deleted files.
+    /// The file name without the suffixes of temporary and deleted files, and of files that were set aside.
     private static func name(_ path: String) -> String {
         var name = path.split(separator: "/").last.map(String.init) ?? ""
+        if let dot = name.lastIndex(of: "."), name[dot...].hasPrefix(SegmentFileName.setAsideSuffix) {
+            let number = name[dot...].dropFirst(SegmentFileName.setAsideSuffix.count)
+            if number.isEmpty || (number.first == "-" && UInt(number.dropFirst()) != nil) {
+                name = String(name[..<dot])
+            }
+        }
         for suffix in [SegmentFileName.deletedSuffix, SegmentFileName.cleanedSuffix, SegmentFileName.swapSuffix]
         where name.hasSuffix(suffix) {
             name.removeLast(suffix.count)

@@ -15,8 +15,6 @@ extension LogOpener {
         let size: Int64?
     }
 
-    static let setAsideSuffix = ".set-aside"
-
     /// Completes or reverts interrupted work, and returns the files that remain for the log.
     ///
     /// Throws `corruptFile` without any change if the file of a segment is unusable.
@@ -129,11 +127,11 @@ extension LogOpener {
     func setAside(_ name: String) throws(LogError) {
         try LogError.storage { () throws(FileSystemError) in
             let taken = Set(try self.fileSystem.list(self.folder).map(\.name))
-            var target = name + Self.setAsideSuffix
+            var target = name + SegmentFileName.setAsideSuffix
             var number = 1
             while taken.contains(target) {
                 number += 1
-                target = "\(name)\(Self.setAsideSuffix)-\(number)"
+                target = "\(name)\(SegmentFileName.setAsideSuffix)-\(number)"
             }
             try self.fileSystem.rename("\(self.folder)/\(name)", to: "\(self.folder)/\(target)")
         }

@@ -16,6 +16,9 @@ package enum SegmentFileName {
     package static let cleanedSuffix = ".cleaned"
     /// The additional suffix of a completed file of a compaction that is about to replace others.
     package static let swapSuffix = ".swap"
+    /// The additional suffix of a file that recovery has taken out of the log. If that name is taken, `-2`, `-3` and so on
+    /// follow.
+    package static let setAsideSuffix = ".set-aside"
 
     package static func name(_ offset: Offset, _ kind: Kind) -> String {
         "\(Self.digits(offset)).\(kind.rawValue)"

@@ -47,6 +47,35 @@ struct DumpLogCommandTests {
     }
 
     @Test(
+        "a segment that was set aside is printed like the original",
+        arguments: [".set-aside", ".set-aside-2", ".swap.set-aside"])
+    func setAside(suffix: String) throws {
+        let copy = FileManager.default.temporaryDirectory.appendingPathComponent("apus-\(UUID().uuidString)")
+        try FileManager.default.copyItem(atPath: Self.fixtures, toPath: copy.path)
+        defer {
+            do { try FileManager.default.removeItem(at: copy) } catch { Issue.record(error) }
+        }
+        let path = "\(Self.orders).log"
+        try FileManager.default.moveItem(atPath: "\(copy.path)/\(path)", toPath: "\(copy.path)/\(path)\(suffix)")
+        let dump = Self.dump(path + suffix, "--records", in: copy.path)
+        #expect(dump.status == 0)
+        #expect(dump.lines.map { $0.replacingOccurrences(of: suffix, with: "") } == Self.dump(path, "--records").lines)
+    }
+
+    @Test(
+        "the marks of a partition directory are known",
+        arguments: ["restart-offset", "replica.recreated", "cloud.cache"])
+    func marks(name: String) throws {
+        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("apus-\(UUID().uuidString)")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        defer {
+            do { try FileManager.default.removeItem(at: folder) } catch { Issue.record(error) }
+        }
+        try Data().write(to: folder.appendingPathComponent(name))
+        #expect(Self.dump(name, in: folder.path).status == 0)
+    }
+
+    @Test(
         "files of Kafka have no errors",
         arguments: [
             "\(Self.metadata).log", "\(Self.metadata).index", "\(Self.metadata).timeindex", "bootstrap.checkpoint",
