@@ -108,10 +108,13 @@ package final class Node: @unchecked Sendable {
     }
 
     /// Why the node cannot use its object store; nil if it can, or needs none. Thread-safe.
-    package var storeProblem: String? {
-        guard let broker = self.parts.broker else { return nil }
-        if let monitor = broker.storeMonitor { return monitor.problem }
-        return self.parts.metadata.current.image.problemWithoutStore(on: self.configuration.nodeID)
+    package var storeProblem: String? { self.storeProblems.first }
+
+    /// All problems with the object store; those of the whole store come first. Thread-safe.
+    package var storeProblems: [String] {
+        guard let broker = self.parts.broker else { return [] }
+        if let monitor = broker.storeMonitor { return monitor.problems }
+        return self.parts.metadata.current.image.problemWithoutStore(on: self.configuration.nodeID).map { [$0] } ?? []
     }
 
     /// A registration of an earlier process of this node does not count.

@@ -44,6 +44,9 @@ package final class StoreMonitor: NodeComponent {
     /// Why tiered and cloud topics do not work as they should; nil if they do. Thread-safe.
     package var problem: String? { self.requestProblem ?? self.tier.problems.first }
 
+    /// `problem` and all further ones. Thread-safe.
+    package var problems: [String] { (self.requestProblem.map { [$0] } ?? []) + self.tier.problems }
+
     /// For the broker's reports. Thread-safe.
     package var figures: [Figure] {
         [

@@ -184,8 +184,8 @@ package final class NodeServer: Sendable {
     /// Why the node is not healthy or not ready. Thread-safe.
     package var standing: NodeStanding { self.watch.standing }
 
-    /// Why the broker's object store does not work; nil if it does, or if there is none. Thread-safe.
-    package var storeProblem: String? { self.node.storeProblem }
+    /// Why the broker's object store does not work; empty if it does, or if there is none. Thread-safe.
+    package var storeProblems: [String] { self.node.storeProblems }
 
     private func receive(_ signal: ProcessSignal) {
         switch signal {

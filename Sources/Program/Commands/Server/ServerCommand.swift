@@ -81,7 +81,9 @@ enum ServerCommand {
                 health: {
                     let health = node.health
                     guard health.isServing else { return Self.report(health, problem: node.standing.healthProblem) }
-                    var report = Self.report(health, problem: node.storeProblem)
+                    let problems = StoreProblems(node.storeProblems)
+                    var report = Self.report(health, problem: problems.reason)
+                    report.facts += problems.facts
                     if let warning = node.standing.joinProblem {
                         report.facts.append(JSONValue.Member(name: "warning", value: .string(warning)))
                     }
