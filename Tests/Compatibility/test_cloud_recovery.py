@@ -146,6 +146,28 @@ def test_a_cloud_topic_keeps_the_records_that_an_older_store_lacks(apus, tmp_pat
         assert [part["endOffset"] for part in node.cloud("export", "-o", tmp_path / "export")["partitions"]] == [100]
 
 
+@pytest.mark.parametrize("start", [0, 10])
+def test_a_cloud_topic_keeps_the_records_on_its_disk_when_a_lost_store_is_given_up(apus, tmp_path, start):
+    values = numbered(40)
+    with new_node(apus, tmp_path, None).start() as node:
+        topic = new_topic(node, CLOUD)
+        if start:
+            # The log of the next owner begins at the end of the manifest.
+            write(node, topic, values[:start])
+            for _ in range(2):
+                node.stop()
+                assert read(node.start(), topic) == values[:start]
+        write(node, topic, values[start:30], start=start)
+        node.stop()
+        shutil.rmtree(node.store)
+        node.store.mkdir()
+        assert "lacks identity/" in wait_until(node.start().problem, 10, "/health fails")
+        node.run("configs", "delete", "-b", node.address, "--broker-defaults", "apus.cloud.identity")
+        write(node, topic, values[30:], start=30)
+        assert read(node, topic, offset=start) == values[start:]
+        assert node.cloud("check")["whole"]
+
+
 def test_a_node_with_an_older_disk_takes_no_records_that_a_restart_would_drop(apus, tmp_path):
     values = numbered(50)
     with new_node(apus, tmp_path, None, "metadata.max.idle.interval.ms=20").start() as node:

@@ -1,5 +1,6 @@
 """Cloud topics with real clients: brokers die, lose their disks, join and leave, and no record is lost or reordered."""
 
+import contextlib
 import shutil
 import subprocess
 import threading
@@ -126,6 +127,27 @@ def test_records_survive_kills_and_the_loss_of_all_disks(cloud):
     await_shares(cloud, 0, 1, 2, 3)
     writer.await_progress()
     assert writer.finish() == read(cloud)
+
+
+def test_brokers_that_start_with_an_older_store_keep_every_record(cloud, tmp_path):
+    await_shares(cloud, 0, 1, 2)
+    first = Writer(cloud)
+    first.await_progress()
+    first.finish()
+    with contextlib.ExitStack() as frozen:
+        for process in cloud.processes.values():
+            frozen.enter_context(paused(process))
+        copy = shutil.copytree(cloud.store, tmp_path / "copy")
+    second = Writer(cloud)
+    second.await_progress()
+    expected = [old + new for old, new in zip(first.acknowledged, second.finish(), strict=True)]
+    for process in cloud.processes.values():
+        process.kill()
+    cloud.stop()
+    shutil.rmtree(cloud.store)
+    copy.rename(cloud.store)
+    cloud.start()
+    assert read(cloud) == expected
 
 
 @pytest.mark.long

@@ -75,7 +75,8 @@ package struct BrokerParts: Sendable {
             topicCreation: topicCreation, threads: threads, access: access, storage: platform.storage,
             seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
         self.runtime = BrokerRuntime(
-            self.services, store: store, platform: platform, access: access, observers: self.coordinators.observers,
+            self.services, store: store, platform: platform, access: access, calls: self.calls,
+            observers: self.coordinators.observers,
             components: node.components, incarnationID: incarnationID, log: logs.logger("broker"),
             seed: random.next(), ended: ended)
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))

@@ -110,6 +110,65 @@ struct OlderCopyScenarios {
         }
     }
 
+    /// Broker 1 has served 40 records, of which the store has 10. Broker 2 has started first, and was elected.
+    private func electedWithOlderStore(isClean: Bool, _ s: Scenario) throws -> TopicPartition {
+        let events = try s.topic("events", on: [1], self.cached)
+        try s.write(10, to: events)
+        try s.inflict(.olderStore)
+        try s.write(30, to: events)
+        try s.inflict(.kill(2), isClean ? .shutDown(1) : .kill(1))
+        try s.wait(until: "both have stopped") { !s.node(1).isRunning && !s.node(2).isRunning }
+        try s.undo(.olderStore)
+        try s.undo(.kill(2))
+        try s.wait(until: "broker 2 is elected") { s.replica(of: events, on: 2) != nil }
+        return events
+    }
+
+    @Test(
+        "A broker that starts first with an older store gives a partition back to its former owner",
+        arguments: [false, true])
+    func givenBack(isClean: Bool) throws {
+        try Scenario.run(self.pair) { s in
+            let events = try self.electedWithOlderStore(isClean: isClean, s)
+            #expect(try s.result(of: s.beginWrite(to: events, at: 2)) != .noError)
+            try s.heal()
+            #expect(try s.leader(of: events) == 1)
+            #expect(s.manifest(of: events)?.endOffset == 40)
+        }
+    }
+
+    @Test("A broker that knows of records that the store lacks waits for their former owner")
+    func formerOwnerLeavesAgain() throws {
+        try Scenario.run(self.pair) { s in
+            let events = try self.electedWithOlderStore(isClean: true, s)
+            let reading = s.hold(.list, s.folder(.manifest, of: events), of: 1)
+            try s.heal()
+            try s.wait(until: "it was given back") { s.replica(of: events, on: 1) != nil }
+            try s.inflict(.kill(1))
+            try s.wait(until: "broker 2 reports it") {
+                s.node(2).node?.storeProblem?.contains("records 10 to 39, which broker 1 has served") == true
+            }
+            try s.release(reading)
+            try s.heal()
+            try s.wait(until: "broker 1 serves") { s.node(1).node?.replicas.isEmpty == true }
+            try s.pass(.seconds(1))
+            try s.move(events, to: 1)
+            #expect(try s.replica(of: events, on: s.leader(of: events))?.logEndOffset == 40)
+        }
+    }
+
+    @Test("A broker that starts alone takes over when its wait has ended")
+    func formerOwnerStaysAway() throws {
+        try Scenario.run(self.pair) { s in
+            let events = try s.topic("events", on: [1], self.cached)
+            try s.write(10, to: events)
+            try s.inflict(.kill(1), .kill(2))
+            try s.undo(.kill(2))
+            #expect(try s.leader(of: events) == 2)
+            #expect(s.replica(of: events, on: 2)?.logEndOffset == 10)
+        }
+    }
+
     @Test("A tiered leader does not skip the records that an older store lacks, even if it has no segment at all")
     func olderStoreOfTieredTopic() throws {
         try Scenario.run(self.lone) { s in

@@ -53,7 +53,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     ///   - observers: the observers of the internal topics' leadership, by topic.
     ///   - ended: called once on the control loop, when the broker has shut down or was rejected.
     package init(
-        _ services: BrokerServices, store: LogStore, platform: NodePlatform, access: PeerAccess,
+        _ services: BrokerServices, store: LogStore, platform: NodePlatform, access: PeerAccess, calls: NodeCalls,
         observers: [String: any LeadershipObserver], components: NodeComponents, incarnationID: KafkaUUID,
         log: Logger, seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) {
@@ -75,7 +75,9 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             loop: platform.storage, services: services.replication, store: store, fetchers: self.fetchers,
             observers: observers, seed: seed)
         self.housekeeping = Housekeeping(loop: platform.storage, services: services.replication, store: store)
-        self.cloudPartitions = CloudPartitions(services.replication, store: store, incarnationID: incarnationID)
+        self.cloudPartitions = CloudPartitions(services.replication, store: store, incarnationID: incarnationID) {
+            FormerOwnerInquiry.connected(to: calls, tier: $0)
+        }
         self.lifecycle = BrokerLifecycle(
             timing: BrokerLifecycle.Timing(
                 heartbeatInterval: configuration.liveness.heartbeatInterval,

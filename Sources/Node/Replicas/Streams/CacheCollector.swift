@@ -9,10 +9,13 @@ import Tiering
 struct CacheCollector: Sendable {
     let tier: RemoteTier
     let store: LogStore
+    /// Its claims end with the same manifests.
+    let inquiry: FormerOwnerInquiry
 
     func start() {
         self.tier.objects.after(self.tier.taskInterval, for: self.tier.lifetime) {
-            let ids = self.store.partitionsWithClosedCaches
+            let claimed = self.inquiry.owners.map { Array($0.report.claims.keys) } ?? []
+            let ids = Set(self.store.partitionsWithClosedCaches + claimed).sorted()
             // A takeover may have settled a cache that was reported.
             for case .cache(let id) in self.tier.troubles.subjects where self.store.closedCaches(of: id).isEmpty {
                 self.tier.troubles.report(nil, of: .cache(id))
@@ -33,6 +36,7 @@ struct CacheCollector: Sendable {
 
     /// - Parameter manifest: nil if the topic was deleted.
     private func judge(_ id: TopicIDPartition, by manifest: Manifest?, completion: @escaping @Sendable () -> Void) {
+        self.inquiry.settle(id, by: manifest)
         let identity = self.tier.storeID
         let isUnclean = manifest.map { self.tier.allowsUncleanElection(of: $0.topic) } ?? false
         let seed = self.tier.parts.seeds.next()

@@ -11,6 +11,25 @@ extension ClosedCache {
         CacheClaim(epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal)
     }
 
+    /// What a partition begins with in a new store, so that this log continues it; nil for offset 0. Blocks on the disk.
+    func beginning(log: Logger) -> Manifest? {
+        do throws(LogError) {
+            guard let start = try self.directory.storedStartOffset(of: self.folder), start > 0 else { return nil }
+            var manifest = Manifest(partition: self.id)
+            manifest.logStartOffset = start
+            manifest.endOffset = start
+            return manifest
+        } catch {
+            self.warn(of: error, log: log)
+            return nil
+        }
+    }
+
+    fileprivate func warn(of error: LogError, log: Logger) {
+        log.warn(
+            "cannot read the closed log of a cloud partition", ["path": LogValue(self.path), "error": LogValue(error)])
+    }
+
     /// Says which of its acknowledged records the store lacks.
     func describe(missing offsets: Range<Offset>) -> String {
         "the object store lacks the acknowledged records \(offsets.lowerBound) to \(offsets.upperBound - 1), as the log in "
@@ -42,9 +61,7 @@ struct CacheReplay: Sendable {
             do throws(LogError) {
                 try self.append(from: cache, after: before, upTo: end)
             } catch {
-                self.log.warn(
-                    "cannot read the closed log of a cloud partition",
-                    ["path": LogValue(cache.path), "error": LogValue(error)])
+                cache.warn(of: error, log: self.log)
             }
             // A later takeover may have restarted the log.
             let after = self.partition.withState { $0.isHeld(in: self.epoch) ? $0.log.logEndOffset : nil }

@@ -12,7 +12,7 @@ import Telemetry
 ///
 /// | From | To | Cause |
 /// |---|---|---|
-/// | (none) | taking over | the metadata names this broker as leader in a new epoch |
+/// | (none) | taking over | the metadata names this broker as leader in a new epoch, and the `FormerOwnerInquiry` has ended |
 /// | taking over | taking over | a step has failed; it starts again after a pause |
 /// | taking over | served | the tail is uploaded, and the first manifest of the epoch is confirmed |
 /// | taking over, served | resigned | the local log is damaged; the controller is asked for a new epoch |
@@ -24,13 +24,16 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
     private let tier: RemoteTier
     private let store: LogStore
     private let stream: WriteAheadStream
+    private let inquiry: FormerOwnerInquiry
     /// Reports damaged logs as lost (KIP-858), so that the controller elects an owner again.
     private let resignations: DirectoryAssignmentSender
     /// The epoch of each partition, with its takeover until it is served.
     private var terms: [TopicIDPartition: (epoch: LeaderEpoch, takeover: Takeover?)] = [:]
     /// The takeovers that start again together after the pause.
     private var failed: [Takeover] = []
-    private var isCollecting = false
+    /// The takeovers that wait for the inquiry; nil when it has ended.
+    private var waiting: [Takeover]? = []
+    private var hasMetadata = false
 
     private static let retryPause = Interval.seconds(2)
 
@@ -39,12 +42,16 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
     /// Nil without an object store.
     ///
     /// - Parameter incarnationID: the id of this process, which names its stream.
-    package init?(_ services: ReplicaServices, store: LogStore, incarnationID: KafkaUUID) {
+    package init?(
+        _ services: ReplicaServices, store: LogStore, incarnationID: KafkaUUID,
+        inquiry: (RemoteTier) -> FormerOwnerInquiry
+    ) {
         guard let tier = services.tier, let configuration = services.configuration.cloud else { return nil }
         self.services = services
         self.tier = tier
         self.store = store
         self.stream = WriteAheadStream(id: incarnationID, configuration: configuration, tier: tier)
+        self.inquiry = inquiry(tier)
         self.resignations = DirectoryAssignmentSender(services: services, log: services.log)
         tier.observer = self
     }
@@ -64,10 +71,11 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
             takeovers.append(takeover)
         }
         self.start(takeovers)
-        guard !self.isCollecting else { return }
-        self.isCollecting = true
+        guard !self.hasMetadata else { return }
+        self.hasMetadata = true
+        self.inquiry.start(with: self.store) { self.start(self.waiting.take() ?? []) }
         self.collectLater()
-        CacheCollector(tier: self.tier, store: self.store).start()
+        CacheCollector(tier: self.tier, store: self.store, inquiry: self.inquiry).start()
     }
 
     package func confirmed(_ manifest: Manifest) {
@@ -117,8 +125,10 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
     }
 
     private func start(_ takeovers: [Takeover]) {
-        guard !takeovers.isEmpty else { return }
-        TakeoverGroup(takeovers, tier: self.tier, store: self.store) { self.rebuilt($0, problem: $1) }.start()
+        guard !takeovers.isEmpty, self.waiting?.append(contentsOf: takeovers) == nil else { return }
+        TakeoverGroup(takeovers, tier: self.tier, store: self.store, inquiry: self.inquiry) {
+            self.rebuilt($0, problem: $1)
+        }.start()
     }
 
     private func rebuilt(_ takeover: Takeover, problem: String?) {

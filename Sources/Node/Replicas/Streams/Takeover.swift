@@ -1,11 +1,13 @@
 import ApusCore
 import ClusterMetadata
+import Configuration
 import EventLoop
 import LogStorage
 import ObjectStore
 import StoredObjects
 import Streaming
 import Telemetry
+import Tiering
 
 /// A cloud partition that this broker was elected for and does not serve yet.
 final class Takeover: @unchecked Sendable {
@@ -16,7 +18,7 @@ final class Takeover: @unchecked Sendable {
     let beganAt: Instant
     /// The term has ended.
     var isCancelled = false
-    /// The current manifest, from which the local log was restarted.
+    /// The manifest from which the local log was restarted: the current one, or the start of a log from a lost store.
     fileprivate(set) var manifest: Manifest?
 
     init(_ partition: Partition, epoch: LeaderEpoch, now: Instant) {
@@ -35,28 +37,38 @@ final class Takeover: @unchecked Sendable {
 /// 4. Append what follows from this broker's closed caches.
 /// 5. Wait if acknowledged records are missing all the same, unless the topic allows unclean elections.
 ///
-/// It changes nothing in the store but the notice, so it can end and be repeated at any point.
+/// It gives a partition back to a former owner whose log may have more. It changes nothing in the store but the notice, so it can end and be repeated at any point.
 final class TakeoverGroup: @unchecked Sendable {
     // Unchecked: only the loop of the tier accesses the variables.
 
     private let takeovers: [Takeover]
     private let tier: RemoteTier
     private let store: LogStore
+    private let inquiry: FormerOwnerInquiry
+    /// False if the controller has just refused to move these partitions.
+    private let mayGiveBack: Bool
     /// Called for each takeover that is not cancelled, with the reason if its log is not complete.
     private let completion: @Sendable (Takeover, _ problem: String?) -> Void
     private let errand = Errand()
     /// The number of takeovers in step 2.
     private var restartingCount: Int
     private var restarted: [KafkaUUID: [(takeover: Takeover, manifest: Manifest)]] = [:]
+    private var returning: [(takeover: Takeover, broker: NodeID)] = []
+
+    /// The partitions that are given back after step 2 within this time share a request.
+    private static let gatheringTime = Interval.milliseconds(10)
 
     init(
-        _ takeovers: [Takeover], tier: RemoteTier, store: LogStore,
+        _ takeovers: [Takeover], tier: RemoteTier, store: LogStore, inquiry: FormerOwnerInquiry,
+        mayGiveBack: Bool = true,
         completion: @escaping @Sendable (Takeover, _ problem: String?) -> Void
     ) {
         self.takeovers = takeovers
         self.restartingCount = takeovers.count
         self.tier = tier
         self.store = store
+        self.inquiry = inquiry
+        self.mayGiveBack = mayGiveBack
         self.completion = completion
     }
 
@@ -70,6 +82,8 @@ final class TakeoverGroup: @unchecked Sendable {
         guard !takeover.isCancelled else { return self.endStep() }
         self.tier.readManifest(of: takeover.term.partition, lane: .writeAhead, for: self.errand) { result in
             switch result {
+            case .failure(let damage) where self.isInterruptedUpload(damage, of: takeover.term.partition):
+                self.proceed(takeover, from: nil)
             case .failure(let damage):
                 let folder = ObjectKeys.partition(takeover.term.partition)
                 self.finish(takeover, problem: "\(damage). Restore it, or delete \(folder) to give up all its records")
@@ -81,19 +95,60 @@ final class TakeoverGroup: @unchecked Sendable {
                         + "metadata is behind, or another cluster uses the store")
                 self.endStep()
             case .success(let manifest):
-                self.restart(takeover, from: manifest)
+                self.proceed(takeover, from: manifest)
             }
         }
     }
 
-    private func restart(_ takeover: Takeover, from manifest: Manifest?) {
-        takeover.manifest = manifest
+    /// Whether the first takeover after a store was given up has ended between its segments and its manifest.
+    private func isInterruptedUpload(_ damage: DamagedObject, of id: TopicIDPartition) -> Bool {
+        guard damage == .missingManifest(of: id), let claim = self.inquiry.owners?.claim(of: id, after: nil) else {
+            return false
+        }
+        return claim.store != .zero && claim.store != self.tier.storeID
+    }
+
+    private func proceed(_ takeover: Takeover, from manifest: Manifest?) {
+        guard self.givesBack(takeover, after: manifest, log: nil) else { return self.restart(takeover, from: manifest) }
+        self.endStep()
+    }
+
+    /// Ends a takeover if a former owner should do it. It begins again if the controller does not agree.
+    private func givesBack(_ takeover: Takeover, after manifest: Manifest?, log: LocalLog?) -> Bool {
+        guard self.mayGiveBack,
+            let broker = self.inquiry.owners?.broker(toGet: takeover.term.partition, after: manifest, log: log)
+        else { return false }
+        self.returning.append((takeover, broker))
+        // A former owner reads its stream once for each request.
+        if self.returning.count == 1, self.restartingCount == 0 {
+            self.tier.objects.after(Self.gatheringTime, for: self.errand) { self.giveBack() }
+        }
+        return true
+    }
+
+    private func giveBack() {
+        defer { self.returning = [] }
+        self.inquiry.giveBack(self.returning.filter { !$0.takeover.isCancelled }) { kept in
+            TakeoverGroup(
+                kept, tier: self.tier, store: self.store, inquiry: self.inquiry, mayGiveBack: false,
+                completion: self.completion
+            ).start()
+        }
+    }
+
+    private func restart(_ takeover: Takeover, from stored: Manifest?) {
         let time = self.tier.loop.clock.wall
+        let survivor = self.caches(of: takeover, after: stored).first {
+            $0.mark.isOfOtherStore(than: self.tier.storeID)
+        }
         self.tier.offLoop(for: self.errand) {
-            Result { () throws(LogError) in
+            let manifest = stored ?? survivor?.beginning(log: self.tier.parts.log)
+            let result = Result { () throws(LogError) in
                 try takeover.partition.restart(from: manifest, heldIn: takeover.term.epoch, time: time)
             }
-        } then: { result in
+            return (result, manifest)
+        } then: { result, manifest in
+            takeover.manifest = manifest
             switch (result, manifest, manifest?.stream) {
             case (.success(true), let manifest?, let stream?):
                 self.restarted[stream, default: []].append((takeover, manifest))
@@ -111,6 +166,7 @@ final class TakeoverGroup: @unchecked Sendable {
     private func endStep() {
         self.restartingCount -= 1
         guard self.restartingCount == 0 else { return }
+        self.giveBack()
         let reader = StreamReader(tier: self.tier, lane: .writeAhead, errand: self.errand)
         for (stream, members) in self.restarted.sorted(by: { $0.key < $1.key }) {
             let replay = StreamReplay(members, reader: reader) { takeover, outcome in
@@ -123,19 +179,28 @@ final class TakeoverGroup: @unchecked Sendable {
         }
     }
 
+    /// The closed caches that may continue `manifest`, the oldest first. After a store was given up, the last one begins the
+    /// partition in the new store.
+    private func caches(of takeover: Takeover, after manifest: Manifest?) -> [ClosedCache] {
+        let (all, identity) = (self.store.closedCaches(of: takeover.term.partition), self.tier.storeID)
+        if let last = all.last, last.mark.isOfOtherStore(than: identity), manifest?.id.epoch ?? .unknown < 0 {
+            return [last]
+        }
+        return all.filter { !$0.mark.isOfOtherStore(than: identity) }
+    }
+
     /// - Parameter tail: what the stream had; nil if the manifest names none.
     private func replayCaches(of takeover: Takeover, after tail: WriteAheadTail?) {
-        let identity = self.tier.storeID
-        let caches = self.store.closedCaches(of: takeover.term.partition).filter {
-            !$0.mark.isOfOtherStore(than: identity)
-        }
+        let (caches, identity) = (self.caches(of: takeover, after: takeover.manifest), self.tier.storeID)
         guard !caches.isEmpty else { return self.conclude(takeover, after: tail, lacking: []) }
         let replay = CacheReplay(
             partition: takeover.partition, epoch: takeover.term.epoch,
             storedEpoch: takeover.manifest?.id.epoch ?? .unknown,
             caches: caches, time: self.tier.loop.clock.wall, log: self.tier.parts.log)
         self.tier.offLoop(for: self.errand) {
-            replay.perform().filter { self.store.hasDirectory(of: $0.cache) }
+            replay.perform().filter {
+                !$0.cache.mark.isOfOtherStore(than: identity) && self.store.hasDirectory(of: $0.cache)
+            }
         } then: {
             self.conclude(takeover, after: tail, lacking: $0)
         }
@@ -145,9 +210,13 @@ final class TakeoverGroup: @unchecked Sendable {
         _ takeover: Takeover, after tail: WriteAheadTail?, lacking: [(cache: ClosedCache, missing: Range<Offset>)]
     ) {
         let (id, topic) = (takeover.term.partition, takeover.partition.topicPartition.topic)
-        let isTailWhole = takeover.partition.withState { $0.log.logEndOffset } >= tail?.highWatermark ?? 0
+        let log = takeover.partition.withState { $0.localLog }
+        if self.givesBack(takeover, after: takeover.manifest, log: log) { return }
+        let isTailWhole = log.endOffset >= tail?.highWatermark ?? 0
         let damage = isTailWhole ? nil : tail?.loss(topic: topic)
-        guard let loss = damage?.description ?? lacking.first.map({ $0.cache.describe(missing: $0.missing) }) else {
+        let shown =
+            lacking.first.map { $0.cache.describe(missing: $0.missing) } ?? self.lossShownElsewhere(takeover, log: log)
+        guard let loss = damage?.description ?? shown else {
             return self.finish(takeover, problem: nil)
         }
         // If a later leader has freed the chunks, the look cancels this takeover.
@@ -167,6 +236,17 @@ final class TakeoverGroup: @unchecked Sendable {
             } then: {
                 self.finish(takeover, problem: nil)
             }
+        }
+    }
+
+    /// Says which records a former owner has served that the log lacks; nil if there are none.
+    private func lossShownElsewhere(_ takeover: Takeover, log: LocalLog) -> String? {
+        guard let claim = self.inquiry.owners?.claim(of: takeover.term.partition, after: takeover.manifest),
+            claim.broker != self.tier.parts.configuration.nodeID, claim.store == self.tier.storeID
+        else { return nil }
+        return claim.log.missing(from: log.epochs, endOffset: log.endOffset).map {
+            "the object store lacks the acknowledged records \($0.lowerBound) to \($0.upperBound - 1), which broker "
+                + "\(claim.broker) has served. If its disk still has them, start it and move the partition to it"
         }
     }
 

@@ -1,0 +1,126 @@
+package import ApusCore
+package import KafkaPrimitives
+package import StoredObjects
+
+/// Which brokers have served the cloud partitions last, as their closed logs showed when they started.
+///
+/// While no broker runs, the store may be replaced by an older copy, and only those logs can tell. So a process takes no
+/// partition over until it is *informed*: by all other brokers, by one that is informed, or by the end of its wait.
+package struct FormerOwners: Sendable {
+    /// The latest closed log of a partition.
+    package struct Claim: Equatable, Sendable {
+        package var broker: NodeID
+        package var log: CacheClaim
+        /// The identity of the store with which it was served.
+        package var store: KafkaUUID
+
+        package init(broker: NodeID, log: CacheClaim, store: KafkaUUID) {
+            self.broker = broker
+            self.log = log
+            self.store = store
+        }
+    }
+
+    /// What one broker tells another.
+    package struct Report: Equatable, Sendable {
+        package var isInformed = false
+        package var claims: [TopicIDPartition: Claim] = [:]
+
+        package init() {}
+    }
+
+    package private(set) var report = Report()
+    private let localID: NodeID
+    /// The brokers that have not answered.
+    package private(set) var awaited: Set<NodeID>
+    private var returned: Set<TopicIDPartition> = []
+
+    /// - Parameters:
+    ///   - own: the closed logs that this broker has found at its start.
+    ///   - brokers: those that may have served a cloud partition.
+    package init(localID: NodeID, own: [(id: TopicIDPartition, claim: Claim)], brokers: Set<NodeID>) {
+        self.localID = localID
+        self.awaited = brokers.subtracting([localID])
+        self.report.isInformed = self.awaited.isEmpty
+        for (id, claim) in own { self.add(claim, of: id) }
+    }
+
+    package var isInformed: Bool { self.report.isInformed }
+
+    package mutating func received(_ report: Report, from broker: NodeID) {
+        for (id, claim) in report.claims { self.add(claim, of: id) }
+        self.awaited.remove(broker)
+        if report.isInformed || self.awaited.isEmpty { self.report.isInformed = true }
+    }
+
+    package mutating func waitEnded() { self.report.isInformed = true }
+
+    /// The claim on a partition that no later owner has answered with a manifest.
+    package func claim(of id: TopicIDPartition, after manifest: Manifest?) -> Claim? {
+        self.report.claims[id].flatMap { $0.log.epoch >= manifest?.id.epoch ?? .unknown ? $0 : nil }
+    }
+
+    /// The broker that should take a partition over instead, because its log may have more than the store; nil if there is none.
+    ///
+    /// A partition goes back only once, so that an operator can move it away from a former owner that cannot serve it.
+    ///
+    /// - Parameter log: what the takeover has rebuilt; nil before that. Only a crash leaves the end of a closed log unknown.
+    package func broker(toGet id: TopicIDPartition, after manifest: Manifest?, log: LocalLog?) -> NodeID? {
+        guard let claim = self.claim(of: id, after: manifest), claim.broker != self.localID, !self.returned.contains(id)
+        else { return nil }
+        let missing = log.flatMap { claim.log.missing(from: $0.epochs, endOffset: $0.endOffset) }
+        return missing != nil || !claim.log.isFinal ? claim.broker : nil
+    }
+
+    /// The controller has given a partition to its former owner.
+    package mutating func gaveBack(_ id: TopicIDPartition) { self.returned.insert(id) }
+
+    /// Forgets a claim that a trusted manifest has answered, or, for nil, that on a deleted topic.
+    package mutating func settle(_ id: TopicIDPartition, by manifest: Manifest?) {
+        guard manifest == nil || self.claim(of: id, after: manifest) == nil else { return }
+        self.report.claims[id] = nil
+        self.returned.remove(id)
+    }
+
+    private mutating func add(_ claim: Claim, of id: TopicIDPartition) {
+        if claim.log.epoch > self.report.claims[id]?.log.epoch ?? .unknown { self.report.claims[id] = claim }
+    }
+}
+
+/// Layout of version 0: version 1, informed 1, count 4, and for each claim topic id 16, partition 4, broker 4, leader epoch 4,
+/// end offset 8, final 1, store 16.
+extension FormerOwners.Report {
+    private static let version: Int8 = 0
+
+    package init(payload: ByteSlice) throws(DecodeError) {
+        var reader = ByteReader(payload)
+        guard try reader.readInt8() == Self.version else { throw reader.failure(.unsupportedVersion) }
+        self.isInformed = try reader.readBoolean()
+        for _ in 0..<(try reader.readArrayCount(compact: false) ?? 0) {
+            let id = TopicIDPartition(
+                topicID: TopicID(try reader.readUUID()), partition: PartitionIndex(try reader.readInt32()))
+            let broker = NodeID(try reader.readInt32())
+            let log = CacheClaim(
+                epoch: LeaderEpoch(try reader.readInt32()), endOffset: Offset(try reader.readInt64()),
+                isFinal: try reader.readBoolean())
+            self.claims[id] = FormerOwners.Claim(broker: broker, log: log, store: try reader.readUUID())
+        }
+    }
+
+    package var payload: ByteSlice {
+        var writer = ByteWriter()
+        writer.writeInt8(Self.version)
+        writer.writeBoolean(self.isInformed)
+        writer.writeCount(self.claims.count, compact: false)
+        for (id, claim) in self.claims.sorted(by: { $0.key < $1.key }) {
+            writer.writeUUID(id.topicID.uuid)
+            writer.writeInt32(id.partition.rawValue)
+            writer.writeInt32(claim.broker.rawValue)
+            writer.writeInt32(claim.log.epoch.rawValue)
+            writer.writeInt64(claim.log.endOffset.rawValue)
+            writer.writeBoolean(claim.log.isFinal)
+            writer.writeUUID(claim.store)
+        }
+        return writer.finish()
+    }
+}

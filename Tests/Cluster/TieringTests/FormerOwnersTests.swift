@@ -1,0 +1,78 @@
+import ApusCore
+import KafkaPrimitives
+import StoredObjects
+import Testing
+import Tiering
+
+struct FormerOwnersTests {
+    private let id = TopicIDPartition(topicID: .zero, partition: 3)
+
+    private func claim(of broker: NodeID, epoch: LeaderEpoch, isFinal: Bool = true) -> FormerOwners.Claim {
+        .init(broker: broker, log: CacheClaim(epoch: epoch, endOffset: 100, isFinal: isFinal), store: .zero)
+    }
+
+    private func report(_ claim: FormerOwners.Claim?, isInformed: Bool = false) -> FormerOwners.Report {
+        var report = FormerOwners.Report()
+        report.isInformed = isInformed
+        report.claims[self.id] = claim
+        return report
+    }
+
+    private func manifest(epoch: LeaderEpoch) -> Manifest {
+        var manifest = Manifest(partition: self.id)
+        manifest.id = ObjectID(epoch: epoch, number: 0)
+        return manifest
+    }
+
+    private func log(endOffset: Offset) -> LocalLog {
+        LocalLog(
+            segments: [.init(offsets: 0..<endOffset, byteCount: 0)], logStartOffset: 0, committedEnd: endOffset,
+            epochs: [])
+    }
+
+    @Test("A broker is informed by all others, or by one that is informed")
+    func informed() {
+        #expect(FormerOwners(localID: 1, own: [], brokers: [1]).isInformed)
+        var owners = FormerOwners(localID: 1, own: [], brokers: [1, 2, 3])
+        var other = owners
+        owners.received(self.report(nil), from: 2)
+        #expect(!owners.isInformed && owners.awaited == [3])
+        owners.received(self.report(nil), from: 3)
+        other.received(self.report(nil, isInformed: true), from: 2)
+        #expect(owners.isInformed && other.isInformed)
+    }
+
+    @Test("A partition goes back once to the broker with the latest log, if that may have more than the store")
+    func givingBack() {
+        var owners = FormerOwners(localID: 1, own: [(self.id, self.claim(of: 1, epoch: 4))], brokers: [1, 2, 3])
+        owners.received(self.report(self.claim(of: 2, epoch: 3)), from: 2)
+        #expect(owners.broker(toGet: self.id, after: nil, log: self.log(endOffset: 0)) == nil)
+        var crashed = owners
+        owners.received(self.report(self.claim(of: 3, epoch: 5)), from: 3)
+        crashed.received(self.report(self.claim(of: 3, epoch: 5, isFinal: false)), from: 3)
+        let logs = [nil, self.log(endOffset: 99), self.log(endOffset: 100)]
+        func brokers(of owners: FormerOwners, epoch: LeaderEpoch) -> [NodeID?] {
+            logs.map { owners.broker(toGet: self.id, after: self.manifest(epoch: epoch), log: $0) }
+        }
+        #expect(brokers(of: owners, epoch: 5) == [nil, 3, nil])
+        #expect(brokers(of: crashed, epoch: 5) == [3, 3, 3])
+        #expect(brokers(of: crashed, epoch: 6) == [nil, nil, nil])
+        owners.gaveBack(self.id)
+        #expect(brokers(of: owners, epoch: 5) == [nil, nil, nil])
+        owners.settle(self.id, by: self.manifest(epoch: 5))
+        #expect(owners.claim(of: self.id, after: nil)?.broker == 3)
+        owners.settle(self.id, by: self.manifest(epoch: 6))
+        crashed.settle(self.id, by: nil)
+        #expect(owners.report.claims.isEmpty && crashed.report.claims.isEmpty)
+    }
+
+    @Test("A report survives its encoding, and a part of one is refused")
+    func encoding() throws {
+        let report = self.report(self.claim(of: 2, epoch: 7), isInformed: true)
+        let payload = report.payload
+        #expect(try FormerOwners.Report(payload: payload) == report)
+        for count in 0..<payload.count {
+            #expect(throws: DecodeError.self) { try FormerOwners.Report(payload: payload[0..<count]) }
+        }
+    }
+}
