@@ -73,7 +73,7 @@ struct StartVerdictTests {
 }
 
 struct LossTests {
-    @Test("Switching off keeps the store for a log that has begun anew, or that lacks records after the switch")
+    @Test("Switching off keeps the store for a log that does not continue it")
     func switchedOff() {
         var manifest = Manifest(partition: TopicIDPartition(topicID: .zero, partition: 0))
         manifest.endOffset = 100
@@ -81,13 +81,10 @@ struct LossTests {
         manifest.segments = [RemoteSegment(id: ObjectID(epoch: 2, number: 0), baseOffset: 0, endOffset: 100)]
         var policy = TierPolicy()
         let logs = [log(0..<120, [0: 0, 2: 10]), log(0..<40, [0: 0, 4: 10]), log(0..<0, [:]), log(0..<120, [4: 0])]
-        func kept(wasLocal: Bool) -> [Bool] {
-            logs.map { $0.loss(from: manifest, wasLocal: wasLocal, policy: policy) != nil }
-        }
-        #expect(kept(wasLocal: false) == [false, false, true, true])
-        #expect(kept(wasLocal: true) == [false, true, true, true])
+        func kept() -> [Bool] { logs.map { $0.loss(from: manifest, policy: policy) != nil } }
+        #expect(kept() == [false, true, true, true])
         policy.allowsUncleanElection = true
-        #expect(!kept(wasLocal: true).contains(true))
+        #expect(!kept().contains(true))
     }
 }
 

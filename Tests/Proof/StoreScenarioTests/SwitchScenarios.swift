@@ -119,28 +119,65 @@ struct SwitchScenarios {
         }
     }
 
-    @Test("A replica whose records the store no longer has says so, and makes no other replica drop them")
+    @Test("A compacted topic gives nothing up, also if its policy changes before all replicas know of the switch")
+    func policyChange() throws {
+        try Scenario.run(self.cluster) { s in
+            let configs = ["cleanup.policy": "compact", "local.retention.bytes": "1"]
+            let table = try s.topic("table", on: [1, 2], self.kept.merging(configs) { $1 })
+            for key in 0..<40 { try s.write(key: "key-\(key)", to: table) }
+            for node: NodeID in [1, 2] { try s.waitForLocalDeletion(of: table, on: node, beyond: 20) }
+            try s.inflict(.kill(2), .storeDown)
+            try s.configure(table, self.off)
+            try s.configure(table, ["cleanup.policy": "delete"])
+            try s.heal()
+            try s.wait(until: "both are in sync") { s.replica(of: table, on: 1)?.isr.count == 2 }
+            try s.elect(2, for: table)
+            try self.waitForPurge(of: table, s)
+            #expect(self.starts(of: table, on: [1, 2], s) == [[0, 0], [0, 0]])
+        }
+    }
+
+    /// Broker 2 is down, and has its disk from before a switch that has ended.
+    private func revertedAfterPurge(_ s: Scenario) throws -> TopicPartition {
+        let events = try self.skipped(on: [1, 2], s)
+        let copy = DiskCopy(of: s.node(2))
+        try s.configure(events, self.off)
+        try self.waitForPurge(of: events, s)
+        s.expectLoss(in: events)
+        try s.inflict(.kill(2))
+        try s.wait(until: "broker 1 is alone") { s.replica(of: events, on: 1)?.isr == [1] }
+        copy.restore(on: s.node(2))
+        return events
+    }
+
+    @Test("A replica whose records the store no longer has copies them from the leader before it is in sync")
     func olderDiskAfterPurge() throws {
         try Scenario.run(self.cluster) { s in
-            let events = try self.skipped(on: [1, 2], s)
-            let copy = DiskCopy(of: s.node(2))
-            try s.configure(events, self.off)
-            try self.waitForPurge(of: events, s)
-            s.expectLoss(in: events)
-            try s.inflict(.kill(2))
-            copy.restore(on: s.node(2))
+            let events = try self.revertedAfterPurge(s)
+            try s.heal()
+            try s.wait(until: "it is in sync") { s.replica(of: events, on: 1)?.isr.count == 2 }
+            #expect(self.starts(of: events, on: [1, 2], s) == [[0, 0], [0, 0]])
+            try s.wait(until: "it has no problem") { s.node(2).node?.storeProblem == nil }
+        }
+    }
+
+    @Test("Without the store, such a replica keeps its log, says so, and makes no other replica drop records")
+    func olderDiskWithoutStore() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try self.revertedAfterPurge(s)
+            try s.inflict(.cutFromStore(2))
+            try s.undo(.kill(2))
+            try s.wait(until: "it is in sync") { s.replica(of: events, on: 1)?.isr.count == 2 }
             try s.heal()
             try s.wait(until: "it reports the records") {
                 s.node(2).node?.storeProblem?.contains("or delete the records before 40,") == true
             }
-            try s.wait(until: "it is in sync") { s.replica(of: events, on: 1)?.isr.count == 2 }
             try s.elect(2, for: events)
             try s.write(to: events)
             try s.pass(.seconds(1))
             #expect(self.starts(of: events, on: [1, 2], s) == [[0, 0], [0, 40]])
-            try s.elect(1, for: events)
-            try s.reassign(events, to: [1, 3])
-            try s.wait(until: "the problem has ended") { s.node(2).node?.storeProblem == nil }
+            try s.strike(.kill(2))
+            try s.wait(until: "it has all records") { s.replica(of: events, on: 2)?.localStartOffset == 0 }
         }
     }
 }

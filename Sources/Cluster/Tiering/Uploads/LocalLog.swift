@@ -77,15 +77,8 @@ package struct LocalLog: Equatable, Sendable {
     }
 
     /// Why the store may have the last copy of records of a topic that has become local; nil if it may be emptied.
-    ///
-    /// Switching tiering off decides an earlier disagreement in favour of the log. It decides nothing for a log that has
-    /// begun anew, or that is found to lack records while the switch is under way.
-    ///
-    /// - Parameter wasLocal: whether the manifest was written while tiering was switched off.
-    package func loss(from manifest: Manifest, wasLocal: Bool, policy: TierPolicy) -> String? {
-        guard !manifest.segments.isEmpty, !policy.allowsUncleanElection else { return nil }
-        let isNew = self.epochs.allSatisfy { $0.epoch > manifest.epochs.last?.epoch ?? .unknown }
-        return wasLocal || isNew ? self.contradiction(to: manifest) : nil
+    package func loss(from manifest: Manifest, policy: TierPolicy) -> String? {
+        manifest.segments.isEmpty || policy.allowsUncleanElection ? nil : self.contradiction(to: manifest)
     }
 
     /// Where the log of a topic that has become local starts. `remote.log.delete.on.disable` gives up the records that are

@@ -65,7 +65,8 @@ package final class FetcherPool: Sendable {
             return (seat, state.fetchers[previous]?.fetcher)
         }
         previous?.remove(partition.id)
-        self.fetcher(seat, image: image)?.add(partition, leaderEpoch: leaderEpoch)
+        let standing = image.partition(partition.id).map { ReplicaStanding(of: partition.localID, in: $0) }
+        self.fetcher(seat, image: image)?.add(partition, leaderEpoch: leaderEpoch, standing: standing ?? .eligible)
     }
 
     /// Changes the number of fetchers per leader. Creates new fetchers, which continue from the current log end

@@ -17,21 +17,25 @@ import Telemetry
 final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     // Unchecked: all state is accessed on the loop only; `add`, `remove` and `stop` schedule their work there.
 
-    private let loop: EventLoop
-    private let services: ReplicaServices
-    private let log: Logger
+    let loop: EventLoop
+    let services: ReplicaServices
+    let log: Logger
     private var channel: RequestChannel?
-    private var state: FollowerFetchState
-    private var partitions: [TopicIDPartition: Partition] = [:]
+    var state: FollowerFetchState
+    var partitions: [TopicIDPartition: Partition] = [:]
     /// Throttled partitions that lagged behind the leader in the last response.
     private var throttled: Set<TopicIDPartition> = []
     /// Replicas that are being added to this broker and wait for their turn to copy more.
     private var turns: [TopicIDPartition: CopyPace.Turn] = [:]
     /// Tiered replicas without records that have had no response yet.
-    private var empty: Set<TopicIDPartition> = []
+    var empty: Set<TopicIDPartition> = []
+    /// Replicas of local topics that have left records to the store. They fetch when it is known who has those.
+    var incomplete: Set<TopicIDPartition> = []
+    /// Those of them whose check begins before the next request.
+    var unchecked: [TopicIDPartition] = []
     private var request = FollowerFetchRequest()
     private var wakeUp: TimerID?
-    private var isStopped = false
+    private(set) var isStopped = false
 
     /// The request timeout: the maximum wait on the leader plus a margin.
     private var answerTimeout: Interval {
@@ -64,7 +68,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     }
 
     /// Starts to fetch a partition in a leader epoch. Thread-safe.
-    func add(_ partition: Partition, leaderEpoch: LeaderEpoch) {
+    func add(_ partition: Partition, leaderEpoch: LeaderEpoch, standing: ReplicaStanding) {
         self.loop.execute {
             let progress = partition.progress
             self.partitions[partition.id] = partition
@@ -72,6 +76,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             let truncation = self.state.add(
                 partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch,
                 highWatermark: progress.highWatermark)
+            self.holdIfIncomplete(partition, standing: standing)
             // Otherwise small partitions would be copied by their first fetch, at any rate.
             self.turns[partition.id] = self.services.moveThrottle.copied(0, of: partition.id, now: self.loop.now)
             if truncation == .none, progress.isFlushOwed {
@@ -89,6 +94,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             self.partitions[partition] = nil
             self.throttled.remove(partition)
             self.empty.remove(partition)
+            self.incomplete.remove(partition)
             self.turns[partition] = nil
         }
     }
@@ -103,11 +109,12 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
 
     // MARK: - Requests
 
-    private func fetchNext() {
+    func fetchNext() {
         guard !self.isStopped, let channel = self.channel, channel.isOpen else { return }
         self.cancelWakeUp()
         self.holdThrottled()
         self.holdMoves()
+        self.beginChecks()
         guard self.state.nextFetch(now: self.loop.now, into: &self.request) else {
             if let at = self.state.wakeUp {
                 self.wakeUp = self.loop.schedule(at: at) { [weak self] in
@@ -387,51 +394,11 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         }
     }
 
-    /// The longest time for which a partition is not fetched while it reads the object store.
-    private static let restartWaitMax = Interval.seconds(30)
-
-    /// Lets a replica skip the records that the object store has. If that fails, it fetches from its log end offset again.
-    private func restartFromStore(_ partition: Partition) {
-        guard let tier = self.services.tier, let epoch = self.state.partition(partition.id)?.position.leaderEpoch else {
-            return
-        }
-        self.empty.remove(partition.id)
-        self.state.hold(partition.id, until: self.loop.now + Self.restartWaitMax)
-        let restart: @Sendable () -> FollowerProgress = {
-            let (name, end) = (LogValue(partition.topicPartition), partition.progress.log.endOffset)
-            do throws(LogError) {
-                guard try partition.restartFromStore(leaderEpoch: epoch, time: self.loop.clock.wall) else {
-                    return partition.progress
-                }
-                self.log.info(
-                    "skipped the records that the object store has",
-                    [
-                        "partition": name, "old_end": LogValue(end),
-                        "new_end": LogValue(partition.progress.log.endOffset),
-                    ])
-            } catch {
-                self.log.error(
-                    "cannot start a log from the object store", ["partition": name, "error": LogValue(error)])
-            }
-            return partition.progress
-        }
-        tier.refresh(partition) {
-            self.loop.execute {
-                self.performOffLoop(restart) { progress in
-                    self.state.appendFailed(
-                        partition.id, leaderEpoch: epoch, log: progress.log, latestEpoch: progress.latestEpoch,
-                        now: self.loop.now)
-                    self.fetchNext()
-                }
-            }
-        }
-    }
-
     /// How long work waits if the queue of the storage threads is full.
     private static let queueRetryDelay = Interval.milliseconds(10)
 
     /// Runs `work` on a thread that may block on the disk, never on the loop, and then `completion` on the loop.
-    private func performOffLoop(
+    func performOffLoop(
         _ work: @escaping @Sendable () -> FollowerProgress,
         then completion: @escaping @Sendable (FollowerProgress) -> Void
     ) {
@@ -445,21 +412,33 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
 
     /// Requests the leader's log start and end offsets after OFFSET_OUT_OF_RANGE.
     private func queryOffsets(_ partition: Partition, leaderEpoch: LeaderEpoch) {
-        self.queryOffset(ListOffsetsTimestamp.latest, partition, leaderEpoch) { latest in
-            self.queryOffset(ListOffsetsTimestamp.earliest, partition, leaderEpoch) { earliest in
-                let progress = partition.progress
-                let truncation = self.state.leaderOffsetsReceived(
-                    partition.id, leaderEpoch: leaderEpoch, earliest: earliest, latest: latest, log: progress.log,
-                    latestEpoch: progress.latestEpoch)
-                self.truncate(partition, truncation, leaderEpoch: leaderEpoch)
-                self.fetchNext()
-            }
+        let timestamps = (ListOffsetsTimestamp.latest, ListOffsetsTimestamp.earliest)
+        self.queryOffsets(timestamps, of: partition, leaderEpoch: leaderEpoch) { latest, earliest in
+            let progress = partition.progress
+            let truncation = self.state.leaderOffsetsReceived(
+                partition.id, leaderEpoch: leaderEpoch, earliest: earliest, latest: latest, log: progress.log,
+                latestEpoch: progress.latestEpoch)
+            self.truncate(partition, truncation, leaderEpoch: leaderEpoch)
+            self.fetchNext()
+        } failed: { error in
+            _ = self.state.leaderOffsetsFailed(partition.id, leaderEpoch: leaderEpoch, error: error, now: self.loop.now)
+            self.fetchNext()
+        }
+    }
+
+    /// Requests two offsets of the leader, one after the other.
+    func queryOffsets(
+        _ timestamps: (Timestamp, Timestamp), of partition: Partition, leaderEpoch: LeaderEpoch,
+        then use: @escaping (Offset, Offset) -> Void, failed: @escaping (ErrorCode) -> Void
+    ) {
+        self.queryOffset(timestamps.0, partition, leaderEpoch, failed: failed) { first in
+            self.queryOffset(timestamps.1, partition, leaderEpoch, failed: failed) { use(first, $0) }
         }
     }
 
     private func queryOffset(
         _ timestamp: Timestamp, _ partition: Partition, _ leaderEpoch: LeaderEpoch,
-        then use: @escaping (Offset) -> Void
+        failed: @escaping (ErrorCode) -> Void, then use: @escaping (Offset) -> Void
     ) {
         var wanted = ListOffsetsRequest.ListOffsetsPartition()
         wanted.partitionIndex = partition.id.partition
@@ -471,19 +450,12 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         var message = ListOffsetsRequest()
         message.replicaId = self.services.configuration.nodeID
         message.topics = [topic]
-        self.channel?.send(message, timeout: self.answerTimeout) { [weak self] result in
-            var error = ErrorCode.networkException
-            if case .success(let response) = result, let answer = response.topics.first?.partitions.first {
-                if answer.errorCode == .noError, answer.offset >= 0 {
-                    use(answer.offset)
-                    return
-                }
-                error = answer.errorCode == .noError ? .unknownServerError : answer.errorCode
+        self.channel?.send(message, timeout: self.answerTimeout) { result in
+            guard case .success(let response) = result, let answer = response.topics.first?.partitions.first else {
+                return failed(.networkException)
             }
-            guard let self else { return }
-            _ = self.state.leaderOffsetsFailed(
-                partition.id, leaderEpoch: leaderEpoch, error: error, now: self.loop.now)
-            self.fetchNext()
+            guard answer.errorCode == .noError else { return failed(answer.errorCode) }
+            if answer.offset >= 0 { use(answer.offset) } else { failed(.unknownServerError) }
         }
     }
 }

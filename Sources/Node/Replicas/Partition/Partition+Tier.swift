@@ -196,7 +196,7 @@ extension Partition.State {
         if log.cleanupPolicy.contains(.delete) {
             policy.retention = .init(bytes: log.retentionBytes, milliseconds: log.retentionMilliseconds)
         }
-        if log.cleanupPolicy == .delete {
+        if log.cleanupPolicy == .delete, self.log.storeMark?.wasCompacted != true {
             policy.localRetention = .init(bytes: log.localRetentionBytes, milliseconds: log.localRetentionMilliseconds)
         }
         policy.allowsUncleanElection = log.uncleanLeaderElection
@@ -258,6 +258,7 @@ extension Partition.State {
             return
         }
         do throws(LogError) {
+            try self.log.noteLocalPolicy()
             try self.advanceLogStart(to: self.log.startAsLocal, effects: &effects)
             if !self.log.hasRemoteRecords { self.remote = nil }
             self.release(now: now, effects: &effects)

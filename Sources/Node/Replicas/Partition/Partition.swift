@@ -62,6 +62,8 @@ package final class Partition: Sendable {
         var disputedEpoch: LeaderEpoch?
         /// Whether this replica has led or followed since its log was opened.
         var hasHadLeader = false
+        /// Whether a fetcher may have requested records for it since then, so that it may be joining the ISR.
+        var mayHaveFetched = false
         /// Nil unless this broker has led the replica as a cloud partition.
         var stream: StreamedLog?
         /// Whether the files of the log are being deleted.

@@ -154,8 +154,8 @@ final class LogRetriever: @unchecked Sendable {
             let localStart = partition.tierFigures.localStartOffset
             let text = problem.map { cause in
                 "partition \(partition.topicPartition): tiering is switched off, but its records before offset "
-                    + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, move this replica to "
-                    + "another broker if one has them, or delete the records before \(localStart), for which a "
+                    + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, restart this broker "
+                    + "while a replica that has them leads, or delete the records before \(localStart), for which a "
                     + "compacted topic needs cleanup.policy=compact,delete"
             }
             tier.troubles.report(text, of: .retrieval(partition.id))

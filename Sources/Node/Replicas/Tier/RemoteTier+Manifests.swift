@@ -69,6 +69,23 @@ extension RemoteTier {
         }
     }
 
+    /// Completes with the end of the current manifest, which is 0 without a readable one; with nil if the store does not answer in
+    /// time. From any thread.
+    func findEnd(of id: TopicIDPartition, completion: @escaping @Sendable (Offset?) -> Void) {
+        self.loop.execute {
+            let errand = Errand()
+            let finish: @Sendable (Offset?) -> Void = { end in
+                errand.cancel()
+                completion(end)
+            }
+            self.objects.after(Self.refreshWaitMax, for: errand) { finish(nil) }
+            self.readManifest(of: id, lane: .read, for: errand) { result in
+                guard case .success(let manifest?) = result else { return finish(0) }
+                finish(manifest.endOffset)
+            }
+        }
+    }
+
     func beginRefresh(of partition: Partition) {
         guard self.refreshes[partition.id] == nil else { return }
         let errand = Errand()

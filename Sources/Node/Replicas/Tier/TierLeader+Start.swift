@@ -49,7 +49,7 @@ extension TierLeader {
         guard let (log, policy) = self.view else { return self.readLater() }
         if let gap = log.gap(after: manifest) {
             self.report(gap, after: manifest)
-        } else if let cause = log.loss(from: manifest, wasLocal: manifest.isOfLocalTopic, policy: policy) {
+        } else if let cause = log.loss(from: manifest, policy: policy) {
             self.report(
                 "tiering is switched off, and the store keeps its records: \(cause). Switch tiering on and restart "
                     + "this broker to continue with them, or save them with 'apus cloud export'. To give them up, set "
@@ -85,7 +85,7 @@ extension TierLeader {
             return self.replaceLog(by: manifest, cause: cause, oldEnd: log.endOffset)
         case .diverged(let cause):
             self.report(
-                "\(cause), so it takes no records. Switch tiering off to give up those in the store, or set "
+                "\(cause), so it takes no records. Switch tiering off to go on with the log, or set "
                     + "unclean.leader.election.enable=true on the topic and restart this broker to give up those in the log"
             )
         case .storeLacks(let gap):
@@ -118,7 +118,7 @@ extension TierLeader {
                 guard self.view != nil else { return }
                 self.report(
                     "\(cause), so it takes no records. Restart this broker to continue at the end of the store, or "
-                        + "switch tiering off to give up the records there")
+                        + "switch tiering off to go on with the log")
                 self.readLater()
             case .failure(let error):
                 self.report(error.message)

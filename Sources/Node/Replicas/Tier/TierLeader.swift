@@ -239,7 +239,8 @@ final class TierLeader: @unchecked Sendable {
         guard case (var log, let policy)? = self.view else {
             return self.endRound(isConfirmed: false, mayContinue: false)
         }
-        if self.purpose == .purge, let draft = self.writer?.draft {
+        // The first manifest after the switch fixes what is given up.
+        if self.purpose == .purge, let draft = self.writer?.draft, !draft.isOfLocalTopic {
             log.logStartOffset = log.startAsLocal(with: draft, policy: policy, time: self.tier.loop.clock.wall)
         }
         let next = self.writer?.nextManifest(

@@ -101,6 +101,7 @@ struct LogOpener {
         try log.forgetRemovedGaps()
         // Earlier releases wrote no mark.
         if log.configuration.storage == .tiered, log.hasRemoteRecords { try log.changeStoreMark { _ in } }
+        try log.noteLocalPolicy()
         if sizes[CompactedRange.fileName] != nil { try log.forgetRemovedRanges() }
         return log
     }

@@ -17,6 +17,8 @@ package struct StoreMark: Hashable, Sendable {
     package var endOffset: Offset = 0
     /// `local.retention.*` has removed the records below from this log.
     package var expiredEnd: Offset = 0
+    /// Whether the topic was compacted when it was last seen tiered. A later `cleanup.policy` must not give its records up.
+    package var wasCompacted = false
     /// From here on, a leader has taken records before it could compare its log with the store.
     package var unverifiedOffset: Offset?
     /// Whether this is the closed log of a cloud partition, and whether it has no acknowledged record from `endOffset` on.
@@ -43,6 +45,7 @@ package struct StoreMark: Hashable, Sendable {
         mark.epoch = values["epoch"].flatMap { Int32($0) }.map { LeaderEpoch($0) } ?? .unknown
         mark.endOffset = offset("end") ?? 0
         mark.expiredEnd = offset("expired") ?? 0
+        mark.wasCompacted = values["compacted"] == "true"
         mark.unverifiedOffset = offset("unverified")
         mark.isClosed = values["closed"] == "true"
         mark.isFinal = values["final"] == "true"
@@ -58,6 +61,7 @@ package struct StoreMark: Hashable, Sendable {
             let lines = [
                 "store \(mark.store)", "epoch \(mark.epoch)", "end \(mark.endOffset)", "expired \(mark.expiredEnd)",
                 "unverified \(mark.unverifiedOffset ?? .unknown)", "closed \(mark.isClosed)", "final \(mark.isFinal)",
+                "compacted \(mark.wasCompacted)",
             ]
             try fileSystem.replaceContents(of: path, with: CheckpointText.encode(lines), durable: false)
         }
@@ -71,7 +75,7 @@ package struct StoreMark: Hashable, Sendable {
     /// Where the log starts when its topic becomes local: `remote.log.delete.on.disable` gives up what the local retention
     /// has removed. The old keys of a compacted topic are as current as the new ones, so it keeps them all.
     func startAsLocal(_ configuration: LogConfiguration) -> Offset {
-        configuration.cleanupPolicy.contains(.compact) ? 0 : self.expiredEnd
+        self.wasCompacted || configuration.cleanupPolicy.contains(.compact) ? 0 : self.expiredEnd
     }
 }
 
@@ -112,6 +116,15 @@ extension PartitionLog {
         mark.expiredEnd = start
         mark.unverifiedOffset = offset
         try self.setStoreMark(mark)
+    }
+
+    /// Notes at a switch, or at an opening after one, that a compacted topic gives nothing up. That has the durability of
+    /// `setStoreMark`.
+    package func noteLocalPolicy() throws(LogError) {
+        guard self.storeMark != nil, self.configuration.storage == .local,
+            self.configuration.cleanupPolicy.contains(.compact)
+        else { return }
+        try self.changeStoreMark { $0.wasCompacted = true }
     }
 
     /// The least log start offset after the topic has become local. The opening of the log finds the same.

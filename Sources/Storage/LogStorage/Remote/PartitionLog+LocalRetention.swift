@@ -47,6 +47,7 @@ extension PartitionLog {
             mark.endOffset = max(manifest.endOffset, mark.isOfOtherStore(than: store) ? 0 : mark.endOffset)
             mark.store = store
             mark.epoch = manifest.id.epoch
+            mark.wasCompacted = self.configuration.cleanupPolicy.contains(.compact)
         }
     }
 
