@@ -7,14 +7,16 @@ package enum StorageOperator: String, Sendable {
     case switches
     /// Starts brokers from older copies of their log directories.
     case olderDisks = "older-disks"
-    /// Starts the only broker with an older copy of the store. With more brokers, a new owner of a cloud partition may have no
-    /// log that shows what is missing.
+    /// Starts the only broker with an older copy of the store, among other faults.
     case olderStore = "older-store"
+    /// Starts several brokers with an older copy of the store, after all other faults. A former owner of a cloud partition that
+    /// stays away cannot show what is missing.
+    case olderSharedStore = "older-shared-store"
 
     /// One seed of five has such an operator.
     static func draw(_ tree: RandomTree) -> StorageOperator? {
         var random = tree.generator
-        let kinds: [StorageOperator] = [.switches, .switches, .olderDisks, .olderStore]
+        let kinds: [StorageOperator] = [.switches, .switches, .olderDisks, .olderStore, .olderSharedStore]
         let index = Int.random(in: 0..<5 * kinds.count, using: &random)
         return index < kinds.count ? kinds[index] : nil
     }
@@ -48,8 +50,12 @@ extension SeedPlan {
             self.drawSwitches(&random)
         case .olderDisks:
             added = steps(count: 4) { .olderDisk($0) }
-        case .olderStore:
-            added = steps(count: 1) { _ in .olderStore }
+        case .olderStore, .olderSharedStore:
+            added = steps(count: 1) { _ in .olderStore }.map { step in
+                kind == .olderStore
+                    ? step : FaultStep(time: step.time, fault: step.fault, lasting: self.durationMax + self.durationMax)
+            }
+            if kind == .olderSharedStore { self.shape.properties["broker.session.timeout.ms"] = nil }
             // The logs must survive to stand in for the store, and no late request may change the copy.
             self.plan.steps.removeAll { !$0.fault.keepsCommittedRecords }
         }
