@@ -74,6 +74,11 @@ struct Schedule: Sendable {
         self.cloudDeadline = Instant(nanoseconds: .min)
     }
 
+    /// Checks them after a broker that is to be emptied has had time to upload what only its disk has.
+    mutating func placeCloudPartitionsSoon(now: Instant) {
+        self.cloudDeadline = min(self.cloudDeadline, now + .seconds(30))
+    }
+
     mutating func placedCloudPartitions(now: Instant, isComplete: Bool) {
         self.cloudDeadline = isComplete ? .distantFuture : now
     }

@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import KafkaProtocol
 
 extension Controller {
     /// Gives cloud partitions to other brokers if they have no owner, or one that is decommissioned or in a drained zone.
@@ -67,6 +68,15 @@ extension Controller {
         {
             draft.give(TopicIDPartition(topicID: topic, partition: index), to: move.to)
         }
+    }
+
+    /// Whether a target is decommissioned or in a drained zone, as a former owner may be that gets its partitions back.
+    func givesCloudPartitionToLeavingBroker(_ request: AlterPartitionReassignmentsRequest) -> Bool {
+        let topics = request.topics.filter { self.image.isCloudTopic($0.name) }
+        let targets = Set(topics.flatMap(\.partitions).flatMap { $0.replicas ?? [] })
+        let drained = self.image.drainedZones
+        return !targets.isDisjoint(with: self.image.brokers(in: .decommissioned))
+            || targets.contains { self.image.brokers[$0]?.rack.map(drained.contains) == true }
     }
 
     /// Moves a cloud partition to the broker of a reassignment. The reassignment is complete at once.

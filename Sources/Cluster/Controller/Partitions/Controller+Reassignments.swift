@@ -43,6 +43,7 @@ extension Controller {
             }
             response.responses.append(topicAnswer)
         }
+        if self.givesCloudPartitionToLeavingBroker(request) { self.schedule.placeCloudPartitionsSoon(now: context.now) }
         return self.finish(draft, response, now: context.now)
     }
 

@@ -64,7 +64,8 @@ extension TierLeader {
     private func report(_ gap: Range<Offset>, after manifest: Manifest) {
         self.report(
             "the log begins at offset \(gap.upperBound), but the store ends at \(manifest.endOffset), so nothing is "
-                + "uploaded or deleted; copy the newer objects back into the store, or delete the records before "
+                + "uploaded or deleted; elect a replica that has the records, copy the newer objects back into the "
+                + "store, or delete the records before "
                 + "\(gap.upperBound), for which a compacted topic needs cleanup.policy=compact,delete")
     }
 

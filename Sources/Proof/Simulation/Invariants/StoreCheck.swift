@@ -10,8 +10,6 @@ final class StoreCheck: Check {
     private let store: ObservedStore
     /// The current manifest of each partition at its last check.
     private var current: [TopicIDPartition: Manifest] = [:]
-    /// The highest end that a manifest of each partition has had.
-    private var highestEnds: [TopicIDPartition: Offset] = [:]
     /// The end of the first manifest of each leader epoch. A takeover stores records that were never acknowledged.
     private var takenOver: [TopicIDPartition: [LeaderEpoch: Offset]] = [:]
 
@@ -92,9 +90,6 @@ final class StoreCheck: Check {
     private func checkDropped(by node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
         let end = self.current[now.id]?.endOffset ?? 0
         guard now.localStartOffset > max(now.logStartOffset, end), !self.store.isOutdated(now.id) else { return }
-        // A leader that finds an older store need not know what its followers have left there. It uploads that in time.
-        let hasOthers = memory.metadata.partition(now.id)?.replicas.contains { $0 != node } == true
-        if self.store.wasReverted, hasOthers, now.localStartOffset <= self.highestEnds[now.id] ?? 0 { return }
         throw Violation(
             .justifiedDeletion,
             "\(now.name) on node \(node) has deleted its segments below \(now.localStartOffset), but the log starts at "
@@ -127,7 +122,6 @@ final class StoreCheck: Check {
             manifest.id != self.current[id]?.id
         else { return }
         let before = self.current.updateValue(manifest, forKey: id)
-        self.highestEnds[id] = max(self.highestEnds[id] ?? 0, manifest.endOffset)
         try self.checkSegments(of: manifest, after: before, memory)
         guard let committed = memory.committed[id] else { return }
         for (node, replicas) in memory.replicas.sorted(by: { $0.key < $1.key })

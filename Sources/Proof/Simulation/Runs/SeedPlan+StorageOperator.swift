@@ -56,6 +56,8 @@ extension SeedPlan {
                     ? step : FaultStep(time: step.time, fault: step.fault, lasting: self.durationMax + self.durationMax)
             }
             if kind == .olderSharedStore { self.shape.properties["broker.session.timeout.ms"] = nil }
+            // It would give up what the older store lacks.
+            for index in self.topics.indices { self.topics[index].settings["unclean.leader.election.enable"] = nil }
             // The logs must survive to stand in for the store, and no late request may change the copy.
             self.plan.steps.removeAll { !$0.fault.keepsCommittedRecords }
         }

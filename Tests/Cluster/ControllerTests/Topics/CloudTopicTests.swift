@@ -150,6 +150,23 @@ struct CloudTopicTests {
         #expect(changes == [.partitionChange(record)])
     }
 
+    @Test("A decommissioned or drained broker that gets a partition back loses it again", arguments: [false, true])
+    func leavingOwner(isDrained: Bool) throws {
+        var test = try TestController { configuration in
+            configuration.isLeaderBalancingEnabled = false
+            configuration.sessionTimeout = .seconds(600)
+        }
+        try test.startWithStore([0, 1], racks: ["a", "b"])
+        let topic = try test.cloudTopic(partitions: 1)
+        try test.setDefault(isDrained ? "apus.zones.drained" : "apus.brokers.decommissioned", isDrained ? "a" : "0")
+        for _ in 0..<4 { try test.tick() }
+        #expect(try test.refusal(toMove: "t", to: [0]) == .noError)
+        try test.tick()
+        #expect(try test.leaders(topic) == [0])
+        for _ in 0..<4 { try test.tick(after: .seconds(10)) }
+        #expect(try test.leaders(topic) == [1])
+    }
+
     @Test("After all brokers were down, the first with a store takes every partition cleanly, in a new epoch")
     func returningBroker() throws {
         var test = try TestController()
