@@ -76,9 +76,8 @@ package struct BrokerParts: Sendable {
             seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
         self.runtime = BrokerRuntime(
             self.services, store: store, platform: platform, access: access, calls: self.calls,
-            observers: self.coordinators.observers,
-            components: node.components, incarnationID: incarnationID, log: logs.logger("broker"),
-            seed: random.next(), ended: ended)
+            observers: self.coordinators.observers, components: node.components, incarnationID: incarnationID,
+            log: logs.logger("broker"), seed: random.next(), ended: ended)
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
         self.listeners = NodeListeners(.broker, of: node)
         self.reporter = BrokerReporter(
