@@ -1,5 +1,8 @@
 import ApusCore
 import NodeAssembly
+import Replicas
+import SimulatedStorage
+import StoredObjects
 
 /// An operator takes a copy at the start of a fault, and starts from it at its end.
 extension FaultInjector {
@@ -24,12 +27,23 @@ extension FaultInjector {
         return { [weak self] in
             guard let self else { return }
             let brokers = self.cluster.nodes.filter(\.shape.isBroker)
+            guard brokers.count == 1 || !self.mendsStore || self.servesAll(in: store) else { return }
             for node in brokers { node.kill() }
             let release = self.holdDown(brokers)
             self.cluster.world.schedule(after: Self.requestTimeMax, .fault, label: "the store is an older copy") {
                 store.revert(to: copy)
                 release()
             }
+        }
+    }
+
+    /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had.
+    private func servesAll(in store: StoreConditions) -> Bool {
+        let replicas = self.cluster.running.flatMap { $0.node?.replicas ?? [] }
+        let served = Set(replicas.filter { $0.figures.role == .leader }.map(\.id))
+        return store.objects.keys(prefix: ObjectKeys.topics).allSatisfy { key in
+            guard case .partition(let id, _, _) = ObjectKeys.parse(key) else { return true }
+            return served.contains(id)
         }
     }
 

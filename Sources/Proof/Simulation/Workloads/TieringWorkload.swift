@@ -58,7 +58,11 @@ final class TieringWorkload: Workload, Check {
             }
             guard configs[Self.deletes] == "true", let store = self.context.watch.store else { continue }
             for key in store.objects.keys(prefix: ObjectKeys.topic(id)) where !store.isLatecomer(key) {
-                if case .partition(_, .segment, _) = ObjectKeys.parse(key) { return "\(topic.name) still has \(key)" }
+                // After an unclean election, the store may have the last copy of records.
+                guard case .partition(let partition, .segment, _) = ObjectKeys.parse(key),
+                    self.context.watch.memory.committed[partition] != nil
+                else { continue }
+                return "\(topic.name) still has \(key)"
             }
         }
         return nil
