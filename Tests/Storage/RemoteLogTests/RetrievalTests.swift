@@ -86,7 +86,7 @@ struct RetrievalTests {
         #expect(tiered.log.isCompactable)
     }
 
-    @Test("A local log gives up what its local retention has removed, unless it is compacted or its mark is damaged")
+    @Test("A local log gives up what its local retention has removed, unless it was compacted or its mark is damaged")
     func expiredRecords() throws {
         let tiered = try TieredLog()
         for _ in 0..<14 { try tiered.put() }
@@ -94,13 +94,13 @@ struct RetrievalTests {
         try tiered.log.dropSegments(2, now: TieredLog.now)
         tiered.log.configuration.storage = .local
         var starts = [tiered.log.startAsLocal]
-        for policy: LogConfiguration.CleanupPolicy in [.compact, .delete] {
+        for policy: LogConfiguration.CleanupPolicy in [.delete, .compact, .delete] {
             tiered.log.configuration.cleanupPolicy = policy
             try tiered.reopen()
             starts.append(tiered.log.logStartOffset)
         }
         try tiered.disk.replaceContents(of: "/log/store-mark", with: [0, 0, 0])
         try tiered.reopen()
-        #expect(starts + [tiered.log.logStartOffset] == [10, 0, 10, 0])
+        #expect(starts + [tiered.log.logStartOffset] == [10, 10, 0, 0, 0])
     }
 }

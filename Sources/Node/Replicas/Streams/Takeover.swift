@@ -37,7 +37,8 @@ final class Takeover: @unchecked Sendable {
 /// 4. Append what follows from this broker's closed caches.
 /// 5. Wait if acknowledged records are missing all the same, unless the topic allows unclean elections.
 ///
-/// It gives a partition back to a former owner whose log may have more. It changes nothing in the store but the notice, so it can end and be repeated at any point.
+/// It gives a partition back to a former owner whose log may have more. It changes nothing in the store but the notice, so
+/// it can end and be repeated at any point.
 final class TakeoverGroup: @unchecked Sendable {
     // Unchecked: only the loop of the tier accesses the variables.
 
