@@ -42,7 +42,7 @@ struct FormerOwnersTests {
         #expect(owners.isInformed && other.isInformed)
     }
 
-    @Test("A partition goes back once to the broker with the latest log, if that may have more than the store")
+    @Test("A partition goes back to the broker with the latest log, if that may have more than the store")
     func givingBack() {
         var owners = FormerOwners(localID: 1, own: [(self.id, self.claim(of: 1, epoch: 4))], brokers: [1, 2, 3])
         owners.received(self.report(self.claim(of: 2, epoch: 3)), from: 2)
@@ -57,7 +57,10 @@ struct FormerOwnersTests {
         #expect(brokers(of: owners, epoch: 5) == [nil, 3, nil])
         #expect(brokers(of: crashed, epoch: 5) == [3, 3, 3])
         #expect(brokers(of: crashed, epoch: 6) == [nil, nil, nil])
-        owners.gaveBack(self.id)
+        for _ in 0..<FormerOwners.returnsMax {
+            #expect(brokers(of: owners, epoch: 5) == [nil, 3, nil])
+            owners.gaveBack(self.id)
+        }
         #expect(brokers(of: owners, epoch: 5) == [nil, nil, nil])
         owners.settle(self.id, by: self.manifest(epoch: 5))
         #expect(owners.claim(of: self.id, after: nil)?.broker == 3)

@@ -33,7 +33,10 @@ package struct FormerOwners: Sendable {
     private let localID: NodeID
     /// The brokers that have not answered.
     package private(set) var awaited: Set<NodeID>
-    private var returned: Set<TopicIDPartition> = []
+    private var returnCounts: [TopicIDPartition: Int] = [:]
+
+    /// The controller may move a partition again before its former owner has uploaded it.
+    package static let returnsMax = 8
 
     /// - Parameters:
     ///   - own: the closed logs that this broker has found at its start.
@@ -62,24 +65,25 @@ package struct FormerOwners: Sendable {
 
     /// The broker that should take a partition over instead, because its log may have more than the store; nil if there is none.
     ///
-    /// A partition goes back only once, so that an operator can move it away from a former owner that cannot serve it.
+    /// A partition goes back at most `returnsMax` times, so that it can leave a former owner that cannot serve it.
     ///
     /// - Parameter log: what the takeover has rebuilt; nil before that. Only a crash leaves the end of a closed log unknown.
     package func broker(toGet id: TopicIDPartition, after manifest: Manifest?, log: LocalLog?) -> NodeID? {
-        guard let claim = self.claim(of: id, after: manifest), claim.broker != self.localID, !self.returned.contains(id)
+        guard let claim = self.claim(of: id, after: manifest), claim.broker != self.localID,
+            self.returnCounts[id, default: 0] < Self.returnsMax
         else { return nil }
         let missing = log.flatMap { claim.log.missing(from: $0.epochs, endOffset: $0.endOffset) }
         return missing != nil || !claim.log.isFinal ? claim.broker : nil
     }
 
     /// The controller has given a partition to its former owner.
-    package mutating func gaveBack(_ id: TopicIDPartition) { self.returned.insert(id) }
+    package mutating func gaveBack(_ id: TopicIDPartition) { self.returnCounts[id, default: 0] += 1 }
 
     /// Forgets a claim that a trusted manifest has answered, or, for nil, that on a deleted topic.
     package mutating func settle(_ id: TopicIDPartition, by manifest: Manifest?) {
         guard manifest == nil || self.claim(of: id, after: manifest) == nil else { return }
         self.report.claims[id] = nil
-        self.returned.remove(id)
+        self.returnCounts[id] = nil
     }
 
     private mutating func add(_ claim: Claim, of id: TopicIDPartition) {
