@@ -19,8 +19,8 @@
 // How often the control file is read at most.
 #define CHECK_NANOSECONDS 10000000
 
-// The maximum shift (ten years), so that no sum overflows.
-#define SHIFT_MILLISECONDS_MAX (INT64_C(10) * 366 * 24 * 60 * 60 * 1000)
+// The maximum shift (a hundred years), so that no sum overflows.
+#define SHIFT_MILLISECONDS_MAX (INT64_C(100) * 366 * 24 * 60 * 60 * 1000)
 
 static const char *control_path;
 
