@@ -1,8 +1,9 @@
 """The data directories of a released version, which every later version must open. test_released_data.py checks them.
 
-    .local/venv/bin/python Tests/Compatibility/released_data.py PROGRAM
+    .local/venv/bin/python Tests/Compatibility/released_data.py PROGRAM VERSION
 
-writes the archive of PROGRAM's version to ReleasedData. An archive that is checked in is never written again.
+writes the archive of a release to ReleasedData. An archive that is checked in is never written again. released_store.py
+writes a second one, with an object store and the topics of inspection.
 
 Each of three nodes has the only replica of one partition of most topics, including the internal ones, so that
 replication cannot hide a loss. One node is killed with SIGKILL, and the others shut down.
@@ -11,19 +12,30 @@ replication cannot hide a loss. One node is killed with SIGKILL, and the others 
 import contextlib
 import itertools
 import pathlib
+import shutil
+import socket
 import subprocess
 import sys
 import tarfile
 import tempfile
 
 from cluster import Cluster, create_topic, wait_until
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import (
+    OFFSET_BEGINNING,
+    Consumer,
+    ConsumerGroupTopicPartitions,
+    KafkaError,
+    Producer,
+    TopicPartition,
+)
 from confluent_kafka.admin import AdminClient, NewTopic, ScramCredentialInfo, ScramMechanism
 from confluent_kafka.admin import UserScramCredentialUpsertion as Upsertion
 from test_transaction_protocol import Transactional, same_partition
+from wire import MetadataRequest, Wire
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "ReleasedData"
 NODES, KILLED = range(3), 2
+DATA = [f"{node}/data" for node in NODES]
 # The metadata log keeps the ports of the nodes that wrote it. These are below the range of `free_port`.
 STORED_PORT = 10_400
 INT_MAX = 2**31 - 1
@@ -98,6 +110,15 @@ def read(cluster, topic, partitions=NODES, settings=None):
         consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in partitions])
         wait_until(has_ended, 30, f"{topic} is read")
     return found
+
+
+def whole(messages):
+    return [(one.offset(), one.key(), one.value(), one.timestamp()[1], one.headers()) for one in messages]
+
+
+def offsets(admin, group):
+    found = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(60)
+    return sorted((one.topic, one.partition, one.offset, one.metadata or "") for one in found.topic_partitions)
 
 
 def flush(producer):
@@ -179,25 +200,73 @@ def write_security(cluster, admin):
     run(cluster, "quotas", "set", "--ip", "192.0.2.7", "connection_creation_rate=10")
 
 
-def pack(folder, archive):
-    """Writes the data directories without the names of this machine's users and directories."""
+def pack(folder, names, archive, shift=0):
+    """Writes entries of a folder without the names of this machine's users and directories. `shift` is added to their times."""
     def anonymous(entry):
-        entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "", "", int(entry.mtime)
+        entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "", "", int(entry.mtime + shift)
         return entry
 
-    for file in folder.glob("*/data/**/*"):
+    for file in (file for name in names for file in [folder / name, *(folder / name).rglob("*")]):
         assert file.is_dir() or bytes(folder) not in file.read_bytes(), file
-    archive.parent.mkdir(exist_ok=True)
     with tarfile.open(archive, "x:xz") as tar:
-        for node in NODES:
-            tar.add(folder / str(node) / "data", f"{node}/data", filter=anonymous)
+        for name in names:
+            tar.add(folder / name, name, filter=anonymous)
 
 
-def main(program):
-    version = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout.split()[-1]
-    archive = ARCHIVES / f"apus-{version}.tar.xz"
+def unpack(archive, cluster):
+    """Replaces the data directories of a new cluster."""
+    for name in DATA:
+        shutil.rmtree(cluster.folder / name)
+    with tarfile.open(archive) as tar:
+        tar.extractall(cluster.folder)
+
+
+@contextlib.contextmanager
+def stored_ports_refuse():
+    """Nodes try the ports in the metadata log until their peers have registered again. Binding those ports without
+    listening keeps other servers off them. Several test runs can do so at once."""
+    with contextlib.ExitStack() as held:
+        for port in (STORED_PORT + offset + node for offset in (0, 50, 100, 200) for node in NODES):
+            holder = held.enter_context(socket.socket())
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+            # Closed connections must not prevent the bind. If the option stayed on, a server could bind too.
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            holder.bind(("127.0.0.1", port))
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 0)
+        yield
+
+
+def has_moved(cluster, node):
+    """Whether a node knows the new ports of all brokers."""
+    with Wire(cluster.port + node) as wire:
+        brokers = wire.ask(MetadataRequest, 9, topics=[], allow_auto_topic_creation=False).brokers
+    return sorted(broker.port for broker in brokers) == [cluster.port + other for other in NODES]
+
+
+@contextlib.contextmanager
+def reopened(cluster, topics):
+    """Runs a cluster whose metadata has the stored ports. The block begins when all nodes know the leaders of `topics`."""
+    with stored_ports_refuse():
+        try:
+            cluster.start()
+            wait_until(lambda: all(has_moved(cluster, node) for node in NODES), 20, "all brokers have registered")
+            for topic in topics:
+                cluster.await_topic(topic)
+            yield
+        finally:
+            codes = cluster.stop()
+    assert set(codes.values()) == {0}
+
+
+def new_archive(name):
+    archive = ARCHIVES / f"{name}.tar.xz"
     if archive.exists():
         sys.exit(f"{archive} exists, and the data of a release is written only once")
+    return archive
+
+
+def main(program, version):
+    archive = new_archive(f"apus-{version}")
     with tempfile.TemporaryDirectory() as folder:
         cluster = Cluster(program, pathlib.Path(folder) / "cluster", STORED_PORT, extra=configs(STORED_PORT))
         try:
@@ -213,7 +282,7 @@ def main(program):
         finally:
             codes = cluster.stop()
         assert set(codes.values()) == {0}, codes
-        pack(cluster.folder, archive)
+        pack(cluster.folder, DATA, archive)
     print(f"wrote {archive}")
 
 

@@ -1,13 +1,8 @@
 """This version opens the data directories of every release whole. released_data.py describes what they contain."""
 
-import contextlib
-import shutil
-import socket
-import tarfile
-
 import pytest
 from cluster import Cluster, free_port, wait_until
-from confluent_kafka import ConsumerGroupTopicPartitions, Producer, TopicPartition
+from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import (
     AclBindingFilter,
     AclOperation,
@@ -24,73 +19,34 @@ from released_data import (
     GROUPS,
     NODES,
     START_OFFSET,
-    STORED_PORT,
     USERS,
     configs,
     flush,
+    offsets,
     read,
     record,
+    reopened,
     transactional,
+    unpack,
+    whole,
 )
-from wire import MetadataRequest, Wire
+from wire import Wire
 
 TOPICS = ["__consumer_offsets", "__transaction_state", "compacted", "records", "replicated", "transactions"]
 
 
-@contextlib.contextmanager
-def stored_ports_refuse():
-    """Nodes try the ports in the metadata log until their peers have registered again. Binding those ports without
-    listening keeps other servers off them. Several test runs can do so at once."""
-    with contextlib.ExitStack() as held:
-        for port in (STORED_PORT + offset + node for offset in (0, 50, 100, 200) for node in NODES):
-            holder = held.enter_context(socket.socket())
-            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
-            # Closed connections must not prevent the bind. If the option stayed on, a server could bind too.
-            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            holder.bind(("127.0.0.1", port))
-            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 0)
-        yield
-
-
-def has_moved(cluster, node):
-    """Whether a node knows the new ports of all brokers."""
-    with Wire(cluster.port + node) as wire:
-        brokers = wire.ask(MetadataRequest, 9, topics=[], allow_auto_topic_creation=False).brokers
-    return sorted(broker.port for broker in brokers) == [cluster.port + other for other in NODES]
-
-
-@pytest.fixture(scope="module", params=sorted(ARCHIVES.glob("*.tar.xz")), ids=lambda archive: archive.name)
+@pytest.fixture(scope="module", params=sorted(ARCHIVES.glob("apus-*.tar.xz")), ids=lambda archive: archive.name)
 def released(apus, request, tmp_path_factory):
     port = free_port()
     cluster = Cluster(apus, tmp_path_factory.mktemp("released"), port, extra=configs(port))
-    for node in NODES:
-        shutil.rmtree(cluster.folder / str(node) / "data")
-    with tarfile.open(request.param) as archive:
-        archive.extractall(cluster.folder)
-    with stored_ports_refuse():
-        try:
-            cluster.start()
-            wait_until(lambda: all(has_moved(cluster, node) for node in NODES), 20, "all brokers have registered")
-            for topic in TOPICS:
-                cluster.await_topic(topic)
-            yield cluster
-        finally:
-            codes = cluster.stop()
-    assert set(codes.values()) == {0}
+    unpack(request.param, cluster)
+    with reopened(cluster, TOPICS):
+        yield cluster
 
 
 @pytest.fixture
 def admin(released):
     return AdminClient({"bootstrap.servers": released.plain})
-
-
-def whole(messages):
-    return [(one.offset(), one.key(), one.value(), one.timestamp()[1], one.headers()) for one in messages]
-
-
-def offsets(admin, group):
-    found = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(60)
-    return sorted((one.topic, one.partition, one.offset, one.metadata or "") for one in found.topic_partitions)
 
 
 def test_topics_keep_their_replicas_and_configs(admin):

@@ -1,0 +1,102 @@
+"""This version opens the store and the `__apus_*` topics of every release whole. released_store.py describes them."""
+
+import json
+import shutil
+
+import pytest
+from cluster import free_port, wait_until
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient
+from receivers import SECRET, running_receivers
+from released_data import ARCHIVES, DATA, NODES, flush, offsets, read, record, reopened, run, unpack, whole
+from released_store import COMMITTED, OPENED, RECORDS, STORE_TOPICS, ShiftedCluster, opened, produce, shown
+
+# The offsets of the committed records of each partition, and the next offset.
+EXPECTED = {
+    "tiered": (range(RECORDS), RECORDS),
+    "tiered-compacted": (range(RECORDS, 2 * RECORDS), 2 * RECORDS),
+    "cloud": ([*range(RECORDS), RECORDS + 2], RECORDS + 4),
+}
+
+
+@pytest.fixture(scope="module", params=sorted(ARCHIVES.glob("store-*.tar.xz")), ids=lambda archive: archive.name)
+def archive(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def receivers():
+    with running_receivers() as server:
+        yield server
+
+
+@pytest.fixture(scope="module")
+def released(apus, archive, receivers, tmp_path_factory):
+    """The running cluster. `at_start` is what its API has shown before any test changed it."""
+    with opened(apus, archive, tmp_path_factory.mktemp("released"), receivers.url) as cluster:
+        cluster.at_start = shown(cluster.api)
+        yield cluster
+
+
+@pytest.fixture
+def unpacked(apus, archive, tmp_path):
+    """A cluster that has not started."""
+    cluster = ShiftedCluster(apus, tmp_path / "cluster", free_port())
+    unpack(archive, cluster)
+    cluster.set_clock(OPENED)
+    return cluster
+
+
+def without_additions(value, earlier):
+    """A JSON value without the members that a later version has added to its objects."""
+    if isinstance(value, dict) and isinstance(earlier, dict):
+        return {name: without_additions(member, earlier[name]) for name, member in value.items() if name in earlier}
+    if isinstance(value, list) and isinstance(earlier, list) and len(value) == len(earlier):
+        return list(map(without_additions, value, earlier))
+    return value
+
+
+def assert_is_whole_and_continues(cluster, topic):
+    stored, end = EXPECTED[topic]
+    # The compacted topic has each record for the second time.
+    repeated = RECORDS if topic == "tiered-compacted" else 0
+    producer = Producer({"bootstrap.servers": cluster.plain, "enable.idempotence": True})
+    for node in NODES:
+        produce(producer, topic, node, end - repeated)
+    flush(producer)
+    assert {node: whole(found) for node, found in read(cluster, topic).items()} == {
+        node: [(offset, *record(node, offset - repeated)) for offset in [*stored, end]] for node in NODES}
+
+
+def committed(cluster):
+    return [fields[:3] for fields in offsets(AdminClient({"bootstrap.servers": cluster.plain}), "reader")]
+
+
+@pytest.mark.parametrize("topic", STORE_TOPICS)
+def test_topics_in_the_store_keep_their_records_and_continue(released, topic):
+    assert_is_whole_and_continues(released, topic)
+
+
+def test_the_api_shows_the_alerts_findings_reports_usage_and_notes_that_the_release_has_shown(released):
+    expected = json.loads((released.folder / "shown.json").read_text())
+    assert without_additions(released.at_start, expected) == expected
+
+
+def test_a_queued_notification_is_delivered(released, receivers):
+    run(released, "alerts", "receivers", "add", "ops", "--format", "webhook", "--url", f"{receivers.url}/ops",
+        "--secret", SECRET)
+    sent = wait_until(lambda: receivers.findings("/ops"), 30, "the notification arrives")[0]
+    [stored] = [finding for finding in released.at_start["open findings"] if finding["rule"] == "billing"]
+    assert (sent["id"], sent["state"], sent["value"]) == (stored["id"], "firing", "its lag is 18 records, above 10 records")
+
+
+def test_the_store_alone_passes_its_check_and_restores_the_cluster(unpacked):
+    assert unpacked.cloud("check", "--store", "store")["whole"]
+    for node in NODES:
+        shutil.rmtree(unpacked.folder / DATA[node])
+        unpacked.cloud("restore", "-c", f"{node}/server.properties", "--join" if node else "--brokers=0,1,2")
+    with reopened(unpacked, ["orders", *STORE_TOPICS]):
+        for topic in STORE_TOPICS:
+            assert_is_whole_and_continues(unpacked, topic)
+        assert committed(unpacked) == COMMITTED
+        assert unpacked.api.list("users", "name") == ["alice"]
