@@ -5,7 +5,7 @@ package import KafkaPrimitives
 package struct RemoteFigures: Hashable, ReportPart {
     /// The size of the uploaded segments.
     package var bytes: Int64
-    /// What is not uploaded. A cloud partition has it in a write-ahead stream.
+    /// What is not uploaded. A cloud partition has it in a write-ahead log.
     package var lagBytes: Int64
     package var lagRecords: Int64
 

@@ -55,8 +55,8 @@ package struct Manifest: Hashable, Sendable {
     package var epochs: [EpochStart] = []
     /// The producer state as `LogStorage` encodes it; empty if there are no producers.
     package var producers = ByteSlice.empty
-    /// For a cloud partition, the stream with the records from `endOffset` on.
-    package var stream: KafkaUUID?
+    /// For a cloud partition, the write-ahead log with the records from `endOffset` on.
+    package var writeAheadLog: KafkaUUID?
     /// The last offset of the metadata that the writer had applied.
     package var metadataOffset = Offset.unknown
 
@@ -106,7 +106,7 @@ package struct Manifest: Hashable, Sendable {
             writer.writeInt64(entry.startOffset.rawValue)
         }
         writer.writeBytes(self.producers, compact: false)
-        writer.writeUUID(self.stream ?? .zero)
+        writer.writeUUID(self.writeAheadLog ?? .zero)
         writer.writeInt64(self.metadataOffset.rawValue)
         return ObjectEnvelope.seal(.manifest, [writer.finish()])
     }
@@ -196,8 +196,8 @@ package struct StoredManifest: Sendable {
             Manifest.EpochStart(epoch: LeaderEpoch(try reader.readInt32()), startOffset: Offset(try reader.readInt64()))
         }
         manifest.producers = try reader.readBytes(compact: false)
-        let stream = try reader.readUUID()
-        manifest.stream = stream == .zero ? nil : stream
+        let writeAheadLog = try reader.readUUID()
+        manifest.writeAheadLog = writeAheadLog == .zero ? nil : writeAheadLog
         manifest.metadataOffset = Offset(try reader.readInt64())
         return manifest
     }

@@ -25,6 +25,7 @@ package enum ObjectEnvelope {
         case segment = 2
         case manifest = 3
         case page = 4
+        /// A write-ahead object. Error messages show the names of these cases.
         case stream = 5
         case backup = 6
         case receipt = 7

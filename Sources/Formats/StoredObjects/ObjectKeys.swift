@@ -35,13 +35,13 @@ package enum ObjectKeys {
         case identity(KafkaUUID)
         case notice(Offset)
         case partition(TopicIDPartition, ObjectKeys.Kind, ObjectID)
-        case stream(KafkaUUID, number: Int64)
+        case writeAheadObject(KafkaUUID, number: Int64)
     }
 
     package static let identities = "identity/"
     package static let notices = "notices/"
     package static let topics = "topics/"
-    package static let streams = "streams/"
+    package static let writeAheadLogs = "streams/"
 
     package static func identity(_ id: KafkaUUID) -> String { "\(Self.identities)\(id)" }
 
@@ -72,9 +72,11 @@ package enum ObjectKeys {
         return Self.shortNumber(String(key.suffix(10))).map { (manifest, NodeID($0)) }
     }
 
-    package static func stream(_ id: KafkaUUID) -> String { "\(Self.streams)\(id)/" }
+    package static func writeAheadLog(_ id: KafkaUUID) -> String { "\(Self.writeAheadLogs)\(id)/" }
 
-    package static func stream(_ id: KafkaUUID, number: Int64) -> String { Self.stream(id) + Self.digits(number) }
+    package static func writeAheadObject(_ id: KafkaUUID, number: Int64) -> String {
+        Self.writeAheadLog(id) + Self.digits(number)
+    }
 
     /// Nil for a key that Apus does not write. Such objects are never deleted.
     package static func parse(_ key: String) -> Meaning? {
@@ -84,9 +86,9 @@ package enum ObjectKeys {
             return KafkaUUID(parts[1]).map { .identity($0) }
         case (Self.notices, 2):
             return Self.number(parts[1]).map { .notice(Offset($0)) }
-        case (Self.streams, 3):
+        case (Self.writeAheadLogs, 3):
             guard let id = KafkaUUID(parts[1]), let number = Self.number(parts[2]) else { return nil }
-            return .stream(id, number: number)
+            return .writeAheadObject(id, number: number)
         case (Self.topics, 5):
             let name = parts[4].split(separator: "-", omittingEmptySubsequences: false).map(String.init)
             guard let topic = KafkaUUID(parts[1]), let index = Self.shortNumber(parts[2]),

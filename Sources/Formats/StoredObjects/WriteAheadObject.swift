@@ -22,7 +22,7 @@ package struct WriteAheadChunk: Equatable, Sendable {
     }
 }
 
-/// An object of a broker's write-ahead stream: the latest records of all of its cloud partitions.
+/// An object of a broker's write-ahead log: the latest records of all of its cloud partitions.
 ///
 /// Layout: a table in an `ObjectEnvelope`, then the batches of the chunks in its order. The table can be read alone.
 ///

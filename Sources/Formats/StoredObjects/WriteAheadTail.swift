@@ -2,7 +2,7 @@ package import ApusCore
 package import KafkaPrimitives
 import KafkaRecords
 
-/// Finds the records that follow a manifest in its stream.
+/// Finds the records that follow a manifest in its write-ahead log.
 ///
 /// Pass it the chunks in the order of the objects' numbers. It skips repeats, and everything after a gap until a carried chunk
 /// closes the gap.
@@ -26,7 +26,8 @@ package struct WriteAheadTail: Equatable, Sendable {
         self.init(partition: manifest.partition, leaderEpoch: manifest.id.epoch, endOffset: manifest.endOffset)
     }
 
-    /// After the last object: the acknowledged records that the stream lacks; nil if none are known to be missing.
+    /// After the last object: the acknowledged records that the write-ahead log lacks; nil if none are known to be
+    /// missing.
     ///
     /// Only a later chunk of the partition shows a loss, so that of its newest chunks goes unnoticed.
     package func loss(topic: String) -> DamagedObject? {

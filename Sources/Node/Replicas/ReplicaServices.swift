@@ -85,8 +85,8 @@ package final class ReplicaServices: Sendable {
             RemoteTier(store: $0, loop: dataLoops[dataLoops.count - 1], clusterID: clusterID, parts: parts)
         }
         if let store = objectStore, let tier = self.tier, let cloud = configuration.cloud {
-            let around = ColdCache.Surroundings(store: store, loop: tier.loop, storageWork: storageWork, log: log)
-            self.coldReads = ColdReads(cloud, around: around) { tier.refresh($0, completion: $1) }
+            let dependencies = ColdCache.Dependencies(store: store, loop: tier.loop, storageWork: storageWork, log: log)
+            self.coldReads = ColdReads(cloud, dependencies: dependencies) { tier.refresh($0, completion: $1) }
         } else {
             self.coldReads = nil
         }

@@ -36,7 +36,7 @@ package final class BackupWriter: NodeComponent {
     private let interval: Interval
     private let nodeID: NodeID
     private let log: Logger
-    private let errand = Errand()
+    private let scope = CancellationScope()
     private let state = Mutex(State())
 
     /// Nil for a broker without a store or without backups.
@@ -52,13 +52,13 @@ package final class BackupWriter: NodeComponent {
     package func brokerServes() { self.tier.loop.execute { self.round(0) } }
 
     package func stop(completion: @escaping @Sendable () -> Void) {
-        self.errand.cancel()
+        self.scope.cancel()
         completion()
     }
 
     private func round(_ number: Int) {
         // A look checks the identity of the store, and never completes in a cluster that was restored elsewhere.
-        self.tier.look(for: self.errand) { image in
+        self.tier.look(for: self.scope) { image in
             self.logDeletions()
             let subjects =
                 (self.tier.isCollector ? [.metadata] : []) + self.groups.activePartitions.map(Backup.Subject.offsets)
@@ -68,7 +68,7 @@ package final class BackupWriter: NodeComponent {
                 return subjects.filter { !state.writing.contains($0) }
             }
             for subject in idle { self.collect(subject, image) }
-            self.tier.objects.after(self.interval, for: self.errand) {
+            self.tier.objects.after(self.interval, for: self.scope) {
                 self.round((number + 1) % Self.roundsPerRenewal)
             }
         }
@@ -106,7 +106,7 @@ package final class BackupWriter: NodeComponent {
         _ subject: Backup.Subject, _ image: MetadataImage, records: @escaping @Sendable () -> [Backup.Record]
     ) {
         let time = self.tier.loop.clock.wall
-        self.tier.offLoop(for: self.errand) { () -> (key: String, parts: [ByteSlice], checksum: UInt32) in
+        self.tier.offLoop(for: self.scope) { () -> (key: String, parts: [ByteSlice], checksum: UInt32) in
             var backup = Backup(
                 subject, metadataOffset: image.lastOffset, metadataEpoch: image.lastEpoch, time: max(time, 0),
                 writer: self.nodeID)
@@ -115,7 +115,7 @@ package final class BackupWriter: NodeComponent {
             return (backup.key, parts, ObjectEnvelope.checksum(of: parts.suffix(1)))
         } then: { key, parts, checksum in
             guard self.state.withLock({ $0.stored[subject] != checksum }) else { return self.finish(subject) }
-            self.tier.objects.put(key, parts, for: self.errand) {
+            self.tier.objects.put(key, parts, for: self.scope) {
                 self.state.withLock { $0.stored[subject] = checksum }
                 self.deleteOlder(than: key, of: subject)
             }
@@ -123,10 +123,10 @@ package final class BackupWriter: NodeComponent {
     }
 
     private func deleteOlder(than key: String, of subject: Backup.Subject) {
-        self.tier.objects.list(prefix: subject.prefix, for: self.errand) { entries in
+        self.tier.objects.list(prefix: subject.prefix, for: self.scope) { entries in
             let keys = entries.map(\.key).filter { Backup.subject(of: $0) == subject && $0 <= key }
             let old = Array(keys.dropLast(Self.keptCount))
-            self.tier.objects.delete(old, for: self.errand) {
+            self.tier.objects.delete(old, for: self.scope) {
                 self.state.withLock { $0.deleted += old }
                 self.finish(subject)
             }

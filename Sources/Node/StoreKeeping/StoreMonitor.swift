@@ -28,7 +28,7 @@ package final class StoreMonitor: NodeComponent {
     private let log: Logger
     private let totals = RecentValue<[LogConfiguration.Storage: Totals]>(age: .seconds(1))
     private let isFailing = Atomic(false)
-    private let errand = Errand()
+    private let scope = CancellationScope()
 
     /// Nil for a broker without a store.
     package init?(_ services: ReplicaServices, metrics: MetricRegistry, log: Logger) {
@@ -42,10 +42,10 @@ package final class StoreMonitor: NodeComponent {
     }
 
     /// Why tiered and cloud topics do not work as they should; nil if they do. Thread-safe.
-    package var problem: String? { self.requestProblem ?? self.tier.problems.first }
+    package var problem: String? { self.requestProblem ?? self.tier.problems.all.first }
 
     /// `problem` and all further ones. Thread-safe.
-    package var problems: [String] { (self.requestProblem.map { [$0] } ?? []) + self.tier.problems }
+    package var problems: [String] { (self.requestProblem.map { [$0] } ?? []) + self.tier.problems.all }
 
     /// For the broker's reports. Thread-safe.
     package var figures: [Figure] {
@@ -59,7 +59,7 @@ package final class StoreMonitor: NodeComponent {
     package func start() { self.tier.loop.execute { self.check() } }
 
     package func stop(completion: @escaping @Sendable () -> Void) {
-        self.errand.cancel()
+        self.scope.cancel()
         completion()
     }
 
@@ -76,7 +76,7 @@ package final class StoreMonitor: NodeComponent {
                 self.log.info("the object store works again", ["store": LogValue(self.store.name)])
             }
         }
-        self.tier.objects.after(Self.checkInterval, for: self.errand) { self.check() }
+        self.tier.objects.after(Self.checkInterval, for: self.scope) { self.check() }
     }
 
     private func registerRequests(_ metrics: MetricRegistry) {

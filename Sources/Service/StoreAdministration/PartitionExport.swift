@@ -6,7 +6,7 @@ import LogStorage
 import ObjectStore
 package import StoredObjects
 
-/// Rebuilds Kafka's partition directories from a store, with the records that are only in write-ahead streams.
+/// Rebuilds Kafka's partition directories from a store, with the records that are only in write-ahead logs.
 package final class PartitionExport {
     package struct Exported: Equatable, Sendable {
         package let partition: TopicPartition
@@ -29,7 +29,7 @@ package final class PartitionExport {
     private let now: Timestamp
     /// The objects that are damaged or missing, by key. Their records are left out.
     private var skipped: [String: DamagedObject] = [:]
-    /// The acknowledged records that write-ahead streams lack. Their partitions are exported up to there.
+    /// The acknowledged records that write-ahead logs lack. Their partitions are exported up to there.
     private var gaps: [DamagedObject] = []
 
     /// What the export lacks.
@@ -97,7 +97,7 @@ package final class PartitionExport {
 
     private func refresh(_ target: inout Target) throws {
         let current = try StoreSurvey.partition(target.manifest.partition, self.session)?.get().manifest
-        // A new leader may have replaced records of the stream that were never acknowledged.
+        // A new leader may have replaced records of the write-ahead log that were never acknowledged.
         guard let current,
             current.id.epoch == target.manifest.id.epoch || target.log.logEndOffset <= target.manifest.endOffset
         else { throw StoreFailure("\(target.folder.partition) was moved or deleted meanwhile; repeat the export") }
@@ -122,18 +122,22 @@ package final class PartitionExport {
             }
         }
         self.gaps = []
-        for stream in Set(targets.compactMap(\.manifest.stream)).sorted() {
-            if let vanished = try self.copy(stream, to: targets.filter { $0.manifest.stream == stream }) {
+        for writeAheadLog in Set(targets.compactMap(\.manifest.writeAheadLog)).sorted() {
+            if let vanished = try self.copy(
+                writeAheadLog, to: targets.filter { $0.manifest.writeAheadLog == writeAheadLog })
+            {
                 return vanished
             }
         }
         return nil
     }
 
-    private func copy(_ stream: KafkaUUID, to targets: [Target]) throws -> String? {
+    private func copy(_ writeAheadLog: KafkaUUID, to targets: [Target]) throws -> String? {
         var tails = Dictionary(
             uniqueKeysWithValues: targets.map { ($0.manifest.partition, (WriteAheadTail(after: $0.manifest), $0.log)) })
-        let entries = try self.session.list(ObjectKeys.stream(stream)).filter { ObjectKeys.parse($0.key) != nil }
+        let entries = try self.session.list(ObjectKeys.writeAheadLog(writeAheadLog)).filter {
+            ObjectKeys.parse($0.key) != nil
+        }
         // The writer may have freed a tail before the listing, because a newer manifest has it.
         for target in targets {
             let current = try StoreSurvey.partition(target.manifest.partition, self.session)?.get().manifest

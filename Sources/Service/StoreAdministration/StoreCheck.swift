@@ -4,7 +4,7 @@ import LogStorage
 import ObjectStore
 package import StoredObjects
 
-/// Whether a store is whole: every object that a manifest, a stream or a restore needs exists and can be read.
+/// Whether a store is whole: every object that a manifest, a write-ahead log or a restore needs exists and can be read.
 package struct StoreCheck: Sendable {
     package private(set) var damage: [DamagedObject]
     package private(set) var segmentCount = 0
@@ -25,9 +25,9 @@ package struct StoreCheck: Sendable {
         for partition in partitions { try self.check(partition, isQuick: isQuick, session) }
         for subject in survey.backups.keys { self.damage += try survey.backup(of: subject, session).damage }
         if !isQuick {
-            let members = Dictionary(grouping: partitions.map(\.manifest), by: \.stream)
-            for case (let stream?, let manifests) in members {
-                try self.check(survey.streams[stream] ?? [], continuing: manifests, session)
+            let members = Dictionary(grouping: partitions.map(\.manifest), by: \.writeAheadLog)
+            for case (let writeAheadLog?, let manifests) in members {
+                try self.check(survey.writeAheadLogs[writeAheadLog] ?? [], continuing: manifests, session)
             }
         }
         self.damage.sort { ($0.key, $0.reason) < ($1.key, $1.reason) }
@@ -81,7 +81,7 @@ package struct StoreCheck: Sendable {
         }
     }
 
-    /// - Parameter entries: the objects of a stream, listed before the manifests were read.
+    /// - Parameter entries: the objects of a write-ahead log, listed before the manifests were read.
     private mutating func check(_ entries: [ObjectEntry], continuing manifests: [Manifest], _ session: StoreSession)
         throws(StoreFailure)
     {

@@ -23,13 +23,13 @@ package struct StoreSurvey: Sendable {
             }
         }
 
-        package var isCloud: Bool { self.newest.stream != nil }
+        package var isCloud: Bool { self.newest.writeAheadLog != nil }
     }
 
     package let identities: [StoreIdentity]
     /// By name, and then from old to new: a deleted topic stays until it is collected.
     package private(set) var topics: [Topic] = []
-    package let streams: [KafkaUUID: [ObjectEntry]]
+    package let writeAheadLogs: [KafkaUUID: [ObjectEntry]]
     /// The keys in ascending order.
     package let backups: [Backup.Subject: [String]]
     package private(set) var objectCount = 0
@@ -42,7 +42,9 @@ package struct StoreSurvey: Sendable {
 
     /// - Throws: if the store cannot be read, or has no identity.
     package init(_ session: StoreSession) throws(StoreFailure) {
-        let listings = try session.list([ObjectKeys.identities, ObjectKeys.streams, Backup.prefix, ObjectKeys.notices])
+        let listings = try session.list([
+            ObjectKeys.identities, ObjectKeys.writeAheadLogs, Backup.prefix, ObjectKeys.notices,
+        ])
         let identityKeys = listings[0].map(\.key).filter { ObjectKeys.parse($0) != nil }
         guard !identityKeys.isEmpty else {
             throw StoreFailure(
@@ -50,7 +52,7 @@ package struct StoreSurvey: Sendable {
                     + "used it, and that a directory is mounted"
             )
         }
-        var (identities, streams, backups) = (
+        var (identities, writeAheadLogs, backups) = (
             [StoreIdentity](), [KafkaUUID: [ObjectEntry]](), [Backup.Subject: [String]]()
         )
         for (key, bytes) in zip(identityKeys, try session.get(identityKeys)) {
@@ -61,12 +63,14 @@ package struct StoreSurvey: Sendable {
             }
         }
         for entry in listings[1] {
-            if case .stream(let id, _) = ObjectKeys.parse(entry.key) { streams[id, default: []].append(entry) }
+            if case .writeAheadObject(let id, _) = ObjectKeys.parse(entry.key) {
+                writeAheadLogs[id, default: []].append(entry)
+            }
         }
         for key in listings[2].map(\.key) {
             if let subject = Backup.subject(of: key) { backups[subject, default: []].append(key) }
         }
-        (self.identities, self.streams, self.backups) = (identities, streams, backups)
+        (self.identities, self.writeAheadLogs, self.backups) = (identities, writeAheadLogs, backups)
         self.count(listings.joined())
         for folder in try session.folders(ObjectKeys.topics) {
             if let id = ObjectKeys.topicID(ofFolder: folder) { try self.addTopic(id, session) }

@@ -16,7 +16,8 @@ private struct Leader {
 
     init(after manifest: Manifest = Manifest(partition: Self.partition), epoch: LeaderEpoch = 1, isCloud: Bool = false)
     {
-        self.writer = ManifestWriter(after: manifest, epoch: epoch, stream: isCloud ? KafkaUUID(high: 5, low: 5) : nil)
+        self.writer = ManifestWriter(
+            after: manifest, epoch: epoch, writeAheadLog: isCloud ? KafkaUUID(high: 5, low: 5) : nil)
         if !isCloud { self.confirm(Self.log([0, 0])) }
     }
 

@@ -25,7 +25,7 @@ struct ManifestTests {
         manifest.segments = Array(segments[1...])
         manifest.pages = [Manifest.Page(id: ObjectID(epoch: 1, number: 9), count: 2)]
         manifest.epochs = [Manifest.EpochStart(epoch: 1, startOffset: 0)]
-        (manifest.producers, manifest.stream, manifest.metadataOffset) = (
+        (manifest.producers, manifest.writeAheadLog, manifest.metadataOffset) = (
             ByteSlice([1]), KafkaUUID(high: 3, low: 4), 99
         )
         return (manifest, Self.joined(Manifest.Page.encode(segments[..<3])))
@@ -69,9 +69,9 @@ struct ManifestTests {
     func keys() {
         let (uuid, id) = (KafkaUUID(high: 7, low: 8), ObjectID(epoch: 12, number: 34))
         let key = ObjectKeys.key(.segment, id, of: Self.partition)
-        let own = [ObjectKeys.identity(uuid), ObjectKeys.notice(5), ObjectKeys.stream(uuid, number: 6), key]
+        let own = [ObjectKeys.identity(uuid), ObjectKeys.notice(5), ObjectKeys.writeAheadObject(uuid, number: 6), key]
         let expected: [ObjectKeys.Meaning?] = [
-            .identity(uuid), .notice(5), .stream(uuid, number: 6), .partition(Self.partition, .segment, id),
+            .identity(uuid), .notice(5), .writeAheadObject(uuid, number: 6), .partition(Self.partition, .segment, id),
         ]
         #expect(own.map(ObjectKeys.parse) == expected)
         let others = ["", "/", "notices/5", "notices/99999999999999999999", key + "0", key + "/x", "topics/a/b/c/d"]

@@ -26,9 +26,9 @@ struct CloudScenarios {
             try s.inflict(.cutFromNodes(1))
             try s.move(events, to: 2)
             try s.write(to: events)
-            let objects = s.store.keys(prefix: s.stream(of: 1))
+            let objects = s.store.keys(prefix: s.writeAheadLog(of: 1))
             let stale = s.beginWrite(to: events, at: 1, acks: acks)
-            try s.wait(until: "the put has succeeded") { s.store.keys(prefix: s.stream(of: 1)) != objects }
+            try s.wait(until: "the put has succeeded") { s.store.keys(prefix: s.writeAheadLog(of: 1)) != objects }
             try s.pass(.milliseconds(200))
             try s.heal()
             #expect(try s.result(of: stale) == .notLeaderOrFollower)
@@ -40,7 +40,7 @@ struct CloudScenarios {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
             try s.write(to: events)
-            let put = s.hold(.put, ObjectKeys.streams, of: 1)
+            let put = s.hold(.put, ObjectKeys.writeAheadLogs, of: 1)
             let stale = s.beginWrite(to: events, at: 1)
             try s.wait(for: put)
             try s.inflict(.pause(1))
@@ -73,11 +73,11 @@ struct CloudScenarios {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
             try s.write(to: events)
-            let put = s.hold(.put, ObjectKeys.streams, of: 1, countMax: 1)
+            let put = s.hold(.put, ObjectKeys.writeAheadLogs, of: 1, countMax: 1)
             try s.append(to: events)
             try s.wait(for: put)
             try s.append(to: events)
-            try s.wait(until: "the later object has landed") { s.store.keys(prefix: s.stream(of: 1)).count == 2 }
+            try s.wait(until: "the later object has landed") { s.store.keys(prefix: s.writeAheadLog(of: 1)).count == 2 }
             try s.pass(.milliseconds(200))
             #expect(s.replica(of: events, on: 1)?.highWatermark == 1)
             try s.inflict(.kill(1))
@@ -96,7 +96,7 @@ struct CloudScenarios {
         try Scenario.run(self.cluster.with("apus.cloud.stream.bytes", "1024")) { s in
             let events = try s.topic("events", on: [1], self.cloud)
             try s.write(to: events)
-            let key = try #require(s.store.keys(prefix: s.stream(of: 1)).first)
+            let key = try #require(s.store.keys(prefix: s.writeAheadLog(of: 1)).first)
             let bytes = s.store.object(key)
             try s.write(8, to: events)
             try s.wait(until: "the first object is freed") { s.store.object(key) == nil }
@@ -110,7 +110,7 @@ struct CloudScenarios {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
             try s.write(2, to: events)
-            let put = s.hold(.put, ObjectKeys.streams, of: 1)
+            let put = s.hold(.put, ObjectKeys.writeAheadLogs, of: 1)
             let stale = s.beginWrite(to: events, at: 1)
             try s.wait(for: put)
             // Broker 1 learns of both moves at once, so it keeps its replica.
@@ -137,7 +137,8 @@ struct CloudScenarios {
                 ObjectKeys.folder(.manifest, of: s.id(of: events)), ObjectKeys.folder(.segment, of: s.id(of: events))
             )
             let steps: [(ObjectOperation, String)] = [
-                (.put, ObjectKeys.notices), (.get, manifests), (.list, s.stream(of: 1)), (.get, s.stream(of: 1)),
+                (.put, ObjectKeys.notices), (.get, manifests), (.list, s.writeAheadLog(of: 1)),
+                (.get, s.writeAheadLog(of: 1)),
                 (.put, segments), (.put, manifests), (.list, ObjectKeys.notices),
             ]
             let held = s.hold(steps[step].0, steps[step].1, of: 2)
@@ -150,13 +151,13 @@ struct CloudScenarios {
         }
     }
 
-    @Test("The old leader frees its stream for other partitions, but keeps what the successor has not read")
+    @Test("The old leader frees its write-ahead log for other partitions, but keeps what the successor has not read")
     func slowSuccessor() throws {
         try Scenario.run(self.cluster.with("apus.cloud.stream.bytes", "4000")) { s in
             let moving = try s.topic("moving", on: [1], self.cloud)
             let staying = try s.topic("staying", on: [1], self.cloud)
             try s.write(2, to: moving)
-            let reads = s.hold(.get, s.stream(of: 1), of: 2)
+            let reads = s.hold(.get, s.writeAheadLog(of: 1), of: 2)
             try s.move(moving, to: 2)
             try s.wait(for: reads)
             try s.write(30, to: staying)
@@ -173,7 +174,7 @@ struct CloudScenarios {
             let idle = try s.topic("idle", on: [1], self.cloud)
             let busy = try s.topic("busy", on: [1], self.cloud)
             try s.write(2, to: idle)
-            let first = try #require(s.store.keys(prefix: s.stream(of: 1)).first)
+            let first = try #require(s.store.keys(prefix: s.writeAheadLog(of: 1)).first)
             try s.write(20, to: busy)
             try s.wait(until: "the first object is freed") { s.store.object(first) == nil }
             try s.write(to: idle)
@@ -191,7 +192,7 @@ struct CloudScenarios {
             let manifest = s.hold(.put, ObjectKeys.folder(.manifest, of: s.id(of: events)), of: 2)
             try s.move(events, to: 2)
             try s.wait(for: manifest)
-            let listing = s.hold(.list, s.stream(of: 1), of: 3)
+            let listing = s.hold(.list, s.writeAheadLog(of: 1), of: 3)
             try s.move(events, to: 3)
             try s.wait(for: listing)
             if isWriterDead { try s.inflict(.kill(1)) }
@@ -211,7 +212,7 @@ struct CloudScenarios {
             try s.wait(until: "broker 2 is back") { s.node(2).node?.health.isServing == true }
             try s.write(to: s.topic("first", on: [2], self.cloud))
             // The collector has listed the topics before this one is created.
-            let listing = s.hold(.list, s.stream(of: 2), of: 1)
+            let listing = s.hold(.list, s.writeAheadLog(of: 2), of: 1)
             try s.wait(for: listing)
             try s.write(to: s.topic("events", on: [2], self.cloud))
             try s.release(listing)
@@ -229,7 +230,7 @@ struct CloudScenarios {
             let look = s.hold(.list, ObjectKeys.notices, of: 1)
             let batch = s.idempotentBatch()
             _ = s.beginWrite(batch, to: events, at: 1)
-            try s.wait(until: "the batch is stored") { !s.store.keys(prefix: s.stream(of: 1)).isEmpty }
+            try s.wait(until: "the batch is stored") { !s.store.keys(prefix: s.writeAheadLog(of: 1)).isEmpty }
             try s.inflict(.kill(1))
             try s.release(look)
             #expect(try s.result(of: s.beginWrite(batch, to: events, at: s.leader(of: events))) == .noError)
@@ -311,12 +312,12 @@ struct CloudScenarios {
         }
     }
 
-    @Test("A partition is not served while an object of its stream is damaged")
+    @Test("A partition is not served while an object of its write-ahead log is damaged")
     func damagedObject() throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
             try s.write(2, to: events)
-            let key = try #require(s.store.keys(prefix: s.stream(of: 1)).last)
+            let key = try #require(s.store.keys(prefix: s.writeAheadLog(of: 1)).last)
             let bytes = try #require(s.store.object(key))
             s.store.set(key, to: bytes[0..<bytes.count - 1])
             try s.move(events, to: 2)
@@ -327,12 +328,13 @@ struct CloudScenarios {
         }
     }
 
-    @Test("A partition is not served while its stream lacks acknowledged records, and their successors are kept")
+    @Test(
+        "A partition is not served while its write-ahead log lacks acknowledged records, and their successors are kept")
     func missingObject() throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
             try s.write(3, to: events)
-            let key = s.store.keys(prefix: s.stream(of: 1))[1]
+            let key = s.store.keys(prefix: s.writeAheadLog(of: 1))[1]
             let bytes = s.store.object(key)
             s.store.set(key, to: nil)
             try s.move(events, to: 2)
@@ -424,7 +426,7 @@ struct CloudScenarios {
         try Scenario.run(cluster.with("metadata.log.max.record.bytes.between.snapshots", "1")) { s in
             let events = try s.topic("events", on: [1], self.cloud)
             try s.write(to: events)
-            let keys = s.store.keys(prefix: ObjectKeys.topics) + s.store.keys(prefix: ObjectKeys.streams)
+            let keys = s.store.keys(prefix: ObjectKeys.topics) + s.store.keys(prefix: ObjectKeys.writeAheadLogs)
             try s.inflict(.storeDown)
             try s.deleteTopic(of: events)
             try s.pass(.seconds(1))

@@ -97,7 +97,7 @@ struct OlderCopyScenarios {
             let events = try s.topic("events", on: [1], self.cached)
             try s.write(5, to: events)
             s.expectLoss(in: events)
-            for key in s.store.keys(prefix: s.stream(of: 1)).suffix(2) { s.store.set(key, to: nil) }
+            for key in s.store.keys(prefix: s.writeAheadLog(of: 1)).suffix(2) { s.store.set(key, to: nil) }
             try s.move(events, to: 2)
             #expect(try s.replica(of: events, on: s.leader(of: events))?.logEndOffset == 3)
             try self.waitForProblem(on: 1, ending: "move that directory out of log.dirs", s)

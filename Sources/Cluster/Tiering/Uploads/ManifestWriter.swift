@@ -61,21 +61,21 @@ package struct ManifestWriter: Sendable {
 
     /// - Parameters:
     ///   - manifest: the current manifest after the announcement, or a blank one.
-    ///   - stream: for a cloud partition, the stream of this process.
-    package init(after manifest: Manifest, epoch: LeaderEpoch, stream: KafkaUUID?) {
+    ///   - writeAheadLog: for a cloud partition, the write-ahead log of this process.
+    package init(after manifest: Manifest, epoch: LeaderEpoch, writeAheadLog: KafkaUUID?) {
         precondition(manifest.id.epoch <= epoch, "the partition has a later leader")
         self.epoch = epoch
         self.current = manifest
         self.draft = manifest
-        self.draft.stream = stream
+        self.draft.writeAheadLog = writeAheadLog
     }
 
     /// Whether a manifest of this writer was confirmed.
     package var isEstablished: Bool { self.firstID != nil }
 
-    private var isCloud: Bool { self.draft.stream != nil }
+    private var isCloud: Bool { self.draft.writeAheadLog != nil }
 
-    /// Whether this is a takeover, whose first manifest must have the whole log: it replaces the old stream.
+    /// Whether this is a takeover, whose first manifest must have the whole log: it replaces the old write-ahead log.
     package var isTakingOver: Bool { self.isCloud && !self.isEstablished }
 
     // MARK: - Uploads

@@ -8,7 +8,7 @@ package struct UploadQueue: Sendable {
     package enum Kind: Int, CaseIterable, Sendable {
         /// The partition is not served until it is done.
         case takeover
-        /// It frees the stream of the broker.
+        /// It frees the write-ahead log of the broker.
         case cloud
         case tiered
     }

@@ -32,7 +32,7 @@ package struct CloudConfiguration: Hashable, Sendable {
     /// `apus.cloud.linger.ms`, or its default for the kind of store.
     package let linger: Interval
     /// `apus.cloud.stream.bytes`
-    package let streamBytesMax: Int
+    package let writeAheadBytesMax: Int
     /// `apus.cloud.pending.bytes`
     package let pendingBytesMax: Int
     /// `apus.cloud.backup.interval.ms`; nil for no backups.
@@ -60,7 +60,7 @@ package struct CloudConfiguration: Hashable, Sendable {
         self.cacheBytes = settings.int("apus.cloud.cache.bytes")
         self.readAheadBytesMax = settings.int("apus.cloud.read.ahead.bytes")
         self.linger = .milliseconds(settings.optionalInteger("apus.cloud.linger.ms") ?? (isBucket ? 250 : 2))
-        self.streamBytesMax = settings.int("apus.cloud.stream.bytes")
+        self.writeAheadBytesMax = settings.int("apus.cloud.stream.bytes")
         self.pendingBytesMax = settings.int("apus.cloud.pending.bytes")
         let backupInterval = settings.interval("apus.cloud.backup.interval.ms")
         self.backupInterval = backupInterval == .zero ? nil : backupInterval

@@ -23,27 +23,27 @@ struct AlterReplicaLogDirsHandler: Sendable {
                 }
             }
         }
-        let wishes = paths.sorted { $0.key < $1.key }.map { ReplicaMover.Wish($0.key, path: $0.value) }
+        let moves = paths.sorted { $0.key < $1.key }.map { ReplicaMover.Request($0.key, path: $0.value) }
         let request = request.withoutBytes()
-        self.mover.request(wishes) { codes in
+        self.mover.request(moves) { codes in
             request.loop.execute {
-                let response = Self.response(wishes, codes)
+                let response = Self.response(moves, codes)
                 request.note(change, response: response)
                 request.respond(response)
             }
         }
     }
 
-    private static func response(_ wishes: [ReplicaMover.Wish], _ codes: [ErrorCode]) -> AlterReplicaLogDirsResponse {
+    private static func response(_ moves: [ReplicaMover.Request], _ codes: [ErrorCode]) -> AlterReplicaLogDirsResponse {
         var response = AlterReplicaLogDirsResponse()
-        for (wish, code) in zip(wishes, codes) {
-            if response.results.last?.topicName != wish.name.topic {
+        for (move, code) in zip(moves, codes) {
+            if response.results.last?.topicName != move.name.topic {
                 var topic = AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult()
-                topic.topicName = wish.name.topic
+                topic.topicName = move.name.topic
                 response.results.append(topic)
             }
             var partition = AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult()
-            partition.partitionIndex = wish.name.partition
+            partition.partitionIndex = move.name.partition
             partition.errorCode = code
             response.results[response.results.count - 1].partitions.append(partition)
         }

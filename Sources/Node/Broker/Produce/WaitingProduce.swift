@@ -82,7 +82,7 @@ final class WaitingProduce: DelayedProduce {
     /// others. If the batch waits for the store, lets more of them begin meanwhile.
     func pace(_ reply: AppendReply, to partition: Partition) {
         let connection = self.request.connection
-        if reply.isStreamed { connection.served?.wroteToStore(on: connection) }
+        if reply.isWrittenAhead { connection.served?.wroteToStore(on: connection) }
         guard self.services.storageWork.isDiskBehind(reply.cachedByteCount) else { return }
         connection.holdForDisk()
         partition.afterWriteOut { connection.releaseFromDisk() }

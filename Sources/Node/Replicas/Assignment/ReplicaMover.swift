@@ -12,7 +12,7 @@ import Telemetry
 /// the host executes it.
 package final class ReplicaMover: Sendable {
     /// A replica and the entry of `log.dirs` to which it should move.
-    package struct Wish: Sendable {
+    package struct Request: Sendable {
         package var name: TopicPartition
         package var path: String
 
@@ -43,8 +43,8 @@ package final class ReplicaMover: Sendable {
 
     /// More threads would only compete for the disks.
     private static let threadCountMax = 32
-    /// The number of wishes between which the loop can apply metadata.
-    private static let wishesPerTurn = 200
+    /// The number of requests between which the loop can apply metadata.
+    private static let requestsPerTurn = 200
     /// Reads that began before a swap may still open the files of the original.
     private static let deleteDelay = Interval.seconds(1)
 
@@ -66,12 +66,12 @@ package final class ReplicaMover: Sendable {
 
     // MARK: - Requests
 
-    /// Begins, redirects or cancels moves, and calls `completion` on the storage loop with an error code for each wish.
-    /// Thread-safe.
+    /// Begins, redirects or cancels moves, and calls `completion` on the storage loop with an error code for each
+    /// request. Thread-safe.
     ///
     /// A move that has begun survives `kill -9`, and a power loss once the copying has begun.
-    package func request(_ wishes: [Wish], completion: @escaping @Sendable ([ErrorCode]) -> Void) {
-        self.request(wishes[...], codes: Codes(), completion: completion)
+    package func request(_ requests: [Request], completion: @escaping @Sendable ([ErrorCode]) -> Void) {
+        self.request(requests[...], codes: Codes(), completion: completion)
     }
 
     private final class Codes: Sendable {
@@ -79,29 +79,29 @@ package final class ReplicaMover: Sendable {
     }
 
     private func request(
-        _ wishes: ArraySlice<Wish>, codes: Codes, completion: @escaping @Sendable ([ErrorCode]) -> Void
+        _ requests: ArraySlice<Request>, codes: Codes, completion: @escaping @Sendable ([ErrorCode]) -> Void
     ) {
         self.loop.execute {
-            let turn = wishes.prefix(Self.wishesPerTurn).map { self.grant($0) }
+            let turn = requests.prefix(Self.requestsPerTurn).map { self.accept($0) }
             codes.list.withLock { $0 += turn }
-            let rest = wishes.dropFirst(turn.count)
+            let rest = requests.dropFirst(turn.count)
             guard rest.isEmpty else { return self.request(rest, codes: codes, completion: completion) }
             completion(codes.list.withLock { $0 })
         }
     }
 
-    private func grant(_ wish: Wish) -> ErrorCode {
-        guard let target = self.store.directories.firstIndex(where: { $0.directory.path == wish.path }) else {
-            return self.store.offlinePaths.contains(wish.path) ? .kafkaStorageError : .logDirNotFound
+    private func accept(_ request: Request) -> ErrorCode {
+        guard let target = self.store.directories.firstIndex(where: { $0.directory.path == request.path }) else {
+            return self.store.offlinePaths.contains(request.path) ? .kafkaStorageError : .logDirNotFound
         }
         guard !self.state.isStopped, !self.store.isFailed(directory: target) else { return .kafkaStorageError }
         let isCordoned = self.store.isCordoned(directory: target)
-        guard let partition = self.services.replicas[wish.name] else {
+        guard let partition = self.services.replicas[request.name] else {
             if isCordoned { return .invalidReplicaAssignment }
-            let state = self.state.image.partition(wish.name)
+            let state = self.state.image.partition(request.name)
             // The log of such a replica could not be opened.
             if state?.replicas.contains(self.services.configuration.nodeID) == true { return .kafkaStorageError }
-            self.store.wishes.withLock { $0.add(wish.name, directory: target) }
+            self.store.preferredDirectories.withLock { $0.add(request.name, directory: target) }
             return state == nil ? .unknownTopicOrPartition : .replicaNotAvailable
         }
         let id = partition.id

@@ -13,7 +13,7 @@ import Tiering
 /// fails is repeated only if a reader asks again.
 final class ColdCache: Sendable {
     /// What the cache needs of its broker.
-    struct Surroundings: Sendable {
+    struct Dependencies: Sendable {
         let store: ObjectStore
         /// For timers and completions.
         let loop: EventLoop
@@ -62,17 +62,17 @@ final class ColdCache: Sendable {
     private static let pause = Interval.milliseconds(100)
 
     let sliceBytes: Int
-    private let around: Surroundings
+    private let dependencies: Dependencies
     private let refresh: @Sendable (Partition, @escaping @Sendable () -> Void) -> Void
     private let state: Mutex<State>
 
     /// - Parameter refresh: reads the manifest of a partition again, and calls back after one attempt.
     init(
-        capacity: Int, sliceBytes: Int, around: Surroundings,
+        capacity: Int, sliceBytes: Int, dependencies: Dependencies,
         refresh: @escaping @Sendable (Partition, @escaping @Sendable () -> Void) -> Void
     ) {
         self.sliceBytes = sliceBytes
-        self.around = around
+        self.dependencies = dependencies
         self.refresh = refresh
         self.state = Mutex(State(cache: Cache(capacity: capacity)))
     }
@@ -132,7 +132,7 @@ final class ColdCache: Sendable {
     }
 
     func after(_ delay: Interval, _ work: @escaping @Sendable () -> Void) {
-        let loop = self.around.loop
+        let loop = self.dependencies.loop
         loop.execute { _ = loop.schedule(after: delay, work) }
     }
 
@@ -145,7 +145,7 @@ final class ColdCache: Sendable {
         for signal in signals { signal.abandon() }
     }
 
-    private var now: Instant { self.around.loop.clock.monotonic }
+    private var now: Instant { self.dependencies.loop.clock.monotonic }
 
     /// Runs `decide` under the lock, and its effects after it.
     private func change<Value: Sendable>(_ decide: (inout State, inout Cache.Effects) -> Value) -> Value {
@@ -180,7 +180,8 @@ final class ColdCache: Sendable {
 
     private func download(_ block: SegmentBlock, from origin: Origin) {
         @Sendable func begin() {
-            self.around.store.get(block.key, range: block.range, lane: .read, on: self.around.loop) { result in
+            self.dependencies.store.get(block.key, range: block.range, lane: .read, on: self.dependencies.loop) {
+                result in
                 self.downloaded(block, from: origin, result)
             }
         }
@@ -195,7 +196,7 @@ final class ColdCache: Sendable {
         switch result {
         case .success(let bytes):
             self.state.withLock { $0.failuresInRow = 0 }
-            self.around.storageWork.perform {
+            self.dependencies.storageWork.perform {
                 let checked = ColdBlock.checking(bytes, as: block, of: origin.segment, sliceBytes: self.sliceBytes)
                 self.arrived(block, checked.block, damage: checked.damage)
             }
@@ -220,7 +221,7 @@ final class ColdCache: Sendable {
     private func arrived(_ block: SegmentBlock, _ content: ColdBlock, damage: DamagedObject?) {
         self.change { $0.cache.arrived(block, content: content, now: self.now, effects: &$1) }
         guard let damage else { return }
-        self.around.log.error(
+        self.dependencies.log.error(
             "cannot read from the store", ["error": LogValue(damage), "remedy": "run apus cloud check"])
         self.after(Self.damageTime) {
             self.change { state, effects in

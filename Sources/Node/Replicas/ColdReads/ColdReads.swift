@@ -48,13 +48,14 @@ package final class ColdReads: Sendable {
     private let readers: Mutex<ReadAhead>
 
     init(
-        _ configuration: CloudConfiguration, around: ColdCache.Surroundings,
+        _ configuration: CloudConfiguration, dependencies: ColdCache.Dependencies,
         refresh: @escaping @Sendable (Partition, @escaping @Sendable () -> Void) -> Void
     ) {
         let total = configuration.cacheBytes
         let sliceBytes = min(Self.sliceBytesMax, total / 32)
-        self.cache = ColdCache(capacity: total - total / 4, sliceBytes: sliceBytes, around: around, refresh: refresh)
-        self.storageWork = around.storageWork
+        self.cache = ColdCache(
+            capacity: total - total / 4, sliceBytes: sliceBytes, dependencies: dependencies, refresh: refresh)
+        self.storageWork = dependencies.storageWork
         self.responses = ResponseMemory(capacity: total / 4)
         self.readers = Mutex(
             ReadAhead(sliceBytes: sliceBytes, windowMax: min(configuration.readAheadBytesMax, total / 2)))

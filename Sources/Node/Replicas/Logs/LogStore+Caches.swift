@@ -16,7 +16,7 @@ struct ClosedCache: Sendable {
 
     var path: String { self.directory.path(of: self.folder) }
 
-    enum Fate: Equatable {
+    enum Disposition: Equatable {
         /// The store has all of its acknowledged records, or the topic was deleted.
         case delete
         /// The store has those that are known. It stays for `apus.log.stray.delete.delay.ms`.
@@ -101,15 +101,15 @@ extension LogStore {
     }
 
     /// Ends the watch over a closed cache. Blocks on the disk. After a crash or an error, the next start finds it again.
-    func settle(_ cache: ClosedCache, _ fate: ClosedCache.Fate, id: KafkaUUID) {
+    func settle(_ cache: ClosedCache, _ disposition: ClosedCache.Disposition, id: KafkaUUID) {
         guard self.forget(cache) else { return }
         do throws(LogError) {
-            switch fate {
+            switch disposition {
             case .delete:
                 let folder = try cache.directory.rename(cache.folder, to: .deleted, id: id, durable: false)
                 self.deleteRenamed(folder, in: cache.index)
             case .expire, .keep:
-                try self.release(cache.folder, in: cache.directory, isDeletable: fate == .expire)
+                try self.release(cache.folder, in: cache.directory, isDeletable: disposition == .expire)
             }
         } catch {
             self.log.error(

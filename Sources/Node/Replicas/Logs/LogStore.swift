@@ -36,7 +36,7 @@ package final class LogStore: Sendable {
     /// The log directories of the future logs that the start has made replicas, until they are opened.
     let promoted = Mutex<[TopicIDPartition: Int]>([:])
     /// The log directories that were requested for replicas before they exist.
-    let wishes = Mutex(DirectoryWishes())
+    let preferredDirectories = Mutex(PreferredDirectories())
     /// The logs of cloud partitions that wait until the store is known to have their records.
     let closedCaches = Mutex<[TopicIDPartition: [ClosedCache]]>([:])
     /// The number of completed moves.
@@ -200,13 +200,15 @@ package final class LogStore: Sendable {
 
     /// Selects the log directory of the partition.
     private func place(_ id: TopicIDPartition, _ name: TopicPartition, directoryID: KafkaUUID?) -> Int {
-        let wish = self.wishes.withLock { $0.take(name) }
+        let preferred = self.preferredDirectories.withLock { $0.take(name) }
         if let index = self.foundDirectory(of: name, topicID: id.topicID) { return index }
         if let index = self.retiredPlaces.withLock({ $0[id] }) { return index }
         // It may have the records.
         if let index = self.directories.firstIndex(where: { $0.contents[name] == .unreadable }) { return index }
         if self.directories.count == 1 { return 0 }
-        if let wish, !self.isFailed(directory: wish), !self.isCordoned(directory: wish) { return wish }
+        if let preferred, !self.isFailed(directory: preferred), !self.isCordoned(directory: preferred) {
+            return preferred
+        }
         if let wanted = directoryID, let index = self.directories.firstIndex(where: { $0.id == wanted }) {
             return index
         }

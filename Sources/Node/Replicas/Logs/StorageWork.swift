@@ -69,7 +69,7 @@ package final class StorageWork: Sendable {
     package func follow(_ reply: AppendReply, of partition: Partition) {
         if reply.mustFlush { self.flush(partition) }
         if reply.mustStartDueFlush { self.performDueFlush(of: partition) }
-        reply.streamInbox?.add(partition.id)
+        reply.writeAheadInbox?.add(partition.id)
         if reply.mustWriteOut { self.writeOut(partition) }
     }
 

@@ -28,9 +28,9 @@ package struct AppendReply: Sendable {
     /// With `acks=1`, the response must wait until the log is durable up to this offset (`awaitFlush`).
     package var unflushedEnd: Offset?
     /// The batch waits for the object store.
-    package var isStreamed = false
+    package var isWrittenAhead = false
     /// For a cloud partition, the inbox that must be told of it.
-    var streamInbox: StreamInbox?
+    var writeAheadInbox: WriteAheadInbox?
 
     /// The explanation of `error` for the client; nil if the code says everything.
     package var errorMessage: String? {
@@ -113,11 +113,11 @@ extension Partition {
                 }
                 state.policy.producerLimits.tally.add(state.log.trackedProducerCount - producerCount)
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
-                if state.stream == nil {
+                if state.writeAhead == nil {
                     reply.mustStartDueFlush = state.noteDueFlush()
                 } else {
-                    reply.isStreamed = true
-                    reply.streamInbox = state.noteStreamed(byteCount: batch.header.sizeInBytes)
+                    reply.isWrittenAhead = true
+                    reply.writeAheadInbox = state.noteWriteAhead(byteCount: batch.header.sizeInBytes)
                 }
                 effects.urgency = urgency
                 reply.mustFlush = result.rolled
@@ -159,7 +159,7 @@ extension Partition.State {
     ) -> ErrorCode {
         var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
         if error == .noError, self.policy.log.storage == .cloud {
-            error = self.streamAdmission(isMarker: coordinator != nil)
+            error = self.writeAheadAdmission(isMarker: coordinator != nil)
         }
         if error == .noError, self.disputedEpoch == self.replica.leaderEpoch { error = .notEnoughReplicas }
         if let coordinator {

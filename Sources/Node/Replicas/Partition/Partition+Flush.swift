@@ -32,7 +32,7 @@ extension Partition {
     /// - Parameter appendEpoch: the leader epoch of the append. A cloud partition loses its unconfirmed records with it.
     package func awaitFlush(_ waiter: AppendWaiter, requiredOffset: Offset, appendEpoch: LeaderEpoch = .unknown) {
         self.change { state, effects in
-            guard state.stream == nil || state.isStreaming(in: appendEpoch) else {
+            guard state.writeAhead == nil || state.writesAhead(in: appendEpoch) else {
                 return effects.completedProduces.append(
                     ProduceCompletion(waiter: waiter.id, error: .notLeaderOrFollower))
             }

@@ -65,7 +65,7 @@ package final class Partition: Sendable {
         /// Whether a fetcher may have requested records for it since then, so that it may be joining the ISR.
         var mayHaveFetched = false
         /// Nil unless this broker has led the replica as a cloud partition.
-        var stream: StreamedLog?
+        var writeAhead: WriteAheadTerm?
         /// Whether the files of the log are being deleted.
         var isRetired = false
         /// The first I/O error of the log.

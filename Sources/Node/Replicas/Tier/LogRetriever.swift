@@ -43,7 +43,7 @@ final class LogRetriever: @unchecked Sendable {
     }
 
     func forget(_ id: TopicIDPartition, in tier: RemoteTier) {
-        if self.entries.removeValue(forKey: id) != nil { tier.troubles.report(nil, of: .retrieval(id)) }
+        if self.entries.removeValue(forKey: id) != nil { tier.problems.report(nil, of: .retrieval(id)) }
     }
 
     func abandon() { self.entries = [:] }
@@ -158,7 +158,7 @@ final class LogRetriever: @unchecked Sendable {
                     + "while a replica that has them leads, or delete the records before \(localStart), for which a "
                     + "compacted topic needs cleanup.policy=compact,delete"
             }
-            tier.troubles.report(text, of: .retrieval(partition.id))
+            tier.problems.report(text, of: .retrieval(partition.id))
         }
         self.next(in: tier)
     }

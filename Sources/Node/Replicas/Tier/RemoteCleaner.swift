@@ -11,8 +11,8 @@ import Telemetry
 final class RemoteCleaner: @unchecked Sendable {
     // Unchecked: only the loop of the `RemoteTier` accesses it.
     var configuration: LogCleanerConfiguration
-    /// The errand of the running compaction's leader.
-    private var running: Errand?
+    /// The scope of the running compaction's leader.
+    private var running: CancellationScope?
     private var limit = ByteRateLimit()
     /// When the partitions whose compaction has failed are tried again.
     private var retries: [TopicIDPartition: Instant] = [:]
@@ -58,28 +58,28 @@ final class RemoteCleaner: @unchecked Sendable {
         let memory = CompactionMemory(
             keyBytes: Int(clamping: self.configuration.dedupeBufferBytes / Int64(self.configuration.threadCount)),
             loadFactor: self.configuration.dedupeLoadFactor)
-        self.running = leader.errand
+        self.running = leader.scope
         leader.compactionBegins()
         self.download(Run(ticket, memory: memory, leader: leader, tier: tier))
     }
 
     private func download(_ run: Run) {
-        let (tier, errand) = (run.tier, run.leader.errand)
+        let (tier, scope) = (run.tier, run.leader.scope)
         guard let need = run.compaction.withLock({ $0.need }) else { return self.finished(run) }
         guard run.leader.partition.withState({ $0.policy.log.cleanupPolicy.contains(.compact) }) else {
             return self.running = nil
         }
-        tier.objects.get(need.key, range: need.range, for: errand) { bytes in
+        tier.objects.get(need.key, range: need.range, for: scope) { bytes in
             guard let bytes else { return self.failed(run, DamagedObject(key: need.key, reason: "it is missing")) }
             let count = bytes.count
-            tier.offLoop(for: errand) {
+            tier.offLoop(for: scope) {
                 run.compaction.withLock { compaction in
                     Result { () throws(DamagedObject) in try compaction.take(bytes) }
                 }
             } then: { result in
                 let rest = self.limit.rest(
                     after: count, perSecond: self.configuration.bytesPerSecondMax, now: tier.loop.now)
-                let goOn: @Sendable () -> Void = { tier.objects.after(rest, for: errand) { self.download(run) } }
+                let goOn: @Sendable () -> Void = { tier.objects.after(rest, for: scope) { self.download(run) } }
                 switch result {
                 case .failure(let error): self.failed(run, error)
                 case .success(nil): goOn()
@@ -107,7 +107,7 @@ final class RemoteCleaner: @unchecked Sendable {
                 "read": LogValue(figures.bytesRead), "written": LogValue(figures.bytesWritten),
                 "ms": LogValue(duration.milliseconds),
             ])
-        run.tier.troubles.report(nil, of: .compaction(run.leader.partition.id))
+        run.tier.problems.report(nil, of: .compaction(run.leader.partition.id))
         self.running = nil
         self.look(in: run.tier)
     }
@@ -121,6 +121,6 @@ final class RemoteCleaner: @unchecked Sendable {
         }
         self.retries[partition.id] = run.tier.loop.now + Self.retryDelay
         run.tier.parts.compaction.change { $0.failures += 1 }
-        run.tier.troubles.report("cannot compact \(partition.topicPartition): \(error)", of: .compaction(partition.id))
+        run.tier.problems.report("cannot compact \(partition.topicPartition): \(error)", of: .compaction(partition.id))
     }
 }

@@ -17,17 +17,17 @@ extension RemoteTier {
     ///
     /// Segments without a manifest are damage: a leader that began empty would delete them.
     package func readManifest(
-        of id: TopicIDPartition, lane: ObjectLane = .bulk, for errand: Errand,
+        of id: TopicIDPartition, lane: ObjectLane = .bulk, for scope: CancellationScope,
         completion: @escaping @Sendable (Result<Manifest?, DamagedObject>) -> Void
     ) {
-        self.readManifest(of: id, after: nil, lane: lane, for: errand) { result in
+        self.readManifest(of: id, after: nil, lane: lane, for: scope) { result in
             guard case .success(nil) = result, self.image.partition(id)?.leaderEpoch != 0 else {
                 return completion(result)
             }
-            self.objects.list(prefix: ObjectKeys.folder(.segment, of: id), lane: lane, for: errand) { entries in
+            self.objects.list(prefix: ObjectKeys.folder(.segment, of: id), lane: lane, for: scope) { entries in
                 guard entries.contains(where: { ObjectKeys.parse($0.key) != nil }) else { return completion(result) }
                 // A later leader may have written both meanwhile.
-                self.readManifest(of: id, after: nil, lane: lane, for: errand) { result in
+                self.readManifest(of: id, after: nil, lane: lane, for: scope) { result in
                     guard case .success(nil) = result else { return completion(result) }
                     completion(.failure(.missingManifest(of: id)))
                 }
@@ -37,18 +37,18 @@ extension RemoteTier {
 
     /// The same for a reader that has read `known` before.
     func readManifest(
-        of id: TopicIDPartition, after known: Manifest?, for errand: Errand,
+        of id: TopicIDPartition, after known: Manifest?, for scope: CancellationScope,
         completion: @escaping @Sendable (Result<Manifest?, DamagedObject>) -> Void
     ) {
-        guard let known else { return self.readManifest(of: id, for: errand, completion: completion) }
-        self.readManifest(of: id, after: known.key, lane: .bulk, for: errand) { completion($0.map { $0 ?? known }) }
+        guard let known else { return self.readManifest(of: id, for: scope, completion: completion) }
+        self.readManifest(of: id, after: known.key, lane: .bulk, for: scope) { completion($0.map { $0 ?? known }) }
     }
 
     /// Reads the current manifest of a partition, if every later one will continue it; otherwise nil.
     package func readTrustedManifest(
-        of id: TopicIDPartition, for errand: Errand, completion: @escaping @Sendable (Manifest?) -> Void
+        of id: TopicIDPartition, for scope: CancellationScope, completion: @escaping @Sendable (Manifest?) -> Void
     ) {
-        self.readTrustedManifest(of: id, after: nil, for: errand, completion: completion)
+        self.readTrustedManifest(of: id, after: nil, for: scope, completion: completion)
     }
 
     /// Brings the manifest of a replica up to date, and calls `completion` after one attempt. From any thread.
@@ -60,8 +60,8 @@ extension RemoteTier {
             }
             self.beginRefresh(of: partition)
             self.refreshes[partition.id]?.waiters.append(completion)
-            guard let (errand, waiters) = self.refreshes[partition.id], waiters.count == 1 else { return }
-            self.objects.after(Self.refreshWaitMax, for: errand) {
+            guard let (scope, waiters) = self.refreshes[partition.id], waiters.count == 1 else { return }
+            self.objects.after(Self.refreshWaitMax, for: scope) {
                 let waiters = self.refreshes[partition.id]?.waiters ?? []
                 self.refreshes[partition.id]?.waiters = []
                 for waiter in waiters { waiter() }
@@ -73,13 +73,13 @@ extension RemoteTier {
     /// time. From any thread.
     func findEnd(of id: TopicIDPartition, completion: @escaping @Sendable (Offset?) -> Void) {
         self.loop.execute {
-            let errand = Errand()
+            let scope = CancellationScope()
             let finish: @Sendable (Offset?) -> Void = { end in
-                errand.cancel()
+                scope.cancel()
                 completion(end)
             }
-            self.objects.after(Self.refreshWaitMax, for: errand) { finish(nil) }
-            self.readManifest(of: id, lane: .read, for: errand) { result in
+            self.objects.after(Self.refreshWaitMax, for: scope) { finish(nil) }
+            self.readManifest(of: id, lane: .read, for: scope) { result in
                 guard case .success(let manifest?) = result else { return finish(0) }
                 finish(manifest.endOffset)
             }
@@ -88,12 +88,12 @@ extension RemoteTier {
 
     func beginRefresh(of partition: Partition) {
         guard self.refreshes[partition.id] == nil else { return }
-        let errand = Errand()
-        self.refreshes[partition.id] = (errand, [])
-        self.readTrustedManifest(of: partition.id, after: partition.withState { $0.remote?.key }, for: errand) {
+        let scope = CancellationScope()
+        self.refreshes[partition.id] = (scope, [])
+        self.readTrustedManifest(of: partition.id, after: partition.withState { $0.remote?.key }, for: scope) {
             manifest in
             guard let manifest else {
-                return self.objects.after(Self.refreshPause, for: errand) { self.endRefresh(of: partition.id) }
+                return self.objects.after(Self.refreshPause, for: scope) { self.endRefresh(of: partition.id) }
             }
             partition.adopt(manifest, store: self.storeID)
             self.endRefresh(of: partition.id)
@@ -105,19 +105,19 @@ extension RemoteTier {
     }
 
     func endRefresh(of id: TopicIDPartition) {
-        guard let (errand, waiters) = self.refreshes.removeValue(forKey: id) else { return }
-        errand.cancel()
+        guard let (scope, waiters) = self.refreshes.removeValue(forKey: id) else { return }
+        scope.cancel()
         for waiter in waiters { waiter() }
     }
 
     private func readTrustedManifest(
-        of id: TopicIDPartition, after known: String?, for errand: Errand,
+        of id: TopicIDPartition, after known: String?, for scope: CancellationScope,
         completion: @escaping @Sendable (Manifest?) -> Void
     ) {
-        self.readManifest(of: id, after: known, lane: .read, for: errand) { result in
+        self.readManifest(of: id, after: known, lane: .read, for: scope) { result in
             // The leader reports a damaged manifest.
             guard case .success(let manifest?) = result else { return completion(nil) }
-            self.look(for: errand) { image in
+            self.look(for: scope) { image in
                 completion(image.partition(id)?.leaderEpoch == manifest.id.epoch ? manifest : nil)
             }
         }
@@ -125,7 +125,8 @@ extension RemoteTier {
 
     /// - Parameter vanished: an object that the last attempt has missed. That is normal if a later manifest has replaced it.
     private func readManifest(
-        of id: TopicIDPartition, after known: String?, vanished: String? = nil, lane: ObjectLane, for errand: Errand,
+        of id: TopicIDPartition, after known: String?, vanished: String? = nil, lane: ObjectLane,
+        for scope: CancellationScope,
         completion: @escaping @Sendable (Result<Manifest?, DamagedObject>) -> Void
     ) {
         self.loop.assertInEventLoop()
@@ -133,14 +134,14 @@ extension RemoteTier {
             guard vanished != manifest else {
                 return completion(.failure(DamagedObject(key: key, reason: "it is missing")))
             }
-            self.readManifest(of: id, after: known, vanished: manifest, lane: lane, for: errand, completion: completion)
+            self.readManifest(of: id, after: known, vanished: manifest, lane: lane, for: scope, completion: completion)
         }
-        self.objects.list(prefix: ObjectKeys.folder(.manifest, of: id), after: known, lane: lane, for: errand) {
+        self.objects.list(prefix: ObjectKeys.folder(.manifest, of: id), after: known, lane: lane, for: scope) {
             entries in
             guard let key = entries.last(where: { ObjectKeys.parse($0.key) != nil })?.key else {
                 return completion(.success(nil))
             }
-            self.objects.get(key, lane: lane, for: errand) { bytes in
+            self.objects.get(key, lane: lane, for: scope) { bytes in
                 guard let bytes else { return missing(key, of: key) }
                 let stored: StoredManifest
                 do throws(DamagedObject) {
@@ -148,7 +149,7 @@ extension RemoteTier {
                 } catch {
                     return completion(.failure(error))
                 }
-                self.objects.get(stored.pageKeys, lane: lane, for: errand) { pages in
+                self.objects.get(stored.pageKeys, lane: lane, for: scope) { pages in
                     if let index = pages.firstIndex(where: { $0 == nil }) {
                         return missing(stored.pageKeys[index], of: key)
                     }

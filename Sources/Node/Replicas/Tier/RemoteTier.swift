@@ -24,7 +24,7 @@ package protocol TierObserver: AnyObject, Sendable {
 /// The tiered and cloud replicas of a broker in the object store.
 ///
 /// Its functions must be called on `loop` unless they say otherwise, and their completions run there. Requests to the store
-/// are repeated until they succeed or their `Errand` is cancelled.
+/// are repeated until they succeed or their `CancellationScope` is cancelled.
 package final class RemoteTier: @unchecked Sendable {
     // Unchecked: only the loop accesses the mutable state, after `observer` was set.
     package let loop: EventLoop
@@ -32,8 +32,8 @@ package final class RemoteTier: @unchecked Sendable {
     package weak var observer: (any TierObserver)?
     let parts: Parts
     let fence: StoreFence
-    let troubles: TierProblems
-    let lifetime = Errand()
+    package let problems: TierProblems
+    let lifetime = CancellationScope()
     private(set) var configuration: TieringConfiguration
     /// The tiered and cloud replicas, and the leaders among them.
     private(set) var replicas: [TopicIDPartition: Partition] = [:]
@@ -45,7 +45,7 @@ package final class RemoteTier: @unchecked Sendable {
     /// The next number for an object. No two objects of this process have the same.
     var nextNumber: Int64 = 0
     /// What waits for the manifest that a follower is reading.
-    var refreshes: [TopicIDPartition: (errand: Errand, waiters: [@Sendable () -> Void])] = [:]
+    var refreshes: [TopicIDPartition: (scope: CancellationScope, waiters: [@Sendable () -> Void])] = [:]
 
     /// What the tier uses of its broker.
     struct Parts {
@@ -63,16 +63,16 @@ package final class RemoteTier: @unchecked Sendable {
         self.loop = loop
         self.parts = parts
         self.objects = RetryingStore(store, loop: loop, lifetime: self.lifetime)
-        self.troubles = TierProblems(log: parts.log)
+        self.problems = TierProblems(log: parts.log)
         self.fence = StoreFence(
-            objects: self.objects, controller: parts.controller, problems: self.troubles, log: parts.log,
-            clusterID: clusterID, seeds: parts.seeds, errand: self.lifetime)
+            objects: self.objects, controller: parts.controller, problems: self.problems, log: parts.log,
+            clusterID: clusterID, seeds: parts.seeds, scope: self.lifetime)
         self.configuration = TieringConfiguration(parts.configuration.layers)
         self.uploads = UploadAdmission(loop: loop)
         self.cleaner = RemoteCleaner(layers: parts.configuration.layers)
         self.collector = TopicCollector(
             objects: self.objects, fence: self.fence, clock: loop.clock,
-            strayDelay: parts.configuration.log.strayDeleteDelay, log: parts.log, errand: self.lifetime)
+            strayDelay: parts.configuration.log.strayDeleteDelay, log: parts.log, scope: self.lifetime)
     }
 
     /// The metadata that the replicas have applied.
@@ -90,9 +90,6 @@ package final class RemoteTier: @unchecked Sendable {
     /// `remote.log.manager.task.interval.ms`
     package var taskInterval: Interval { max(self.configuration.taskInterval, .milliseconds(10)) }
 
-    /// Why the broker is not healthy; empty if it is. From any thread.
-    package var problems: [String] { self.troubles.all }
-
     /// Whether this broker deletes what belongs to no leader. It does no harm if several think so.
     package var isCollector: Bool {
         self.image.brokers.values.filter { $0.isActive && $0.hasObjectStore }.map(\.id).min()
@@ -102,15 +99,15 @@ package final class RemoteTier: @unchecked Sendable {
     // MARK: - The fence
 
     /// Checks the identity of the store and announces the applied metadata. A new leader reads nothing before.
-    package func announce(for errand: Errand, completion: @escaping @Sendable () -> Void) {
+    package func announce(for scope: CancellationScope, completion: @escaping @Sendable () -> Void) {
         self.loop.assertInEventLoop()
-        self.fence.announce(for: errand, completion: completion)
+        self.fence.announce(for: scope, completion: completion)
     }
 
     /// Completes with metadata that has the election of every leader that could miss what was put before this call.
-    package func look(for errand: Errand, completion: @escaping @Sendable (MetadataImage) -> Void) {
+    package func look(for scope: CancellationScope, completion: @escaping @Sendable (MetadataImage) -> Void) {
         self.loop.assertInEventLoop()
-        self.fence.look(for: errand) { completion(self.image) }
+        self.fence.look(for: scope) { completion(self.image) }
     }
 
     // MARK: - Leaders
@@ -118,11 +115,11 @@ package final class RemoteTier: @unchecked Sendable {
     /// Begins the uploads of a cloud partition that is held in `epoch` and whose log continues `manifest`.
     ///
     /// The first confirmed manifest has the whole log, and names `stream`.
-    package func lead(_ partition: Partition, epoch: LeaderEpoch, from manifest: Manifest?, stream: KafkaUUID) {
+    package func lead(_ partition: Partition, epoch: LeaderEpoch, from manifest: Manifest?, writeAheadLog: KafkaUUID) {
         self.loop.assertInEventLoop()
         guard self.leads(partition.id, in: epoch) else { return }
         let leader = self.replaceLeader(of: partition, epoch: epoch, purpose: .cloud)
-        leader.begin(after: manifest ?? Manifest(partition: partition.id), stream: stream)
+        leader.begin(after: manifest ?? Manifest(partition: partition.id), writeAheadLog: writeAheadLog)
     }
 
     /// Uploads the committed records below `offset` soon, whatever their size.
@@ -200,7 +197,7 @@ package final class RemoteTier: @unchecked Sendable {
             state.replicas.contains(localID), let partition = self.parts.registry[id]
         else {
             self.replicas[id] = nil
-            self.refreshes[id]?.errand.cancel()
+            self.refreshes[id]?.scope.cancel()
             self.endRefresh(of: id)
             self.retriever.forget(id, in: self)
             return self.endLeader(of: id)
@@ -232,8 +229,8 @@ package final class RemoteTier: @unchecked Sendable {
 
     private func endLeader(of id: TopicIDPartition) {
         self.leaders.removeValue(forKey: id)?.end()
-        self.troubles.report(nil, of: .partition(id))
-        self.troubles.report(nil, of: .compaction(id))
+        self.problems.report(nil, of: .partition(id))
+        self.problems.report(nil, of: .compaction(id))
     }
 
     // MARK: - Periodic work
@@ -292,19 +289,20 @@ package final class RemoteTier: @unchecked Sendable {
         }
     }
 
-    /// Runs `work` on a thread that may block on the disk, and then `completion` on the loop unless `errand` is cancelled.
+    /// Runs `work` on a thread that may block on the disk, and then `completion` on the loop unless `scope` is
+    /// cancelled.
     package func offLoop<Value: Sendable>(
-        for errand: Errand, _ work: @escaping @Sendable () -> Value,
+        for scope: CancellationScope, _ work: @escaping @Sendable () -> Value,
         then completion: @escaping @Sendable (Value) -> Void
     ) {
         let isQueued = self.parts.storageWork.offer {
-            guard self.objects.isWanted(errand) else { return }
+            guard self.objects.isWanted(scope) else { return }
             let value = work()
             self.loop.execute {
-                if self.objects.isWanted(errand) { completion(value) }
+                if self.objects.isWanted(scope) { completion(value) }
             }
         }
         guard !isQueued else { return }
-        self.objects.after(.milliseconds(10), for: errand) { self.offLoop(for: errand, work, then: completion) }
+        self.objects.after(.milliseconds(10), for: scope) { self.offLoop(for: scope, work, then: completion) }
     }
 }

@@ -5,12 +5,12 @@ package import ObjectStore
 import Synchronization
 
 /// Work with the object store that may lose its purpose. After `cancel`, its requests are not repeated and never complete.
-package final class Errand: Sendable {
+package final class CancellationScope: Sendable {
     private let cancelled = Atomic(false)
-    private let parent: Errand?
+    private let parent: CancellationScope?
 
-    /// - Parameter parent: its cancellation also cancels this errand.
-    package init(within parent: Errand? = nil) {
+    /// - Parameter parent: its cancellation also cancels this scope.
+    package init(within parent: CancellationScope? = nil) {
         self.parent = parent
     }
 
@@ -24,12 +24,12 @@ package struct RetryingStore: Sendable {
     private let store: ObjectStore
     private let loop: EventLoop
     /// Cancelled when the broker stops.
-    private let lifetime: Errand
+    private let lifetime: CancellationScope
 
     /// More keys are deleted in several requests, so that a failure repeats little and the store shows its progress.
     private static let deleteCountMax = 1000
 
-    init(_ store: ObjectStore, loop: EventLoop, lifetime: Errand) {
+    init(_ store: ObjectStore, loop: EventLoop, lifetime: CancellationScope) {
         self.store = store
         self.loop = loop
         self.lifetime = lifetime
@@ -41,21 +41,21 @@ package struct RetryingStore: Sendable {
 
     /// The object survives the loss of every broker when `completion` is called.
     package func put(
-        _ key: String, _ parts: [ByteSlice], lane: ObjectLane = .bulk, for errand: Errand,
+        _ key: String, _ parts: [ByteSlice], lane: ObjectLane = .bulk, for scope: CancellationScope,
         completion: @escaping @Sendable () -> Void
     ) {
-        self.attempt(errand, { self.store.put(key, parts, lane: lane, on: self.loop, completion: $0) }) { completion() }
+        self.attempt(scope, { self.store.put(key, parts, lane: lane, on: self.loop, completion: $0) }) { completion() }
     }
 
     /// Puts the objects in parallel.
     func put(
-        _ objects: [(key: String, parts: [ByteSlice])], lane: ObjectLane, for errand: Errand,
+        _ objects: [(key: String, parts: [ByteSlice])], lane: ObjectLane, for scope: CancellationScope,
         completion: @escaping @Sendable () -> Void
     ) {
         guard !objects.isEmpty else { return completion() }
         let left = Atomic(objects.count)
         for (key, parts) in objects {
-            self.put(key, parts, lane: lane, for: errand) {
+            self.put(key, parts, lane: lane, for: scope) {
                 if left.subtract(1, ordering: .relaxed).newValue == 0 { completion() }
             }
         }
@@ -63,11 +63,11 @@ package struct RetryingStore: Sendable {
 
     /// Completes with nil if the object does not exist.
     package func get(
-        _ key: String, range: Range<Int>? = nil, lane: ObjectLane = .bulk, for errand: Errand,
+        _ key: String, range: Range<Int>? = nil, lane: ObjectLane = .bulk, for scope: CancellationScope,
         completion: @escaping @Sendable (ByteSlice?) -> Void
     ) {
         self.attempt(
-            errand,
+            scope,
             { (done: @escaping ObjectStore.Completion<ByteSlice?>) in
                 self.store.get(key, range: range, lane: lane, on: self.loop) { result in
                     done(
@@ -78,12 +78,13 @@ package struct RetryingStore: Sendable {
 
     /// Reads the objects in parallel.
     func get(
-        _ keys: [String], lane: ObjectLane, for errand: Errand, completion: @escaping @Sendable ([ByteSlice?]) -> Void
+        _ keys: [String], lane: ObjectLane, for scope: CancellationScope,
+        completion: @escaping @Sendable ([ByteSlice?]) -> Void
     ) {
         guard !keys.isEmpty else { return completion([]) }
         let found = Mutex((objects: [ByteSlice?](repeating: nil, count: keys.count), left: keys.count))
         for (index, key) in keys.enumerated() {
-            self.get(key, lane: lane, for: errand) { bytes in
+            self.get(key, lane: lane, for: scope) { bytes in
                 let objects = found.withLock { found in
                     found.objects[index] = bytes
                     found.left -= 1
@@ -96,11 +97,12 @@ package struct RetryingStore: Sendable {
 
     /// The listing may end early once it has `countMin` entries.
     package func list(
-        prefix: String, after: String? = nil, countMin: Int = .max, lane: ObjectLane = .bulk, for errand: Errand,
+        prefix: String, after: String? = nil, countMin: Int = .max, lane: ObjectLane = .bulk,
+        for scope: CancellationScope,
         completion: @escaping @Sendable ([ObjectEntry]) -> Void
     ) {
         self.attempt(
-            errand,
+            scope,
             {
                 self.store.list(
                     prefix: prefix, after: after, countMin: countMin, lane: lane, on: self.loop, completion: $0)
@@ -108,43 +110,47 @@ package struct RetryingStore: Sendable {
             completion: completion)
     }
 
-    package func folders(prefix: String, for errand: Errand, completion: @escaping @Sendable ([String]) -> Void) {
+    package func folders(
+        prefix: String, for scope: CancellationScope, completion: @escaping @Sendable ([String]) -> Void
+    ) {
         self.attempt(
-            errand, { self.store.folders(prefix: prefix, on: self.loop, completion: $0) }, completion: completion)
+            scope, { self.store.folders(prefix: prefix, on: self.loop, completion: $0) }, completion: completion)
     }
 
-    package func delete(_ keys: [String], for errand: Errand, completion: @escaping @Sendable () -> Void) {
-        self.delete(rest: keys[...], for: errand, completion: completion)
+    package func delete(_ keys: [String], for scope: CancellationScope, completion: @escaping @Sendable () -> Void) {
+        self.delete(rest: keys[...], for: scope, completion: completion)
     }
 
-    /// Calls `action` after `delay`, unless the errand is cancelled by then.
-    package func after(_ delay: Interval, for errand: Errand, _ action: @escaping @Sendable () -> Void) {
+    /// Calls `action` after `delay`, unless the scope is cancelled by then.
+    package func after(_ delay: Interval, for scope: CancellationScope, _ action: @escaping @Sendable () -> Void) {
         _ = self.loop.schedule(after: delay) {
-            if self.isWanted(errand) { action() }
+            if self.isWanted(scope) { action() }
         }
     }
 
-    func isWanted(_ errand: Errand) -> Bool { !errand.isCancelled && !self.lifetime.isCancelled }
+    func isWanted(_ scope: CancellationScope) -> Bool { !scope.isCancelled && !self.lifetime.isCancelled }
 
-    private func delete(rest keys: ArraySlice<String>, for errand: Errand, completion: @escaping @Sendable () -> Void) {
+    private func delete(
+        rest keys: ArraySlice<String>, for scope: CancellationScope, completion: @escaping @Sendable () -> Void
+    ) {
         guard !keys.isEmpty else { return completion() }
         let group = Array(keys.prefix(Self.deleteCountMax))
-        self.attempt(errand, { self.store.delete(group, on: self.loop, completion: $0) }) {
-            self.delete(rest: keys.dropFirst(group.count), for: errand, completion: completion)
+        self.attempt(scope, { self.store.delete(group, on: self.loop, completion: $0) }) {
+            self.delete(rest: keys.dropFirst(group.count), for: scope, completion: completion)
         }
     }
 
     private func attempt<Value>(
-        _ errand: Errand, _ request: @escaping @Sendable (@escaping ObjectStore.Completion<Value>) -> Void,
+        _ scope: CancellationScope, _ request: @escaping @Sendable (@escaping ObjectStore.Completion<Value>) -> Void,
         number: Int = 0, completion: @escaping @Sendable (Value) -> Void
     ) {
-        guard self.isWanted(errand) else { return }
+        guard self.isWanted(scope) else { return }
         request { result in
-            guard self.isWanted(errand) else { return }
+            guard self.isWanted(scope) else { return }
             if case .success(let value) = result { return completion(value) }
             // The store logs its failures.
-            self.after(ObjectStore.retryDelay(attempt: number), for: errand) {
-                self.attempt(errand, request, number: number + 1, completion: completion)
+            self.after(ObjectStore.retryDelay(attempt: number), for: scope) {
+                self.attempt(scope, request, number: number + 1, completion: completion)
             }
         }
     }

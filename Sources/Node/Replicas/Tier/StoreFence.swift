@@ -18,12 +18,12 @@ final class StoreFence: @unchecked Sendable {
     private let problems: TierProblems
     private let log: Logger
     private let clusterID: String
-    private let errand: Errand
+    private let scope: CancellationScope
     private let seeds: SeedSource
     /// What the replicas have applied.
     private(set) var image = MetadataImage()
     private var fence = Fence()
-    private var waiters: [Fence.Waiter: (errand: Errand, completion: @Sendable () -> Void)] = [:]
+    private var waiters: [Fence.Waiter: (scope: CancellationScope, completion: @Sendable () -> Void)] = [:]
     private var nextWaiter: Fence.Waiter = 0
     private var recorded: KafkaUUID?
     private var accepted: KafkaUUID?
@@ -35,11 +35,11 @@ final class StoreFence: @unchecked Sendable {
     /// A store has an identity for each broker that has found it empty. More than these are not read.
     private static let identitiesMax = 256
     /// A refusal is reported after this many checks, because the metadata of this broker may lag.
-    private static let patientChecks = 3
+    private static let silentCheckCount = 3
 
     init(
         objects: RetryingStore, controller: ControllerChannel, problems: TierProblems, log: Logger, clusterID: String,
-        seeds: SeedSource, errand: Errand
+        seeds: SeedSource, scope: CancellationScope
     ) {
         self.objects = objects
         self.controller = controller
@@ -47,7 +47,7 @@ final class StoreFence: @unchecked Sendable {
         self.log = log
         self.clusterID = clusterID
         self.seeds = seeds
-        self.errand = errand
+        self.scope = scope
     }
 
     /// - Parameter identity: `apus.cloud.identity`
@@ -61,12 +61,12 @@ final class StoreFence: @unchecked Sendable {
         self.perform(self.fence.metadataApplied(image.lastOffset))
     }
 
-    func announce(for errand: Errand, completion: @escaping @Sendable () -> Void) {
-        self.perform(self.fence.announce(self.waiter(errand, completion)))
+    func announce(for scope: CancellationScope, completion: @escaping @Sendable () -> Void) {
+        self.perform(self.fence.announce(self.waiter(scope, completion)))
     }
 
-    func look(for errand: Errand, completion: @escaping @Sendable () -> Void) {
-        self.perform(self.fence.look(self.waiter(errand, completion)))
+    func look(for scope: CancellationScope, completion: @escaping @Sendable () -> Void) {
+        self.perform(self.fence.look(self.waiter(scope, completion)))
     }
 
     /// Reports a notice that the metadata has not reached since the last call, as after a restore of the cluster.
@@ -85,9 +85,9 @@ final class StoreFence: @unchecked Sendable {
 
     func abandon() { (self.waiters, self.verifying) = ([:], nil) }
 
-    private func waiter(_ errand: Errand, _ completion: @escaping @Sendable () -> Void) -> Fence.Waiter {
+    private func waiter(_ scope: CancellationScope, _ completion: @escaping @Sendable () -> Void) -> Fence.Waiter {
         self.nextWaiter += 1
-        self.waiters[self.nextWaiter] = (errand, completion)
+        self.waiters[self.nextWaiter] = (scope, completion)
         return self.nextWaiter
     }
 
@@ -96,7 +96,7 @@ final class StoreFence: @unchecked Sendable {
             switch effect {
             case .putNotice(let offset):
                 self.verify {
-                    self.objects.put(ObjectKeys.notice(offset), [], lane: .writeAhead, for: self.errand) {
+                    self.objects.put(ObjectKeys.notice(offset), [], lane: .writeAhead, for: self.scope) {
                         self.perform(self.fence.noticeWritten(offset))
                     }
                 }
@@ -104,7 +104,7 @@ final class StoreFence: @unchecked Sendable {
                 if self.isVerified { self.list(listing) } else { self.verify { self.list(listing) } }
             case .complete(let waiters):
                 for waiter in waiters.compactMap({ self.waiters.removeValue(forKey: $0) })
-                where self.objects.isWanted(waiter.errand) {
+                where self.objects.isWanted(waiter.scope) {
                     waiter.completion()
                 }
             }
@@ -113,7 +113,7 @@ final class StoreFence: @unchecked Sendable {
 
     private func list(_ listing: Fence.Listing) {
         let after = listing.first.flatMap { $0 > 0 ? ObjectKeys.notice($0 - 1) : nil }
-        self.objects.list(prefix: ObjectKeys.notices, after: after, lane: .writeAhead, for: self.errand) { entries in
+        self.objects.list(prefix: ObjectKeys.notices, after: after, lane: .writeAhead, for: self.scope) { entries in
             var newest: Offset?
             for case .notice(let offset) in entries.compactMap({ ObjectKeys.parse($0.key) }) { newest = offset }
             if let effects = self.fence.noticesListed(listing, newest: newest) { return self.perform(effects) }
@@ -121,7 +121,7 @@ final class StoreFence: @unchecked Sendable {
             self.isVerified = false
             self.verify {
                 let key = ObjectKeys.notice(listing.first ?? 0)
-                self.objects.put(key, [], lane: .writeAhead, for: self.errand) { self.list(listing) }
+                self.objects.put(key, [], lane: .writeAhead, for: self.scope) { self.list(listing) }
             }
         }
     }
@@ -136,18 +136,18 @@ final class StoreFence: @unchecked Sendable {
     }
 
     private func check(number: Int) {
-        guard let id = self.recorded, id == self.accepted else { return self.survey(number: number) }
+        guard let id = self.recorded, id == self.accepted else { return self.readIdentities(number: number) }
         let key = ObjectKeys.identity(id)
-        self.objects.get(key, lane: .writeAhead, for: self.errand) { bytes in
-            if bytes != nil, id == self.recorded { self.accept() } else { self.survey(number: number) }
+        self.objects.get(key, lane: .writeAhead, for: self.scope) { bytes in
+            if bytes != nil, id == self.recorded { self.accept() } else { self.readIdentities(number: number) }
         }
     }
 
-    private func survey(number: Int) {
-        self.objects.list(prefix: ObjectKeys.identities, lane: .writeAhead, for: self.errand) { entries in
+    private func readIdentities(number: Int) {
+        self.objects.list(prefix: ObjectKeys.identities, lane: .writeAhead, for: self.scope) { entries in
             let keys = Array(entries.map(\.key).filter { ObjectKeys.parse($0) != nil }.prefix(Self.identitiesMax))
-            self.objects.get(keys, lane: .writeAhead, for: self.errand) { objects in
-                self.objects.list(prefix: ObjectKeys.notices, lane: .writeAhead, for: self.errand) { notices in
+            self.objects.get(keys, lane: .writeAhead, for: self.scope) { objects in
+                self.objects.list(prefix: ObjectKeys.notices, lane: .writeAhead, for: self.scope) { notices in
                     self.follow(self.verdict(Array(zip(keys, objects)), isUsed: !notices.isEmpty), number: number)
                 }
             }
@@ -172,17 +172,17 @@ final class StoreFence: @unchecked Sendable {
         case .create:
             var random = SeededRandom(seed: self.seeds.next())
             let identity = StoreIdentity(id: .random(using: &random), clusterID: self.clusterID)
-            return self.objects.put(identity.key, identity.encoded(), lane: .writeAhead, for: self.errand) {
+            return self.objects.put(identity.key, identity.encoded(), lane: .writeAhead, for: self.scope) {
                 self.check(number: number)
             }
         case .propose(let id):
             self.propose(id)
         case .refuse(let reason):
             self.isVerified = false
-            guard self.recorded != nil || number >= Self.patientChecks else { break }
+            guard self.recorded != nil || number >= Self.silentCheckCount else { break }
             self.problems.report("the store \(self.objects.name) \(reason)", of: .identity)
         }
-        self.objects.after(ObjectStore.retryDelay(attempt: number), for: self.errand) { self.check(number: number + 1) }
+        self.objects.after(ObjectStore.retryDelay(attempt: number), for: self.scope) { self.check(number: number + 1) }
     }
 
     private func accept() {

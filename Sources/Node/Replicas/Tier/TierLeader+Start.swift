@@ -14,16 +14,16 @@ extension TierLeader {
 
     func announce() {
         if self.partition.withState({ $0.hold?.isPrecaution == true }) {
-            self.tier.objects.after(Self.precautionMax, for: self.errand) {
+            self.tier.objects.after(Self.precautionMax, for: self.scope) {
                 _ = self.partition.release(self.epoch, isVerified: self.isVerified, now: self.tier.loop.now)
             }
         }
-        self.tier.announce(for: self.errand) { self.read() }
+        self.tier.announce(for: self.scope) { self.read() }
     }
 
     private func read(isRepeated: Bool = false) {
         let blank = Manifest(partition: self.partition.id)
-        self.tier.readManifest(of: self.partition.id, lane: self.lane, for: self.errand) { result in
+        self.tier.readManifest(of: self.partition.id, lane: self.lane, for: self.scope) { result in
             switch (result, self.purpose) {
             case (.success(nil), .purge):
                 break
@@ -33,7 +33,11 @@ extension TierLeader {
                 self.compare(with: manifest ?? blank, isRepeated: isRepeated)
             case (.failure, .purge):
                 // The `LogRetriever` reports the damage if the log needs the store.
-                if self.partition.hasRemoteRecords { self.readLater() } else { self.begin(after: blank, stream: nil) }
+                if self.partition.hasRemoteRecords {
+                    self.readLater()
+                } else {
+                    self.begin(after: blank, writeAheadLog: nil)
+                }
             case (.failure(let error), _):
                 self.report("\(error); restore it, or switch tiering off to give up the records in the store")
                 self.readLater()
@@ -42,7 +46,7 @@ extension TierLeader {
     }
 
     private func readLater() {
-        self.tier.objects.after(Self.retryDelay, for: self.errand) { self.read(isRepeated: true) }
+        self.tier.objects.after(Self.retryDelay, for: self.scope) { self.read(isRepeated: true) }
     }
 
     private func beginPurge(after manifest: Manifest) {
@@ -55,7 +59,7 @@ extension TierLeader {
                     + "this broker to continue with them, or save them with 'apus cloud export'. To give them up, set "
                     + "unclean.leader.election.enable=true on the topic")
         } else {
-            return self.begin(after: manifest, stream: nil)
+            return self.begin(after: manifest, writeAheadLog: nil)
         }
         self.readLater()
     }
@@ -105,7 +109,7 @@ extension TierLeader {
 
     private func replaceLog(by manifest: Manifest, cause: String, oldEnd: Offset) {
         let time = self.tier.loop.clock.wall
-        self.tier.offLoop(for: self.errand) {
+        self.tier.offLoop(for: self.scope) {
             Result { () throws(LogError) in try self.partition.restart(from: manifest, heldIn: self.epoch, time: time) }
         } then: { result in
             switch result {
@@ -130,10 +134,10 @@ extension TierLeader {
     /// The log continues the manifest. Its mark must say so durably before the store gets any of its unverified records.
     private func resume(after manifest: Manifest, requiredEnd: Offset = 0, anew: Bool = false) {
         self.isVerified = true
-        var writer = ManifestWriter(after: manifest, epoch: self.epoch, stream: nil)
+        var writer = ManifestWriter(after: manifest, epoch: self.epoch, writeAheadLog: nil)
         writer.require(upTo: requiredEnd, anew: anew)
         guard self.view?.log.unverifiedOffset != nil else { return self.begin(writer) }
-        self.tier.offLoop(for: self.errand) {
+        self.tier.offLoop(for: self.scope) {
             self.tier.changeLog(of: self.partition) { () throws(LogError) in try self.partition.noteVerified() } != nil
         } then: { [writer] isNoted in
             if isNoted { self.begin(writer) }

@@ -35,14 +35,14 @@ final class TierLeader: @unchecked Sendable {
     let partition: Partition
     let epoch: LeaderEpoch
     let purpose: Purpose
-    let errand: Errand
+    let scope: CancellationScope
     let tier: RemoteTier
     /// Whether the log is known to continue the store's.
     var isVerified = false
     private var writer: ManifestWriter?
     private var isBusy = false
     /// The part of the round that stores segments, until they are stored.
-    private var storing: Errand?
+    private var storing: CancellationScope?
     private var ticket: UploadQueue.Ticket?
     /// The result of a compaction, until it is in a confirmed manifest or was rejected.
     private var replacement: RemoteCompaction.Replacement?
@@ -62,20 +62,20 @@ final class TierLeader: @unchecked Sendable {
         self.epoch = epoch
         self.purpose = purpose
         self.tier = tier
-        self.errand = Errand(within: tier.lifetime)
+        self.scope = CancellationScope(within: tier.lifetime)
     }
 
     /// The last confirmed manifest.
     var manifest: Manifest? { self.writer?.isEstablished == true ? self.writer?.current : nil }
 
     func end() {
-        self.errand.cancel()
+        self.scope.cancel()
         self.finishUpload(byteCount: 0)
         self.replaced.take()?(false)
     }
 
-    func begin(after manifest: Manifest, stream: KafkaUUID?) {
-        self.begin(ManifestWriter(after: manifest, epoch: self.epoch, stream: stream))
+    func begin(after manifest: Manifest, writeAheadLog: KafkaUUID?) {
+        self.begin(ManifestWriter(after: manifest, epoch: self.epoch, writeAheadLog: writeAheadLog))
     }
 
     func begin(_ writer: ManifestWriter) {
@@ -109,26 +109,26 @@ final class TierLeader: @unchecked Sendable {
 
     /// Starts the next round, if one is due and none is running.
     func step() {
-        guard !self.isBusy, self.writer != nil, !self.errand.isCancelled else { return }
+        guard !self.isBusy, self.writer != nil, !self.scope.isCancelled else { return }
         self.isBusy = true
         if let replacement = self.replacement.take() { return self.store(replacement) }
         guard let upload = self.nextUpload() else { return self.writeManifest() }
-        let errand = self.beginStoring()
+        let scope = self.beginStoring()
         let kind: UploadQueue.Kind =
             self.writer?.isTakingOver == true ? .takeover : self.purpose == .cloud ? .cloud : .tiered
         let bytes = min(upload.byteCount, Int64(RemoteSegment.batchBytesMax))
-        self.tier.uploads.add(kind, byteCount: bytes, for: errand) { ticket in
+        self.tier.uploads.add(kind, byteCount: bytes, for: scope) { ticket in
             self.ticket = ticket
             // Retention may have changed the log meanwhile.
             guard let upload = self.nextUpload() else { return self.uploadEnded(byteCount: 0) }
-            self.perform(upload, rate: kind == .tiered ? self.tier.uploads.rate : nil, for: errand)
+            self.perform(upload, rate: kind == .tiered ? self.tier.uploads.rate : nil, for: scope)
         }
     }
 
-    private func beginStoring() -> Errand {
-        let errand = Errand(within: self.errand)
-        self.storing = errand
-        return errand
+    private func beginStoring() -> CancellationScope {
+        let scope = CancellationScope(within: self.scope)
+        self.storing = scope
+        return scope
     }
 
     /// Gives up the segments of this round if the store refuses them and records have expired, because only a manifest can
@@ -148,10 +148,10 @@ final class TierLeader: @unchecked Sendable {
         return self.writer?.nextUpload(of: log, policy: policy, now: now)
     }
 
-    private func perform(_ upload: ManifestWriter.Upload, rate: Int64?, for errand: Errand) {
+    private func perform(_ upload: ManifestWriter.Upload, rate: Int64?, for scope: CancellationScope) {
         guard let draft = self.writer?.draft else { return }
         let (time, bytesMax) = (self.tier.loop.clock.wall, Int(min(rate ?? .max, Int64(Self.roundBytes))))
-        self.tier.offLoop(for: errand) {
+        self.tier.offLoop(for: scope) {
             Result { () throws(LogError) in try self.read(upload.offsets, after: draft, bytesMax: bytesMax, time: time)
             }
         } then: { result in
@@ -163,12 +163,12 @@ final class TierLeader: @unchecked Sendable {
                     }
                 }
                 self.pausedUntil = self.tier.loop.now + Self.retryDelay
-                self.tier.objects.after(Self.retryDelay, for: self.errand) { self.step() }
+                self.tier.objects.after(Self.retryDelay, for: self.scope) { self.step() }
                 return self.uploadEnded(byteCount: 0)
             }
             if upload.offsets.lowerBound > draft.endOffset { self.noteGap(after: draft, to: upload.offsets.lowerBound) }
             let (end, epochs, producers) = (read.endOffset, read.epochs, read.producers)
-            self.put(read.objects, for: errand) { segments in
+            self.put(read.objects, for: scope) { segments in
                 self.writer?.uploaded(upload, segments: segments, endOffset: end, epochs: epochs, producers: producers)
                 self.report(nil)
                 self.uploadEnded(byteCount: segments.reduce(0) { $0 + Int64($1.batchBytes) })
@@ -220,7 +220,8 @@ final class TierLeader: @unchecked Sendable {
     }
 
     private func put(
-        _ objects: [SegmentObject], for errand: Errand, completion: @escaping @Sendable ([RemoteSegment]) -> Void
+        _ objects: [SegmentObject], for scope: CancellationScope,
+        completion: @escaping @Sendable ([RemoteSegment]) -> Void
     ) {
         let segments = objects.map { object in
             var segment = object.entry
@@ -229,7 +230,7 @@ final class TierLeader: @unchecked Sendable {
             return segment
         }
         let puts = zip(segments, objects).map { (key: $0.key(of: self.partition.id), parts: $1.parts) }
-        self.tier.objects.put(puts, lane: self.lane, for: errand) { completion(segments) }
+        self.tier.objects.put(puts, lane: self.lane, for: scope) { completion(segments) }
     }
 
     /// Ends the round with a manifest, if anything has changed.
@@ -250,9 +251,9 @@ final class TierLeader: @unchecked Sendable {
             time: self.tier.loop.clock.wall, number: &self.tier.nextNumber)
         guard let (manifest, pages) = next else { return self.endRound(isConfirmed: true, mayContinue: mayContinue) }
         let puts = pages.map { (key: ObjectKeys.key(.page, $0.id, of: id), parts: Manifest.Page.encode($0.entries)) }
-        self.tier.objects.put(puts, lane: self.lane, for: self.errand) {
-            self.tier.objects.put(manifest.key, manifest.encoded(), lane: self.lane, for: self.errand) {
-                self.tier.look(for: self.errand) { _ in
+        self.tier.objects.put(puts, lane: self.lane, for: self.scope) {
+            self.tier.objects.put(manifest.key, manifest.encoded(), lane: self.lane, for: self.scope) {
+                self.tier.look(for: self.scope) { _ in
                     guard self.tier.leads(id, in: self.epoch) else { return }
                     self.confirmed(manifest, policy: policy)
                 }
@@ -278,7 +279,7 @@ final class TierLeader: @unchecked Sendable {
             if self.purpose == .tiered { _ = self.partition.release(self.epoch, now: now) }
             self.tier.parts.recordDeletions.wake(self.partition.id)
             self.tier.observer?.confirmed(manifest)
-            self.tier.offLoop(for: self.errand) {
+            self.tier.offLoop(for: self.scope) {
                 self.tier.trim(self.partition, mayRoll: false)
             } then: {
             }
@@ -297,7 +298,7 @@ final class TierLeader: @unchecked Sendable {
     private func readReceipts() {
         guard self.purpose == .purge, self.writer?.awaitsReceipts == true, !self.isReadingReceipts else { return }
         self.isReadingReceipts = true
-        self.tier.objects.list(prefix: ObjectKeys.folder(.receipt, of: self.partition.id), for: self.errand) {
+        self.tier.objects.list(prefix: ObjectKeys.folder(.receipt, of: self.partition.id), for: self.scope) {
             entries in
             self.isReadingReceipts = false
             guard !self.isBusy, let replicas = self.tier.image.partition(self.partition.id)?.replicas else { return }
@@ -311,14 +312,14 @@ final class TierLeader: @unchecked Sendable {
         let now = self.tier.loop.now
         self.isDeleting = true
         if self.sweeps.tick() {
-            return self.tier.objects.list(prefix: ObjectKeys.partition(self.partition.id), for: self.errand) {
+            return self.tier.objects.list(prefix: ObjectKeys.partition(self.partition.id), for: self.scope) {
                 entries in
                 self.writer?.sweep(entries.map(\.key), policy: policy, now: self.tier.loop.now)
                 self.isDeleting = false
             }
         }
         let keys = self.writer?.takeGarbage(now: now) ?? []
-        self.tier.objects.delete(keys, for: self.errand) {
+        self.tier.objects.delete(keys, for: self.scope) {
             self.isDeleting = false
             guard !keys.isEmpty else { return }
             self.sweeps.objectsDeleted()
@@ -351,7 +352,7 @@ final class TierLeader: @unchecked Sendable {
     /// Logs a problem, and fails the health check until it is nil or the leader changes.
     func report(_ problem: String?) {
         let text = problem.map { "partition \(self.partition.topicPartition): \($0)" }
-        self.tier.troubles.report(text, of: .partition(self.partition.id))
+        self.tier.problems.report(text, of: .partition(self.partition.id))
     }
 
     private func noteGap(after draft: Manifest, to offset: Offset) {

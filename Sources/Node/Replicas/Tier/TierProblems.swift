@@ -3,7 +3,7 @@ import Synchronization
 import Telemetry
 
 /// What keeps this broker from using the object store as it should. Each problem is logged once. Thread-safe.
-final class TierProblems: Sendable {
+package final class TierProblems: Sendable {
     enum Subject: Hashable, Comparable {
         case identity
         case notices
@@ -21,8 +21,8 @@ final class TierProblems: Sendable {
         self.log = log
     }
 
-    /// Those of the store come first.
-    var all: [String] { self.texts.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value) }
+    /// Why the broker is not healthy; empty if it is. The problems of the store come first.
+    package var all: [String] { self.texts.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value) }
 
     /// What has a problem, ascending.
     var subjects: [Subject] { self.texts.withLock { $0.keys.sorted() } }

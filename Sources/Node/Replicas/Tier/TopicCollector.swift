@@ -27,12 +27,12 @@ final class TopicCollector: @unchecked Sendable {
     private let objects: RetryingStore
     private let fence: StoreFence
     private let log: Logger
-    private let errand: Errand
+    private let scope: CancellationScope
     private let clock: NodeClock
     private var topics: AbsentTopics
     private var isListing = false
     /// The requests for marks. Each pass replaces those of the one before.
-    private var marking = Errand()
+    private var marking = CancellationScope()
     /// The topics that wait for their deletion, with the next one last.
     private var garbage: [TopicID] = []
     private var isDeleting = false
@@ -45,14 +45,15 @@ final class TopicCollector: @unchecked Sendable {
     private static let entryCountMin = 5000
 
     init(
-        objects: RetryingStore, fence: StoreFence, clock: NodeClock, strayDelay: Interval?, log: Logger, errand: Errand
+        objects: RetryingStore, fence: StoreFence, clock: NodeClock, strayDelay: Interval?, log: Logger,
+        scope: CancellationScope
     ) {
         self.objects = objects
         self.fence = fence
         self.clock = clock
         self.topics = AbsentTopics(strayDelay: strayDelay)
         self.log = log
-        self.errand = errand
+        self.scope = scope
     }
 
     /// Every broker notes deletions, because it may become the collector.
@@ -71,9 +72,9 @@ final class TopicCollector: @unchecked Sendable {
         guard !self.isListing else { return }
         self.isListing = true
         self.fence.verify {
-            self.objects.list(prefix: TopicMark.prefix, for: self.errand) { marks in
-                self.objects.folders(prefix: ObjectKeys.topics, for: self.errand) { folders in
-                    self.fence.look(for: self.errand) {
+            self.objects.list(prefix: TopicMark.prefix, for: self.scope) { marks in
+                self.objects.folders(prefix: ObjectKeys.topics, for: self.scope) { folders in
+                    self.fence.look(for: self.scope) {
                         self.listed(folders, marks: marks.compactMap { TopicMark(key: $0.key) })
                     }
                 }
@@ -88,7 +89,7 @@ final class TopicCollector: @unchecked Sendable {
         let plan = self.topics.plan(absent: absent, marks: marks, now: self.clock.monotonic, time: self.clock.wall)
         for topic in plan.newStrays { self.warn(ofStray: topic) }
         self.marking.cancel()
-        self.marking = Errand(within: self.errand)
+        self.marking = CancellationScope(within: self.scope)
         for mark in plan.newMarks {
             self.objects.put(mark.key, ObjectEnvelope.seal(.topicMark, []), for: self.marking) {}
         }
@@ -109,7 +110,7 @@ final class TopicCollector: @unchecked Sendable {
 
     private func deleteNextTopic() {
         guard let topic = self.garbage.popLast() else { return self.deleteNotices() }
-        self.objects.folders(prefix: ObjectKeys.topic(topic), for: self.errand) { partitions in
+        self.objects.folders(prefix: ObjectKeys.topic(topic), for: self.scope) { partitions in
             self.proceed(with: Deletion(topic: topic, partitions: partitions.reversed()), after: nil)
         }
     }
@@ -117,7 +118,7 @@ final class TopicCollector: @unchecked Sendable {
     /// - Parameter last: the last key that was listed in the current partition.
     private func proceed(with deletion: Deletion, after last: String?) {
         guard let prefix = deletion.partitions.last else { return self.finish(deletion) }
-        self.objects.list(prefix: prefix, after: last, countMin: Self.entryCountMin, for: self.errand) { entries in
+        self.objects.list(prefix: prefix, after: last, countMin: Self.entryCountMin, for: self.scope) { entries in
             var next = deletion
             var others: [String] = []
             for entry in entries {
@@ -126,7 +127,7 @@ final class TopicCollector: @unchecked Sendable {
                 next.objectCount += 1
                 next.byteCount = next.byteCount.addingClamped(entry.size)
             }
-            self.objects.delete(others, for: self.errand) { [next] in
+            self.objects.delete(others, for: self.scope) { [next] in
                 guard entries.count >= Self.entryCountMin else { return self.deleteManifests(of: next) }
                 self.proceed(with: next, after: entries.last?.key)
             }
@@ -134,7 +135,7 @@ final class TopicCollector: @unchecked Sendable {
     }
 
     private func deleteManifests(of deletion: Deletion) {
-        self.objects.delete(deletion.manifests, for: self.errand) {
+        self.objects.delete(deletion.manifests, for: self.scope) {
             var next = deletion
             next.manifests = []
             next.partitions.removeLast()
@@ -157,9 +158,9 @@ final class TopicCollector: @unchecked Sendable {
     }
 
     private func deleteNotices() {
-        self.objects.list(prefix: ObjectKeys.notices, for: self.errand) { entries in
+        self.objects.list(prefix: ObjectKeys.notices, for: self.scope) { entries in
             let notices = entries.map(\.key).filter { ObjectKeys.parse($0) != nil }
-            self.objects.delete(notices.dropLast(), for: self.errand) {
+            self.objects.delete(notices.dropLast(), for: self.scope) {
                 guard self.garbage.isEmpty else { return self.deleteNextTopic() }
                 self.isDeleting = false
             }

@@ -9,7 +9,7 @@ final class UploadAdmission: @unchecked Sendable {
     var rate: Int64?
     private let loop: EventLoop
     private var queue = UploadQueue()
-    private var waiting: [UploadQueue.Ticket: (errand: Errand, start: (UploadQueue.Ticket) -> Void)] = [:]
+    private var waiting: [UploadQueue.Ticket: (scope: CancellationScope, start: (UploadQueue.Ticket) -> Void)] = [:]
     private var nextTicket: UploadQueue.Ticket = 0
     private var timer: TimerID?
 
@@ -17,12 +17,13 @@ final class UploadAdmission: @unchecked Sendable {
         self.loop = loop
     }
 
-    /// Calls `start` when the upload has its turn, unless the errand is cancelled by then. `finished` must follow.
+    /// Calls `start` when the upload has its turn, unless the scope is cancelled by then. `finished` must follow.
     func add(
-        _ kind: UploadQueue.Kind, byteCount: Int64, for errand: Errand, start: @escaping (UploadQueue.Ticket) -> Void
+        _ kind: UploadQueue.Kind, byteCount: Int64, for scope: CancellationScope,
+        start: @escaping (UploadQueue.Ticket) -> Void
     ) {
         self.nextTicket += 1
-        self.waiting[self.nextTicket] = (errand, start)
+        self.waiting[self.nextTicket] = (scope, start)
         self.queue.add(self.nextTicket, kind, byteCount: byteCount)
         self.admit(at: self.loop.now)
     }
@@ -42,8 +43,8 @@ final class UploadAdmission: @unchecked Sendable {
             let (tickets, retryAt) = self.queue.admit(rate: self.rate, now: self.loop.now)
             if let retryAt { self.admit(at: retryAt) }
             for ticket in tickets {
-                guard let (errand, start) = self.waiting.removeValue(forKey: ticket) else { continue }
-                if errand.isCancelled { self.finished(ticket, byteCount: 0) } else { start(ticket) }
+                guard let (scope, start) = self.waiting.removeValue(forKey: ticket) else { continue }
+                if scope.isCancelled { self.finished(ticket, byteCount: 0) } else { start(ticket) }
             }
         }
     }

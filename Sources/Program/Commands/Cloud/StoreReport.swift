@@ -14,26 +14,27 @@ struct StoreReport {
     let backupTime: Timestamp?
 
     func lines(byPartition: Bool) -> [String] {
-        let streams = self.survey.streams.values.joined()
+        let writeAheadLogs = self.survey.writeAheadLogs.values.joined()
         let head = [
             "Store:       \(self.name)", "Cluster:     \(self.clusterIDs.joined(separator: ", "))",
             "Objects:     \(self.survey.objectCount), \(AdminOutput.size(self.survey.byteCount))",
-            "Write-ahead: \(AdminOutput.counted(streams.count, "object")) in "
-                + "\(AdminOutput.counted(self.survey.streams.count, "stream")), \(AdminOutput.size(self.streamBytes))",
+            "Write-ahead: \(AdminOutput.counted(writeAheadLogs.count, "object")) in "
+                + "\(AdminOutput.counted(self.survey.writeAheadLogs.count, "stream")), \(AdminOutput.size(self.writeAheadBytes))",
             "Last backup: \(self.backupTime.map { "\(UTCTime($0))" } ?? "none")",
         ]
         guard !self.topics.isEmpty else { return head }
         let note = ["", "The latest records of cloud topics are in the write-ahead objects, and not in this table."]
         return head + [""]
             + (byPartition ? self.partitionTable : self.topicTable).text.split(separator: "\n").map(String.init)
-            + (streams.isEmpty ? [] : note)
+            + (writeAheadLogs.isEmpty ? [] : note)
     }
 
     var json: JSONValue {
         .object([
             "store": .string(self.name), "clusterIds": .array(self.clusterIDs.map { .string($0) }),
             "objects": AdminOutput.json(count: self.survey.objectCount), "bytes": .integer(self.survey.byteCount),
-            "streams": AdminOutput.json(count: self.survey.streams.count), "streamBytes": .integer(self.streamBytes),
+            "streams": AdminOutput.json(count: self.survey.writeAheadLogs.count),
+            "streamBytes": .integer(self.writeAheadBytes),
             "lastBackup": AdminOutput.json(text: self.backupTime.map { "\(UTCTime($0))" }),
             "topics": .array(self.topics.map(Self.json)), "damage": Self.json(self.survey.damage),
         ])
@@ -45,8 +46,8 @@ struct StoreReport {
 
     private var clusterIDs: [String] { Set(self.survey.identities.map(\.clusterID)).sorted() }
 
-    private var streamBytes: Int64 {
-        self.survey.streams.values.joined().reduce(0) { $0.addingClamped(Int64($1.size)) }
+    private var writeAheadBytes: Int64 {
+        self.survey.writeAheadLogs.values.joined().reduce(0) { $0.addingClamped(Int64($1.size)) }
     }
 
     private var topicTable: TextTable {

@@ -37,7 +37,7 @@ final class StoreCheck: Check {
             case .partition(let id, .manifest, _): try self.checkManifest(of: id, memory)
             case .partition(let id, .segment, _) where memory.isCloud(id):
                 self.keepUncommitted(self.store.batches(ofUnlisted: key), of: id, memory)
-            case .stream:
+            case .writeAheadObject:
                 for chunk in try Self.read({ () throws(DamagedObject) in try self.store.chunks(of: key) }) {
                     self.keepUncommitted(chunk.batches, of: chunk.partition, memory)
                 }
@@ -76,7 +76,7 @@ final class StoreCheck: Check {
             {
                 throw Violation(.justifiedDeletion, "\(manifest.key) is current and needs it")
             }
-        case .stream:
+        case .writeAheadObject:
             let chunks = try Self.read { () throws(DamagedObject) in try self.store.chunks(of: key) }
             for id in Set(chunks.map(\.partition)).sorted() { try self.checkDurable(id, since: nil, memory) }
         case .notice:
@@ -98,7 +98,7 @@ final class StoreCheck: Check {
 
     // MARK: - Records
 
-    /// The current manifest of a cloud partition and its stream have all committed records.
+    /// The current manifest of a cloud partition and its write-ahead log have all committed records.
     ///
     /// - Parameter start: the records from here on are also compared; nil for none.
     private func checkDurable(_ id: TopicIDPartition, since start: Offset?, _ memory: ClusterMemory) throws(Violation) {

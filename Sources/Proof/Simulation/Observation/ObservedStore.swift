@@ -99,11 +99,11 @@ final class ObservedStore {
         return chunks
     }
 
-    /// The batches that follow a manifest in its stream without a gap.
+    /// The batches that follow a manifest in its write-ahead log without a gap.
     func tail(after manifest: Manifest) throws(DamagedObject) -> BatchList {
         var tail = BatchList(startingAt: manifest.endOffset)
-        guard let stream = manifest.stream else { return tail }
-        for key in self.objects.keys(prefix: ObjectKeys.stream(stream)) {
+        guard let writeAheadLog = manifest.writeAheadLog else { return tail }
+        for key in self.objects.keys(prefix: ObjectKeys.writeAheadLog(writeAheadLog)) {
             for chunk in try self.chunks(of: key)
             where chunk.partition == manifest.partition && chunk.epoch == manifest.id.epoch
                 && chunk.offsets.contains(tail.endOffset)

@@ -88,7 +88,7 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case keptFiles = "kept-files"
     /// A replica changes its log directory only after the committed metadata has named the new one.
     case agreedDirectories = "agreed-directories"
-    /// The current manifest of a cloud partition and its stream have every committed record.
+    /// The current manifest of a cloud partition and its write-ahead log have every committed record.
     case durableRecords = "durable-records"
     /// The segments of the current manifest exist, cover its range and have only committed records. No key is overwritten.
     case wholeManifest = "whole-manifest"

@@ -48,7 +48,7 @@ final class StorageWorkload: Workload {
             }
             return manifest.id != object && !manifest.segments.contains { $0.id == object }
                 && !manifest.pages.contains { $0.id == object }
-        case .stream:
+        case .writeAheadObject:
             for chunk in try self.store.chunks(of: key) where self.memory.metadata.partition(chunk.partition) != nil {
                 guard let manifest = try self.manifestOfLeader(chunk.partition),
                     manifest.id.epoch > chunk.epoch || manifest.endOffset >= chunk.offsets.upperBound

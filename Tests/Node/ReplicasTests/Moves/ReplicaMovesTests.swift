@@ -82,18 +82,18 @@ struct ReplicaMovesTests {
         #expect(moves.copied(one, bytes: 0, isCaughtUp: false, now: now) == [.setTimer(now + .milliseconds(10))])
     }
 
-    @Test("only the latest wishes for directories are remembered")
-    func wishes() {
+    @Test("only the latest preferred directories are remembered")
+    func preferredDirectories() {
         func name(_ index: Int) -> TopicPartition {
             TopicPartition(topic: "t", partition: PartitionIndex(Int32(index)))
         }
-        var wishes = DirectoryWishes()
-        let (kept, count) = (DirectoryWishes.keptCount, 3 * DirectoryWishes.keptCount + 5)
-        for index in 0..<count { wishes.add(name(index), directory: index % 3) }
-        wishes.add(TopicPartition(topic: String(repeating: "x", count: 250), partition: 0), directory: 0)
-        #expect(wishes.count == kept + 5)
-        #expect(wishes.take(name(0)) == nil)
-        wishes.add(name(count - kept), directory: 7)
-        #expect([wishes.take(name(count - kept)), wishes.take(name(count - kept))] == [7, nil])
+        var preferred = PreferredDirectories()
+        let (kept, count) = (PreferredDirectories.keptCount, 3 * PreferredDirectories.keptCount + 5)
+        for index in 0..<count { preferred.add(name(index), directory: index % 3) }
+        preferred.add(TopicPartition(topic: String(repeating: "x", count: 250), partition: 0), directory: 0)
+        #expect(preferred.count == kept + 5)
+        #expect(preferred.take(name(0)) == nil)
+        preferred.add(name(count - kept), directory: 7)
+        #expect([preferred.take(name(count - kept)), preferred.take(name(count - kept))] == [7, nil])
     }
 }

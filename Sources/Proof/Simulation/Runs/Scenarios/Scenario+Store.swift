@@ -65,9 +65,9 @@ extension Scenario {
         return TopicIDPartition(topicID: topic, partition: partition.partition)
     }
 
-    /// The prefix of the stream of a broker's latest registration.
-    package func stream(of broker: NodeID) -> String {
-        ObjectKeys.stream(self.context.watch.memory.metadata.brokers[broker]?.incarnationID ?? .zero)
+    /// The prefix of the write-ahead log of a broker's latest registration.
+    package func writeAheadLog(of broker: NodeID) -> String {
+        ObjectKeys.writeAheadLog(self.context.watch.memory.metadata.brokers[broker]?.incarnationID ?? .zero)
     }
 
     /// The current manifest; nil if there is none.

@@ -16,7 +16,7 @@ package struct LeaderTerm: Hashable, Comparable, Sendable {
 }
 
 /// Consecutive whole batches of one term.
-package struct StreamChunk: Equatable, Sendable {
+package struct WriteAheadRange: Equatable, Sendable {
     package var term: LeaderTerm
     package var offsets: Range<Offset>
     /// The size of the batches, or more.
@@ -30,7 +30,7 @@ package struct StreamChunk: Equatable, Sendable {
 }
 
 /// The rule for chunks whose writer no longer leads their partition.
-package enum StreamGarbage {
+package enum WriteAheadGarbage {
     /// Whether no successor needs a chunk of `term` that ends at `endOffset`.
     ///
     /// - Parameter manifest: the leader epoch and the end offset of a trusted manifest of the partition.

@@ -3,11 +3,12 @@ import KafkaPrimitives
 import LogStorage
 import Replication
 import StoredObjects
-import Streaming
 import Synchronization
+import WriteAhead
 
-/// Tells the writer of the broker's stream which cloud partitions have new records, and tells them when it is behind.
-final class StreamInbox: Sendable {
+/// Tells the writer of the broker's write-ahead log which cloud partitions have new records, and tells them when it is
+/// behind.
+final class WriteAheadInbox: Sendable {
     /// Whether `apus.cloud.pending.bytes` wait for the store.
     let isFull = Atomic(false)
     private let partitions = Mutex<[TopicIDPartition]>([])
@@ -32,12 +33,12 @@ final class StreamInbox: Sendable {
     }
 }
 
-/// The leader of a cloud partition in one epoch. Its flush is a write to the stream.
-struct StreamedLog: Sendable {
+/// The leader of a cloud partition in one epoch. Its flush is a write to the write-ahead log.
+struct WriteAheadTerm: Sendable {
     let epoch: LeaderEpoch
-    let inbox: StreamInbox
+    let inbox: WriteAheadInbox
     /// The appends that the writer has not taken yet.
-    fileprivate var appends: [StreamWriter.Append] = []
+    fileprivate var appends: [WriteAheadWriter.Append] = []
 
     /// Appends are joined up to this size. An object can only end where one of them does.
     fileprivate static let appendBytes = 256 << 10
@@ -47,26 +48,26 @@ extension Partition {
     /// How often batches are read before they count as damaged, because a read can be wrong although the file is not.
     private static let readAttempts = 3
 
-    /// Makes the appends of `epoch` wait for the stream. Must be called before the replica becomes leader.
-    func beginStream(in epoch: LeaderEpoch, inbox: StreamInbox) {
-        self.withState { if $0.isHeld(in: epoch) { $0.stream = StreamedLog(epoch: epoch, inbox: inbox) } }
+    /// Makes the appends of `epoch` wait for the write-ahead log. Must be called before the replica becomes leader.
+    func beginWriteAhead(in epoch: LeaderEpoch, inbox: WriteAheadInbox) {
+        self.withState { if $0.isHeld(in: epoch) { $0.writeAhead = WriteAheadTerm(epoch: epoch, inbox: inbox) } }
     }
 
-    /// Whether the replica leads in `epoch` and writes to the stream.
-    func isStreaming(in epoch: LeaderEpoch) -> Bool { self.withState { $0.isStreaming(in: epoch) } }
+    /// Whether the replica leads in `epoch` and writes to the write-ahead log.
+    func writesAhead(in epoch: LeaderEpoch) -> Bool { self.withState { $0.writesAhead(in: epoch) } }
 
-    func takeAppends(of epoch: LeaderEpoch) -> [StreamWriter.Append] {
+    func takeAppends(of epoch: LeaderEpoch) -> [WriteAheadWriter.Append] {
         self.withState { state in
-            guard state.isStreaming(in: epoch) else { return [] }
-            defer { state.stream?.appends = [] }
-            return state.stream?.appends ?? []
+            guard state.writesAhead(in: epoch) else { return [] }
+            defer { state.writeAhead?.appends = [] }
+            return state.writeAhead?.appends ?? []
         }
     }
 
     /// The records below `endOffset` are confirmed. Advances the high watermark and completes the requests that wait.
-    func streamed(upTo endOffset: Offset, in epoch: LeaderEpoch, now: Instant) {
+    func writeAheadConfirmed(upTo endOffset: Offset, in epoch: LeaderEpoch, now: Instant) {
         self.change { state, effects in
-            if state.isStreaming(in: epoch) { state.replica.flushed(upTo: endOffset, now: now, effects: &effects) }
+            if state.writesAhead(in: epoch) { state.replica.flushed(upTo: endOffset, now: now, effects: &effects) }
         }
     }
 
@@ -75,12 +76,12 @@ extension Partition {
     /// Batches that the local log no longer has are left out, because a confirmed manifest has them.
     ///
     /// - Returns: nil if the term has ended.
-    func read(_ chunk: StreamChunk) throws(LogError) -> [WriteAheadChunk]? {
+    func read(_ chunk: WriteAheadRange) throws(LogError) -> [WriteAheadChunk]? {
         var chunks: [WriteAheadChunk] = []
         var (offset, attempts) = (chunk.offsets.lowerBound, 0)
         while true {
             let plan = self.withState { [offset] state -> (start: Offset, read: DeferredRead?, committed: Offset)? in
-                guard state.isStreaming(in: chunk.term.epoch) else { return nil }
+                guard state.writesAhead(in: chunk.term.epoch) else { return nil }
                 let start = max(offset, state.log.storedStartOffset)
                 let read = state.log.planStoredRead(from: start, maxBytes: chunk.byteCount)
                 return (start, read, state.replica.highWatermark)
@@ -132,34 +133,34 @@ extension Partition {
 }
 
 extension Partition.State {
-    func isStreaming(in epoch: LeaderEpoch) -> Bool {
-        self.stream?.epoch == epoch && self.replica.leaderEpoch == epoch && self.replica.isLeader
+    func writesAhead(in epoch: LeaderEpoch) -> Bool {
+        self.writeAhead?.epoch == epoch && self.replica.leaderEpoch == epoch && self.replica.isLeader
     }
 
     /// Why the leader of a cloud partition appends nothing now, or `noError`.
     ///
     /// - Parameter isMarker: transaction markers are small and end transactions, so they do not wait for room.
-    func streamAdmission(isMarker: Bool) -> ErrorCode {
-        guard let stream = self.stream, stream.epoch == self.replica.leaderEpoch else { return .notLeaderOrFollower }
-        return !isMarker && stream.inbox.isFull.load(ordering: .relaxed) ? .notEnoughReplicas : .noError
+    func writeAheadAdmission(isMarker: Bool) -> ErrorCode {
+        guard let term = self.writeAhead, term.epoch == self.replica.leaderEpoch else { return .notLeaderOrFollower }
+        return !isMarker && term.inbox.isFull.load(ordering: .relaxed) ? .notEnoughReplicas : .noError
     }
 
-    /// Holds back the high watermark until the stream has the batch that was just appended. Must be called before
-    /// `PartitionReplica.appended`.
+    /// Holds back the high watermark until the write-ahead log has the batch that was just appended. Must be called
+    /// before `PartitionReplica.appended`.
     ///
     /// - Returns: the inbox if it must be told of the partition.
-    mutating func noteStreamed(byteCount: Int) -> StreamInbox? {
+    mutating func noteWriteAhead(byteCount: Int) -> WriteAheadInbox? {
         let end = self.log.logEndOffset
-        guard end > self.replica.log.endOffset, var stream = self.stream else { return nil }
-        self.stream = nil
-        defer { self.stream = stream }
+        guard end > self.replica.log.endOffset, var term = self.writeAhead else { return nil }
+        self.writeAhead = nil
+        defer { self.writeAhead = term }
         self.replica.flushOwed(upTo: end)
-        let last = stream.appends.last
-        if let last, last.byteCount < StreamedLog.appendBytes {
-            stream.appends[stream.appends.count - 1] = .init(endOffset: end, byteCount: last.byteCount + byteCount)
+        let last = term.appends.last
+        if let last, last.byteCount < WriteAheadTerm.appendBytes {
+            term.appends[term.appends.count - 1] = .init(endOffset: end, byteCount: last.byteCount + byteCount)
         } else {
-            stream.appends.append(.init(endOffset: end, byteCount: byteCount))
+            term.appends.append(.init(endOffset: end, byteCount: byteCount))
         }
-        return last == nil ? stream.inbox : nil
+        return last == nil ? term.inbox : nil
     }
 }

@@ -1,6 +1,6 @@
 package import ApusCore
 
-/// Writes the records of all cloud partitions of a broker to one stream of numbered objects.
+/// Writes the records of all cloud partitions of a broker to one write-ahead log of numbered objects.
 ///
 /// The life of an object:
 ///
@@ -12,14 +12,14 @@ package import ApusCore
 /// | confirmed | (deleted) | all of its chunks are released |
 ///
 /// A term is led from `began` to `ended`. After that its chunks stay until `superseded`, because its successor reads them.
-package struct StreamWriter: Sendable {
+package struct WriteAheadWriter: Sendable {
     package let limits: Limits
     /// The size of the records that were appended and are not confirmed.
     package private(set) var pendingByteCount = 0
 
-    var tails: [LeaderTerm: StreamTail] = [:]
+    var tails: [LeaderTerm: TermTail] = [:]
     /// The chunks of ended terms.
-    private var orphans: [LeaderTerm: [StreamTail.Hold]] = [:]
+    private var orphans: [LeaderTerm: [TermTail.Hold]] = [:]
     /// The objects that are not deleted.
     private(set) var objects: [Int64: Object] = [:]
     /// The total size of the objects that have a chunk of a term that is led, and their number.
@@ -34,7 +34,7 @@ package struct StreamWriter: Sendable {
     private var storedEnd: Int64 = 0
     private(set) var confirmedEnd: Int64 = 0
     /// Whether the bound must be checked again.
-    var mustRelieve = false
+    var mustCheckBound = false
     private var lastBegin: Instant?
     private var timer: Instant?
 
@@ -42,7 +42,7 @@ package struct StreamWriter: Sendable {
         /// `apus.cloud.linger.ms`: the least time between two objects that are not full.
         package var linger: Interval
         /// `apus.cloud.stream.bytes`. A takeover reads at most about this much.
-        package var streamBytes: Int
+        package var logBytes: Int
         /// A takeover sends a request for each object.
         package var objectCount = 1000
         /// An object of this size is written without waiting for the linger.
@@ -54,9 +54,9 @@ package struct StreamWriter: Sendable {
         /// A tail of this size is uploaded in any case, so that its partition moves quickly.
         package var tailBytesMax = 32 << 20
 
-        package init(linger: Interval, streamBytes: Int) {
+        package init(linger: Interval, logBytes: Int) {
             self.linger = linger
-            self.streamBytes = streamBytes
+            self.logBytes = logBytes
         }
     }
 
@@ -74,7 +74,7 @@ package struct StreamWriter: Sendable {
     package enum Effect: Equatable, Sendable {
         /// Put these ranges of the local logs as one object, until it succeeds, and call `stored`. Call `ended` first for a
         /// term whose range cannot be read.
-        case put(Int64, [StreamChunk])
+        case put(Int64, [WriteAheadRange])
         /// Look for notices, call `ended` for the terms that have ended, and then `looked`.
         case look(through: Int64)
         /// The records below the offset are durable: every later leader has them.
@@ -102,7 +102,7 @@ package struct StreamWriter: Sendable {
         self.limits = limits
     }
 
-    /// The ended terms whose chunks are still in the stream, in ascending order.
+    /// The ended terms whose chunks are still in the write-ahead log, in ascending order.
     package var orphanedTerms: [LeaderTerm] { self.orphans.keys.sorted() }
 
     /// The terms with chunks in the objects up to `number` that are not confirmed. A term may occur more than once.
@@ -115,10 +115,10 @@ package struct StreamWriter: Sendable {
 
     // MARK: - Terms
 
-    /// A confirmed manifest of the term names this stream and ends at `endOffset`, where the log ends.
+    /// A confirmed manifest of the term names this write-ahead log and ends at `endOffset`, where the log ends.
     package mutating func began(_ term: LeaderTerm, at endOffset: Offset) {
         precondition(self.tails[term] == nil && self.orphans[term] == nil, "a term begins once")
-        self.tails[term] = StreamTail(at: endOffset)
+        self.tails[term] = TermTail(at: endOffset)
     }
 
     /// Records were appended to the local log. Call `advance` after the appends of all terms.
@@ -140,7 +140,7 @@ package struct StreamWriter: Sendable {
         self.waitingByteCount -= byteCount
         self.pendingByteCount -= byteCount
         if tail.mustCarry { self.carryCount -= 1 }
-        self.mustRelieve = true
+        self.mustCheckBound = true
         for hold in tail.holds {
             self.objects[hold.object]?.orphanedHolds += 1
             self.unload(hold)
@@ -164,7 +164,7 @@ package struct StreamWriter: Sendable {
         let released = tail.release { $0.endOffset <= endOffset }
         self.tails[term] = tail
         for hold in released { self.unload(hold) }
-        self.mustRelieve = true
+        self.mustCheckBound = true
         return self.deleteUnheld(released.map(\.object)) + self.advance(now: now)
     }
 
@@ -172,7 +172,7 @@ package struct StreamWriter: Sendable {
 
     /// Begins the objects that are due.
     package mutating func advance(now: Instant) -> [Effect] {
-        var effects = self.relieve()
+        var effects = self.freeOldObjects()
         while self.carryCount > 0 || (self.waitingByteCount > 0 && !self.isFull),
             self.begunEnd - self.confirmedEnd < self.limits.overlap
         {
@@ -184,7 +184,7 @@ package struct StreamWriter: Sendable {
             }
             self.lastBegin = now
             effects += self.beginObject()
-            effects += self.relieve()
+            effects += self.freeOldObjects()
         }
         return effects
     }
@@ -216,7 +216,7 @@ package struct StreamWriter: Sendable {
             effects.append(.confirm(term, upTo: tail.confirmedEnd))
             if tail.byteCount >= self.limits.tailBytesMax { effects += self.upload(term) }
         }
-        self.mustRelieve = true
+        self.mustCheckBound = true
         return effects + self.deleteUnheld(candidates) + self.advance(now: now)
     }
 
@@ -244,7 +244,7 @@ package struct StreamWriter: Sendable {
         let number = self.begunEnd
         let takesAppends = !self.isFull
         var object = Object()
-        var chunks: [StreamChunk] = []
+        var chunks: [WriteAheadRange] = []
         var (passed, served): ([LeaderTerm], [LeaderTerm]) = ([], [])
         for term in self.queue {
             guard var tail = self.tails.removeValue(forKey: term) else { continue }
@@ -267,8 +267,8 @@ package struct StreamWriter: Sendable {
 
     /// Adds the next chunk of a tail to the object that is being begun; nil if there is nothing to write.
     private mutating func take(
-        from tail: inout StreamTail, of term: LeaderTerm, into object: inout Object, takesAppends: Bool
-    ) -> StreamChunk? {
+        from tail: inout TermTail, of term: LeaderTerm, into object: inout Object, takesAppends: Bool
+    ) -> WriteAheadRange? {
         if tail.mustCarry { self.carryCount -= 1 }
         let isCarried = tail.mustCarry && !tail.holds.isEmpty
         tail.mustCarry = false
@@ -288,11 +288,11 @@ package struct StreamWriter: Sendable {
         object.byteCount += byteCount
         object.freshByteCount += fresh
         object.ledHolds += 1
-        return StreamChunk(term, start..<tail.writtenEnd, byteCount: byteCount)
+        return WriteAheadRange(term, start..<tail.writtenEnd, byteCount: byteCount)
     }
 
     /// A chunk of a term that is led was released or orphaned.
-    private mutating func unload(_ hold: StreamTail.Hold) {
+    private mutating func unload(_ hold: TermTail.Hold) {
         self.objects[hold.object]?.ledHolds -= 1
         guard let object = self.objects[hold.object], object.ledHolds == 0 else { return }
         self.load = (self.load.byteCount - object.byteCount, self.load.count - 1)

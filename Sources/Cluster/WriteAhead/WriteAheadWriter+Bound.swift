@@ -1,20 +1,21 @@
 import ApusCore
 
-/// The bound of a stream. At three quarters of a limit, the writer frees all but the newest three eighths. At the limit,
-/// appends wait.
-extension StreamWriter {
-    var isFull: Bool { self.load.byteCount >= self.limits.streamBytes || self.load.count >= self.limits.objectCount }
+/// The bound of a write-ahead log. At three quarters of a limit, the writer frees all but the newest three eighths. At
+/// the limit, appends wait.
+extension WriteAheadWriter {
+    var isFull: Bool { self.load.byteCount >= self.limits.logBytes || self.load.count >= self.limits.objectCount }
 
-    /// Frees the oldest objects if the stream is too long: uploads their large tails and carries the small ones.
-    mutating func relieve() -> [Effect] {
-        guard self.mustRelieve, self.carryCount == 0 else { return [] }
-        self.mustRelieve = false
+    /// Frees the oldest objects if the write-ahead log is too long: uploads their large tails and carries the small
+    /// ones.
+    mutating func freeOldObjects() -> [Effect] {
+        guard self.mustCheckBound, self.carryCount == 0 else { return [] }
+        self.mustCheckBound = false
         guard
-            self.load.byteCount > self.limits.streamBytes / 4 * 3 || self.load.count > self.limits.objectCount * 3 / 4,
+            self.load.byteCount > self.limits.logBytes / 4 * 3 || self.load.count > self.limits.objectCount * 3 / 4,
             let newest = self.newestToFree()
         else { return [] }
         // All carried chunks together stay below what is kept, so that they do not push each other out again and again.
-        var room = self.limits.streamBytes / 4
+        var room = self.limits.logBytes / 4
         var old: [(byteCount: Int, term: LeaderTerm)] = []
         for (term, tail) in self.tails {
             if let carried = tail.carried, carried.object > newest {
@@ -42,13 +43,13 @@ extension StreamWriter {
         return [.upload(term, upTo: tail.confirmedEnd)]
     }
 
-    /// The newest confirmed object that does not fit into the part of the stream that is kept.
+    /// The newest confirmed object that does not fit into the part of the write-ahead log that is kept.
     private func newestToFree() -> Int64? {
         var kept = (byteCount: 0, count: 0)
         for (number, object) in self.objects.filter({ $1.ledHolds > 0 }).sorted(by: { $0.key > $1.key }) {
             kept = (kept.byteCount + object.byteCount, kept.count + 1)
             let isBeyond =
-                kept.byteCount > self.limits.streamBytes / 8 * 3 || kept.count > max(1, self.limits.objectCount * 3 / 8)
+                kept.byteCount > self.limits.logBytes / 8 * 3 || kept.count > max(1, self.limits.objectCount * 3 / 8)
             if isBeyond, number < self.confirmedEnd { return number }
         }
         return nil

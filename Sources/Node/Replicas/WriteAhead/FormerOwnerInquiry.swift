@@ -124,7 +124,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
                 }
                 guard let first = rest.first else { return }
                 self.tier.parts.log.log(
-                    self.tier.troubles.subjects.contains(.takeover(first.partition.id)) ? .debug : .warn,
+                    self.tier.problems.subjects.contains(.takeover(first.partition.id)) ? .debug : .warn,
                     "the controller has not given cloud partitions back to their former owner, which may have stopped",
                     ["first": LogValue(first.partition.topicPartition), "count": LogValue(rest.count)])
                 kept(rest)

@@ -2,7 +2,7 @@ package import ApusCore
 package import LogStorage
 import Telemetry
 
-/// What the log directories contain at the start. The survey changes nothing, so a refused start leaves no traces.
+/// What the log directories contain at the start. The scan changes nothing, so a refused start leaves no traces.
 extension LogStore {
     /// A log directory at the start.
     package struct Opened: Sendable {

@@ -5,10 +5,11 @@ import EventLoop
 import FileSystem
 package import LogStorage
 package import StoredObjects
-import Streaming
 import Telemetry
+import WriteAhead
 
-/// Follows the cloud partitions that this broker is elected for: takes each over, and then gives it to the stream.
+/// Follows the cloud partitions that this broker is elected for: takes each over, and then gives it to the write-ahead
+/// log.
 ///
 /// | From | To | Cause |
 /// |---|---|---|
@@ -23,7 +24,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
     private let services: ReplicaServices
     private let tier: RemoteTier
     private let store: LogStore
-    private let stream: WriteAheadStream
+    private let writeAheadLog: WriteAheadLog
     private let inquiry: FormerOwnerInquiry
     /// Reports damaged logs as lost (KIP-858), so that the controller elects an owner again.
     private let resignations: DirectoryAssignmentSender
@@ -41,7 +42,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     /// Nil without an object store.
     ///
-    /// - Parameter incarnationID: the id of this process, which names its stream.
+    /// - Parameter incarnationID: the id of this process, which names its write-ahead log.
     package init?(
         _ services: ReplicaServices, store: LogStore, incarnationID: KafkaUUID,
         inquiry: (RemoteTier) -> FormerOwnerInquiry
@@ -50,7 +51,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
         self.services = services
         self.tier = tier
         self.store = store
-        self.stream = WriteAheadStream(id: incarnationID, configuration: configuration, tier: tier)
+        self.writeAheadLog = WriteAheadLog(id: incarnationID, configuration: configuration, tier: tier)
         self.inquiry = inquiry(tier)
         self.resignations = DirectoryAssignmentSender(services: services, log: services.log)
         tier.observer = self
@@ -81,9 +82,9 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
     package func confirmed(_ manifest: Manifest) {
         let id = manifest.partition
         guard let term = self.terms[id], term.epoch == manifest.id.epoch else { return }
-        guard let takeover = term.takeover else { return self.stream.confirmed(manifest) }
+        guard let takeover = term.takeover else { return self.writeAheadLog.confirmed(manifest) }
         self.terms[id]?.takeover = nil
-        guard self.stream.begin(takeover.partition, after: manifest) else { return }
+        guard self.writeAheadLog.begin(takeover.partition, after: manifest) else { return }
         self.services.log.debug(
             "took over cloud partition",
             [
@@ -119,9 +120,9 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
     private func end(_ id: TopicIDPartition) {
         guard let term = self.terms.removeValue(forKey: id) else { return }
         self.resignations.settle([id])
-        guard let takeover = term.takeover else { return self.stream.end(LeaderTerm(id, epoch: term.epoch)) }
+        guard let takeover = term.takeover else { return self.writeAheadLog.end(LeaderTerm(id, epoch: term.epoch)) }
         takeover.isCancelled = true
-        self.tier.troubles.report(nil, of: .takeover(id))
+        self.tier.problems.report(nil, of: .takeover(id))
     }
 
     private func start(_ takeovers: [Takeover]) {
@@ -134,9 +135,10 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
     private func rebuilt(_ takeover: Takeover, problem: String?) {
         let (id, epoch) = (takeover.term.partition, takeover.term.epoch)
         let text = problem.map { "partition \(takeover.partition.topicPartition): cannot take it over: \($0)" }
-        self.tier.troubles.report(text, of: .takeover(id))
+        self.tier.problems.report(text, of: .takeover(id))
         guard problem != nil else {
-            return self.tier.lead(takeover.partition, epoch: epoch, from: takeover.manifest, stream: self.stream.id)
+            return self.tier.lead(
+                takeover.partition, epoch: epoch, from: takeover.manifest, writeAheadLog: self.writeAheadLog.id)
         }
         self.failed.append(takeover)
         guard self.failed.count == 1 else { return }
@@ -151,9 +153,9 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     private func collectLater() {
         self.tier.objects.after(self.tier.taskInterval, for: self.tier.lifetime) {
-            self.stream.collect {
+            self.writeAheadLog.collect {
                 guard self.tier.isCollector else { return self.collectLater() }
-                StreamCollector(tier: self.tier, log: self.services.log) { self.collectLater() }.start()
+                WriteAheadCollector(tier: self.tier, log: self.services.log) { self.collectLater() }.start()
             }
         }
     }

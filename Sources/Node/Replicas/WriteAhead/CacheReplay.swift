@@ -38,7 +38,7 @@ extension ClosedCache {
 }
 
 /// Appends to the log of a takeover the records that the store lacks and that the closed caches of this broker have. The
-/// takeover then uploads them like those of a stream.
+/// takeover then uploads them like those of a write-ahead log.
 struct CacheReplay: Sendable {
     let partition: Partition
     /// The leader epoch of the takeover.

@@ -5,9 +5,9 @@ import EventLoop
 import LogStorage
 import ObjectStore
 import StoredObjects
-import Streaming
 import Telemetry
 import Tiering
+import WriteAhead
 
 /// A cloud partition that this broker was elected for and does not serve yet.
 final class Takeover: @unchecked Sendable {
@@ -33,7 +33,7 @@ final class Takeover: @unchecked Sendable {
 ///
 /// 1. Announce, so that no earlier leader confirms anything that the next steps miss.
 /// 2. Read each current manifest, and replace the local log by an empty one at its end.
-/// 3. Append what follows from the streams that the manifests name.
+/// 3. Append what follows from the write-ahead logs that the manifests name.
 /// 4. Append what follows from this broker's closed caches.
 /// 5. Wait if acknowledged records are missing all the same, unless the topic allows unclean elections.
 ///
@@ -50,7 +50,7 @@ final class TakeoverGroup: @unchecked Sendable {
     private let mayGiveBack: Bool
     /// Called for each takeover that is not cancelled, with the reason if its log is not complete.
     private let completion: @Sendable (Takeover, _ problem: String?) -> Void
-    private let errand = Errand()
+    private let scope = CancellationScope()
     /// The number of takeovers in step 2.
     private var restartingCount: Int
     private var restarted: [KafkaUUID: [(takeover: Takeover, manifest: Manifest)]] = [:]
@@ -74,14 +74,14 @@ final class TakeoverGroup: @unchecked Sendable {
     }
 
     func start() {
-        self.tier.announce(for: self.errand) {
+        self.tier.announce(for: self.scope) {
             for takeover in self.takeovers { self.readManifest(of: takeover) }
         }
     }
 
     private func readManifest(of takeover: Takeover) {
         guard !takeover.isCancelled else { return self.endStep() }
-        self.tier.readManifest(of: takeover.term.partition, lane: .writeAhead, for: self.errand) { result in
+        self.tier.readManifest(of: takeover.term.partition, lane: .writeAhead, for: self.scope) { result in
             switch result {
             case .failure(let damage) where self.isInterruptedUpload(damage, of: takeover.term.partition):
                 self.proceed(takeover, from: nil)
@@ -120,9 +120,9 @@ final class TakeoverGroup: @unchecked Sendable {
             let broker = self.inquiry.owners?.broker(toGet: takeover.term.partition, after: manifest, log: log)
         else { return false }
         self.returning.append((takeover, broker))
-        // A former owner reads its stream once for each request.
+        // A former owner reads its write-ahead log once for each request.
         if self.returning.count == 1, self.restartingCount == 0 {
-            self.tier.objects.after(Self.gatheringTime, for: self.errand) { self.giveBack() }
+            self.tier.objects.after(Self.gatheringTime, for: self.scope) { self.giveBack() }
         }
         return true
     }
@@ -139,20 +139,20 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private func restart(_ takeover: Takeover, from stored: Manifest?) {
         let time = self.tier.loop.clock.wall
-        let survivor = self.caches(of: takeover, after: stored).first {
+        let foreignCache = self.caches(of: takeover, after: stored).first {
             $0.mark.isOfOtherStore(than: self.tier.storeID)
         }
-        self.tier.offLoop(for: self.errand) {
-            let manifest = stored ?? survivor?.beginning(log: self.tier.parts.log)
+        self.tier.offLoop(for: self.scope) {
+            let manifest = stored ?? foreignCache?.beginning(log: self.tier.parts.log)
             let result = Result { () throws(LogError) in
                 try takeover.partition.restart(from: manifest, heldIn: takeover.term.epoch, time: time)
             }
             return (result, manifest)
         } then: { result, manifest in
             takeover.manifest = manifest
-            switch (result, manifest, manifest?.stream) {
-            case (.success(true), let manifest?, let stream?):
-                self.restarted[stream, default: []].append((takeover, manifest))
+            switch (result, manifest, manifest?.writeAheadLog) {
+            case (.success(true), let manifest?, let writeAheadLog?):
+                self.restarted[writeAheadLog, default: []].append((takeover, manifest))
             case (.success(true), _, _): self.replayCaches(of: takeover, after: nil)
             // The replica has failed, or newer metadata is on its way.
             case (.success(false), _, _): break
@@ -163,20 +163,20 @@ final class TakeoverGroup: @unchecked Sendable {
         }
     }
 
-    /// The streams are listed after the last manifest was read, so that each is read once.
+    /// The write-ahead logs are listed after the last manifest was read, so that each is read once.
     private func endStep() {
         self.restartingCount -= 1
         guard self.restartingCount == 0 else { return }
         self.giveBack()
-        let reader = StreamReader(tier: self.tier, lane: .writeAhead, errand: self.errand)
-        for (stream, members) in self.restarted.sorted(by: { $0.key < $1.key }) {
-            let replay = StreamReplay(members, reader: reader) { takeover, outcome in
+        let reader = WriteAheadReader(tier: self.tier, lane: .writeAhead, scope: self.scope)
+        for (writeAheadLog, members) in self.restarted.sorted(by: { $0.key < $1.key }) {
+            let replay = WriteAheadReplay(members, reader: reader) { takeover, outcome in
                 switch outcome {
                 case .read(let tail): self.replayCaches(of: takeover, after: tail)
                 case .failed(let problem): self.finish(takeover, problem: problem)
                 }
             }
-            replay.start(stream: stream)
+            replay.start(writeAheadLog: writeAheadLog)
         }
     }
 
@@ -190,7 +190,7 @@ final class TakeoverGroup: @unchecked Sendable {
         return all.filter { !$0.mark.isOfOtherStore(than: identity) }
     }
 
-    /// - Parameter tail: what the stream had; nil if the manifest names none.
+    /// - Parameter tail: what the write-ahead log had; nil if the manifest names none.
     private func replayCaches(of takeover: Takeover, after tail: WriteAheadTail?) {
         let (caches, identity) = (self.caches(of: takeover, after: takeover.manifest), self.tier.storeID)
         guard !caches.isEmpty else { return self.conclude(takeover, after: tail, lacking: []) }
@@ -198,7 +198,7 @@ final class TakeoverGroup: @unchecked Sendable {
             partition: takeover.partition, epoch: takeover.term.epoch,
             storedEpoch: takeover.manifest?.id.epoch ?? .unknown,
             caches: caches, time: self.tier.loop.clock.wall, log: self.tier.parts.log)
-        self.tier.offLoop(for: self.errand) {
+        self.tier.offLoop(for: self.scope) {
             replay.perform().filter {
                 !$0.cache.mark.isOfOtherStore(than: identity) && self.store.hasDirectory(of: $0.cache)
             }
@@ -221,7 +221,7 @@ final class TakeoverGroup: @unchecked Sendable {
             return self.finish(takeover, problem: nil)
         }
         // If a later leader has freed the chunks, the look cancels this takeover.
-        self.tier.look(for: self.errand) { image in
+        self.tier.look(for: self.scope) { image in
             guard image.partition(id)?.leaderEpoch == takeover.term.epoch else { return }
             guard self.tier.allowsUncleanElection(of: topic) else {
                 return self.finish(
@@ -232,7 +232,7 @@ final class TakeoverGroup: @unchecked Sendable {
             self.tier.parts.log.warn(
                 "going on without acknowledged records, because of unclean.leader.election.enable",
                 ["partition": LogValue(takeover.partition.topicPartition), "cause": LogValue(loss)])
-            self.tier.offLoop(for: self.errand) {
+            self.tier.offLoop(for: self.scope) {
                 for (cache, _) in lacking { self.store.settle(cache, .keep, id: .zero) }
             } then: {
                 self.finish(takeover, problem: nil)

@@ -4,13 +4,13 @@ import KafkaPrimitives
 import LogStorage
 import ObjectStore
 import StoredObjects
-import Streaming
+import WriteAhead
 
-/// Reads a stream once, and appends to the logs of several partitions what follows their manifests.
+/// Reads a write-ahead log once, and appends to the logs of several partitions what follows their manifests.
 ///
 /// Objects are fetched in parallel and appended in the order of their numbers. One that has vanished since the listing is
 /// skipped: only a confirmed manifest or carry frees a chunk, and those were stored before this broker's notice.
-final class StreamReplay: @unchecked Sendable {
+final class WriteAheadReplay: @unchecked Sendable {
     // Unchecked: only the loop of the tier accesses the variables.
 
     enum Outcome {
@@ -18,7 +18,7 @@ final class StreamReplay: @unchecked Sendable {
         case failed(problem: String)
     }
 
-    private let reader: StreamReader
+    private let reader: WriteAheadReader
     /// Called once for each partition.
     private let completion: @Sendable (Takeover, Outcome) -> Void
     private var members: [TopicIDPartition: (takeover: Takeover, tail: WriteAheadTail)] = [:]
@@ -33,7 +33,7 @@ final class StreamReplay: @unchecked Sendable {
     private static let window = (count: 64, bytes: 64 << 20)
 
     init(
-        _ takeovers: [(takeover: Takeover, manifest: Manifest)], reader: StreamReader,
+        _ takeovers: [(takeover: Takeover, manifest: Manifest)], reader: WriteAheadReader,
         completion: @escaping @Sendable (Takeover, Outcome) -> Void
     ) {
         self.reader = reader
@@ -43,9 +43,9 @@ final class StreamReplay: @unchecked Sendable {
         }
     }
 
-    func start(stream: KafkaUUID) {
+    func start(writeAheadLog: KafkaUUID) {
         self.reader.tier.objects.list(
-            prefix: ObjectKeys.stream(stream), lane: self.reader.lane, for: self.reader.errand
+            prefix: ObjectKeys.writeAheadLog(writeAheadLog), lane: self.reader.lane, for: self.reader.scope
         ) { entries in
             self.objects = entries.filter(\.isWriteAhead)
             self.advance()
@@ -98,7 +98,7 @@ final class StreamReplay: @unchecked Sendable {
     private func append(_ batches: [(takeover: Takeover, bytes: ByteSlice)], upTo end: Int) {
         self.isAppending = true
         let time = self.reader.tier.loop.clock.wall
-        self.reader.tier.offLoop(for: self.reader.errand) {
+        self.reader.tier.offLoop(for: self.reader.scope) {
             var failures: [TopicIDPartition: String] = [:]
             for (takeover, bytes) in batches where failures[takeover.term.partition] == nil {
                 do throws(LogError) {

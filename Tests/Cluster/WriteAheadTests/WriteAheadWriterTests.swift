@@ -1,8 +1,8 @@
 import ApusCore
-import Streaming
 import Testing
+import WriteAhead
 
-private typealias Effects = [StreamWriter.Effect]
+private typealias Effects = [WriteAheadWriter.Effect]
 
 private func term(_ partition: Int32, epoch: LeaderEpoch = 3) -> LeaderTerm {
     LeaderTerm(
@@ -14,10 +14,10 @@ private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: 0) + .m
 
 private let (a, b) = (term(0), term(1))
 
-extension StreamWriter {
+extension WriteAheadWriter {
     /// A writer that leads `a` and `b` from offset 0 on.
-    fileprivate init(lingerMs: Int64 = 0, streamBytes: Int = 1 << 30, change: (inout Limits) -> Void = { _ in }) {
-        var limits = Limits(linger: .milliseconds(lingerMs), streamBytes: streamBytes)
+    fileprivate init(lingerMs: Int64 = 0, logBytes: Int = 1 << 30, change: (inout Limits) -> Void = { _ in }) {
+        var limits = Limits(linger: .milliseconds(lingerMs), logBytes: logBytes)
         change(&limits)
         self.init(limits: limits)
         self.began(a, at: 0)
@@ -39,14 +39,14 @@ extension StreamWriter {
     }
 }
 
-private func put(_ number: Int64, _ chunks: (LeaderTerm, Range<Offset>, Int)...) -> StreamWriter.Effect {
-    .put(number, chunks.map { StreamChunk($0, $1, byteCount: $2) })
+private func put(_ number: Int64, _ chunks: (LeaderTerm, Range<Offset>, Int)...) -> WriteAheadWriter.Effect {
+    .put(number, chunks.map { WriteAheadRange($0, $1, byteCount: $2) })
 }
 
-struct StreamWriterTests {
+struct WriteAheadWriterTests {
     @Test("The first append is written at once, and those of all partitions share the object after the linger")
     func linger() {
-        var writer = StreamWriter(lingerMs: 10)
+        var writer = WriteAheadWriter(lingerMs: 10)
         let results = [
             writer.append(a, upTo: 1), writer.append(b, upTo: 5, now: 2), writer.append(a, upTo: 2, now: 3),
             writer.append(b, upTo: 6, now: 4), writer.timerFired(now: at(10)), writer.append(a, upTo: 3, now: 25),
@@ -60,7 +60,7 @@ struct StreamWriterTests {
 
     @Test("A full object does not wait for the linger, and the partition that got no room is first in the next")
     func fullObjects() {
-        var writer = StreamWriter(lingerMs: 10) { $0.objectBytes = 200 }
+        var writer = WriteAheadWriter(lingerMs: 10) { $0.objectBytes = 200 }
         writer.appended((1...4).map { .init(endOffset: Offset($0), byteCount: 100) }, in: a)
         let expected: Effects = [
             put(0, (a, 0..<2, 200)), put(1, (b, 0..<1, 100), (a, 2..<3, 100)), .startTimer(at(10)),
@@ -70,7 +70,7 @@ struct StreamWriterTests {
 
     @Test("Puts overlap up to a limit, and are confirmed in order by a look that follows all of them")
     func order() {
-        var writer = StreamWriter { $0.overlap = 2 }
+        var writer = WriteAheadWriter { $0.overlap = 2 }
         writer.append(a, upTo: 1)
         writer.append(a, upTo: 2)
         let results = [
@@ -82,7 +82,7 @@ struct StreamWriterTests {
 
     @Test("A look confirms no object that was stored after it began")
     func overlappingLooks() {
-        var writer = StreamWriter()
+        var writer = WriteAheadWriter()
         writer.append(a, upTo: 1)
         writer.append(a, upTo: 2)
         let results = [writer.stored(0), writer.stored(1), writer.looked(through: 0, now: at(0))]
@@ -91,7 +91,7 @@ struct StreamWriterTests {
 
     @Test("An ended term is not confirmed, and its chunks stay until it is superseded")
     func endedTerm() {
-        var writer = StreamWriter(lingerMs: 10)
+        var writer = WriteAheadWriter(lingerMs: 10)
         writer.appended([.init(endOffset: 1, byteCount: 100)], in: a)
         writer.append(b, upTo: 1)
         writer.append(a, upTo: 2)
@@ -105,7 +105,7 @@ struct StreamWriterTests {
 
     @Test("A manifest frees the objects whose chunks it covers completely")
     func manifest() {
-        var writer = StreamWriter()
+        var writer = WriteAheadWriter()
         for (number, end) in [(0, 5), (1, 10)] as [(Int64, Offset)] {
             writer.append(a, upTo: end)
             writer.confirm(number)
@@ -115,9 +115,10 @@ struct StreamWriterTests {
     }
 
     @Test(
-        "A long stream uploads large tails and carries small ones, whose old chunks stay until the carry is confirmed")
+        "A long write-ahead log uploads large tails and carries small ones, whose old chunks stay until the carry is confirmed"
+    )
     func bound() {
-        var writer = StreamWriter(streamBytes: 1000)
+        var writer = WriteAheadWriter(logBytes: 1000)
         writer.append(a, upTo: 1)
         writer.confirm(0)
         writer.append(b, upTo: 1, bytes: 700)
@@ -134,7 +135,7 @@ struct StreamWriterTests {
 
     @Test("A carry frees nothing if its term ends before the look")
     func unconfirmedCarry() {
-        var writer = StreamWriter(streamBytes: 1000)
+        var writer = WriteAheadWriter(logBytes: 1000)
         writer.append(a, upTo: 1)
         writer.confirm(0)
         writer.append(b, upTo: 1, bytes: 700)
@@ -143,9 +144,9 @@ struct StreamWriterTests {
         #expect(writer.confirm(2) == [])
     }
 
-    @Test("Appends wait while the stream is at its limit")
+    @Test("Appends wait while the write-ahead log is at its limit")
     func full() {
-        var writer = StreamWriter(streamBytes: 1000)
+        var writer = WriteAheadWriter(logBytes: 1000)
         writer.append(a, upTo: 1, bytes: 1000)
         let results = [
             writer.append(a, upTo: 2), writer.confirm(0), writer.manifestConfirmed(a, endOffset: 1, now: at(0)),
@@ -154,7 +155,8 @@ struct StreamWriterTests {
             results == [[], [.confirm(a, upTo: 1), .upload(a, upTo: 1)], [.delete([0]), put(1, (a, 1..<2, 100))]])
     }
 
-    @Test("With responses in any order, the stream stays bounded, has every confirmed record, and comes to rest")
+    @Test(
+        "With responses in any order, the write-ahead log stays bounded, has every confirmed record, and comes to rest")
     func randomOrder() {
         for seed in UInt64(1)...30 {
             var model = Model(seed: seed)
@@ -165,27 +167,28 @@ struct StreamWriterTests {
     @Test("A chunk is garbage after a trusted manifest of a later epoch, or of its own epoch that covers it")
     func garbage() {
         let manifests: [(LeaderEpoch, Offset)] = [(2, 99), (3, 9), (3, 10), (4, 0)]
-        #expect(manifests.map { StreamGarbage.isGarbage(a, endOffset: 10, after: $0) } == [false, false, true, true])
-        #expect([6, 7, 8].map { StreamGarbage.isDeleted(missingAt: $0, writtenAt: 7) } == [false, true, true])
+        #expect(
+            manifests.map { WriteAheadGarbage.isGarbage(a, endOffset: 10, after: $0) } == [false, false, true, true])
+        #expect([6, 7, 8].map { WriteAheadGarbage.isDeleted(missingAt: $0, writtenAt: 7) } == [false, true, true])
     }
 }
 
 /// A store that completes the requests of a writer in random order. Each record has 10 bytes.
 private struct Model {
     private var random: SeededRandom
-    private var writer: StreamWriter
+    private var writer: WriteAheadWriter
     private let terms = (0..<6).map { term($0) }
-    private var pending: [StreamWriter.Effect] = []
-    private var objects: [Int64: [StreamChunk]] = [:]
+    private var pending: [WriteAheadWriter.Effect] = []
+    private var objects: [Int64: [WriteAheadRange]] = [:]
     private var appended: [LeaderTerm: Offset] = [:]
     private var confirmed: [LeaderTerm: Offset] = [:]
     private var uploaded: [LeaderTerm: Offset] = [:]
 
     init(seed: UInt64) {
         self.random = SeededRandom(seed: seed)
-        var limits = StreamWriter.Limits(linger: .zero, streamBytes: seed % 2 == 0 ? 1000 : 100_000)
+        var limits = WriteAheadWriter.Limits(linger: .zero, logBytes: seed % 2 == 0 ? 1000 : 100_000)
         (limits.objectCount, limits.objectBytes, limits.overlap, limits.uploadBytesMin) = (12, 300, 3, 150)
-        self.writer = StreamWriter(limits: limits)
+        self.writer = WriteAheadWriter(limits: limits)
         for term in self.terms { self.writer.began(term, at: 0) }
     }
 
@@ -230,7 +233,7 @@ private struct Model {
         }
     }
 
-    private mutating func complete(_ effect: StreamWriter.Effect) {
+    private mutating func complete(_ effect: WriteAheadWriter.Effect) {
         switch effect {
         case .put(let number, let chunks):
             self.objects[number] = chunks

@@ -1,7 +1,7 @@
 import ApusCore
 
 /// The records of one term that its confirmed manifest does not have.
-struct StreamTail: Sendable {
+struct TermTail: Sendable {
     /// The end offset of the confirmed manifest.
     var manifestEnd: Offset
     /// The records below are confirmed.
@@ -9,7 +9,7 @@ struct StreamTail: Sendable {
     /// The records below are in objects.
     var writtenEnd: Offset
     /// The appends that are in no object yet, oldest first.
-    var waiting: [StreamWriter.Append] = []
+    var waiting: [WriteAheadWriter.Append] = []
     /// The chunks that keep objects from being deleted, oldest first.
     private(set) var holds: [Hold] = []
     /// The size of the records from `manifestEnd` to `writtenEnd`, or more.

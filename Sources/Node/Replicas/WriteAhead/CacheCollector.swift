@@ -17,8 +17,8 @@ struct CacheCollector: Sendable {
             let claimed = self.inquiry.owners.map { Array($0.report.claims.keys) } ?? []
             let ids = Set(self.store.partitionsWithClosedCaches + claimed).sorted()
             // A takeover may have settled a cache that was reported.
-            for case .cache(let id) in self.tier.troubles.subjects where self.store.closedCaches(of: id).isEmpty {
-                self.tier.troubles.report(nil, of: .cache(id))
+            for case .cache(let id) in self.tier.problems.subjects where self.store.closedCaches(of: id).isEmpty {
+                self.tier.problems.report(nil, of: .cache(id))
             }
             self.collect(ids[...])
         }
@@ -28,14 +28,14 @@ struct CacheCollector: Sendable {
         guard let id = ids.first else { return self.start() }
         let next: @Sendable () -> Void = { self.collect(ids.dropFirst()) }
         // A cache is known only with its topic, so the topic was deleted.
-        guard self.tier.image.partition(id) != nil else { return self.judge(id, by: nil, completion: next) }
+        guard self.tier.image.partition(id) != nil else { return self.evaluate(id, by: nil, completion: next) }
         self.tier.readTrustedManifest(of: id, for: self.tier.lifetime) { manifest in
-            if let manifest { self.judge(id, by: manifest, completion: next) } else { next() }
+            if let manifest { self.evaluate(id, by: manifest, completion: next) } else { next() }
         }
     }
 
     /// - Parameter manifest: nil if the topic was deleted.
-    private func judge(_ id: TopicIDPartition, by manifest: Manifest?, completion: @escaping @Sendable () -> Void) {
+    private func evaluate(_ id: TopicIDPartition, by manifest: Manifest?, completion: @escaping @Sendable () -> Void) {
         self.inquiry.settle(id, by: manifest)
         let identity = self.tier.storeID
         let isUnclean = manifest.map { self.tier.allowsUncleanElection(of: $0.topic) } ?? false
@@ -44,27 +44,27 @@ struct CacheCollector: Sendable {
             var random = SeededRandom(seed: seed)
             var problem: String?
             for cache in self.store.closedCaches(of: id) where self.store.hasDirectory(of: cache) {
-                let fate: ClosedCache.Fate
+                let disposition: ClosedCache.Disposition
                 switch manifest {
                 case nil:
-                    fate = .delete
+                    disposition = .delete
                 case _ where cache.mark.isOfOtherStore(than: identity):
-                    fate = .keep
+                    disposition = .keep
                 case let manifest? where manifest.id.epoch > cache.mark.epoch:
                     let missing = cache.claim.missing(from: manifest.epochs, endOffset: manifest.endOffset)
                     if let missing, !isUnclean {
                         problem = Self.problem(of: cache, missing: missing)
                         continue
                     }
-                    fate = missing != nil ? .keep : cache.mark.isFinal ? .delete : .expire
+                    disposition = missing != nil ? .keep : cache.mark.isFinal ? .delete : .expire
                 case _?:
                     continue
                 }
-                self.store.settle(cache, fate, id: .random(using: &random))
+                self.store.settle(cache, disposition, id: .random(using: &random))
             }
             return problem
         } then: { problem in
-            self.tier.troubles.report(problem, of: .cache(id))
+            self.tier.problems.report(problem, of: .cache(id))
             completion()
         }
     }

@@ -6,10 +6,10 @@ import StoredObjects
 /// Reads parts of write-ahead objects, with as few requests and bytes as it can. Completions run on the loop of the tier.
 ///
 /// The result for an object that was deleted after its listing is nil.
-struct StreamReader: Sendable {
+struct WriteAheadReader: Sendable {
     let tier: RemoteTier
     let lane: ObjectLane
-    let errand: Errand
+    let scope: CancellationScope
 
     typealias Completion<Value> = @Sendable (Result<Value?, DamagedObject>) -> Void
 
@@ -35,10 +35,10 @@ struct StreamReader: Sendable {
                 return completion(Self.chunks(entries, in: front, at: 0, key: object.key))
             }
             let range = first.range.lowerBound..<last.range.upperBound
-            self.tier.objects.get(object.key, range: range, lane: self.lane, for: self.errand) { bytes in
+            self.tier.objects.get(object.key, range: range, lane: self.lane, for: self.scope) { bytes in
                 guard let bytes else { return completion(.success(nil)) }
                 self.tier.offLoop(
-                    for: self.errand, { Self.chunks(entries, in: bytes, at: range.lowerBound, key: object.key) },
+                    for: self.scope, { Self.chunks(entries, in: bytes, at: range.lowerBound, key: object.key) },
                     then: completion)
             }
         }
@@ -48,7 +48,7 @@ struct StreamReader: Sendable {
         of object: ObjectEntry, frontBytes: Int,
         completion: @escaping Completion<(table: WriteAheadTable, front: ByteSlice)>
     ) {
-        self.tier.objects.get(object.key, range: 0..<frontBytes, lane: self.lane, for: self.errand) { front in
+        self.tier.objects.get(object.key, range: 0..<frontBytes, lane: self.lane, for: self.scope) { front in
             guard let front else { return completion(.success(nil)) }
             do throws(DamagedObject) {
                 let size = try WriteAheadTable.size(front: front, objectBytes: object.size, key: object.key)
@@ -75,6 +75,6 @@ struct StreamReader: Sendable {
 extension ObjectEntry {
     /// Whether the key is that of a write-ahead object. Other objects are neither read nor deleted.
     var isWriteAhead: Bool {
-        if case .stream = ObjectKeys.parse(self.key) { true } else { false }
+        if case .writeAheadObject = ObjectKeys.parse(self.key) { true } else { false }
     }
 }

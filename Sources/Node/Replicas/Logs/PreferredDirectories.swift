@@ -3,9 +3,9 @@ package import ApusCore
 /// The log directories in which replicas should be created that this broker does not have yet.
 ///
 /// A tool asks for the directory before a reassignment brings the replica. The partition may never arrive, so the oldest
-/// wishes are forgotten.
-package struct DirectoryWishes: Sendable {
-    /// At least this many of the latest wishes are kept, and at most twice as many: more than one reassignment has.
+/// requests are forgotten.
+package struct PreferredDirectories: Sendable {
+    /// At least this many of the latest requests are kept, and at most twice as many: more than one reassignment has.
     package static let keptCount = 20_000
 
     private var recent: [TopicPartition: Int] = [:]
@@ -23,7 +23,7 @@ package struct DirectoryWishes: Sendable {
         if self.recent.count >= Self.keptCount { (self.older, self.recent) = (self.recent, [:]) }
     }
 
-    /// Removes a wish and returns the index of its log directory.
+    /// Removes a request and returns the index of its log directory.
     package mutating func take(_ name: TopicPartition) -> Int? {
         self.recent.removeValue(forKey: name) ?? self.older.removeValue(forKey: name)
     }

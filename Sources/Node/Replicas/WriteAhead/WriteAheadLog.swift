@@ -5,22 +5,22 @@ import EventLoop
 import LogStorage
 import ObjectStore
 import StoredObjects
-import Streaming
 import Synchronization
 import Telemetry
+import WriteAhead
 
-/// Drives the `StreamWriter` of this process.
+/// Drives the `WriteAheadWriter` of this process.
 ///
 /// Records that it has confirmed survive the loss of this broker with its disks.
-final class WriteAheadStream: @unchecked Sendable {
+final class WriteAheadLog: @unchecked Sendable {
     // Unchecked: only the loop of the tier accesses the variables.
 
     let id: KafkaUUID
     private let tier: RemoteTier
     private let pendingBytesMax: Int
-    private let inbox = StreamInbox()
-    private let errand = Errand()
-    private var writer: StreamWriter
+    private let inbox = WriteAheadInbox()
+    private let scope = CancellationScope()
+    private var writer: WriteAheadWriter
     /// The partitions whose terms the writer leads.
     private var led: [TopicIDPartition: (partition: Partition, epoch: LeaderEpoch)] = [:]
     private var timer: TimerID?
@@ -32,19 +32,20 @@ final class WriteAheadStream: @unchecked Sendable {
         self.id = id
         self.tier = tier
         self.pendingBytesMax = configuration.pendingBytesMax
-        self.writer = StreamWriter(
-            limits: StreamWriter.Limits(linger: configuration.linger, streamBytes: configuration.streamBytesMax))
+        self.writer = WriteAheadWriter(
+            limits: WriteAheadWriter.Limits(linger: configuration.linger, logBytes: configuration.writeAheadBytesMax))
         self.inbox.observe { [weak self, loop = tier.loop] in loop.execute { [weak self] in self?.takeAppends() } }
     }
 
     // MARK: - Terms
 
-    /// Makes the replica leader. A confirmed manifest of the term names this stream, and ends where the log ends.
+    /// Makes the replica leader. A confirmed manifest of the term names this write-ahead log, and ends where the log
+    /// ends.
     ///
     /// - Returns: false if the replica no longer waits for this epoch.
     func begin(_ partition: Partition, after manifest: Manifest) -> Bool {
         let epoch = manifest.id.epoch
-        partition.beginStream(in: epoch, inbox: self.inbox)
+        partition.beginWriteAhead(in: epoch, inbox: self.inbox)
         guard partition.release(epoch, now: self.now) else { return false }
         self.led[partition.id] = (partition, epoch)
         self.writer.began(LeaderTerm(partition.id, epoch: epoch), at: manifest.endOffset)
@@ -80,18 +81,18 @@ final class WriteAheadStream: @unchecked Sendable {
         self.execute(self.writer.advance(now: self.now))
     }
 
-    private func execute(_ effects: [StreamWriter.Effect]) {
+    private func execute(_ effects: [WriteAheadWriter.Effect]) {
         self.tier.loop.assertInEventLoop()
         self.inbox.isFull.store(self.writer.pendingByteCount >= self.pendingBytesMax, ordering: .relaxed)
         for effect in effects {
             switch effect {
             case .put(let number, let chunks): self.put(chunks, as: number)
             case .look(let number):
-                self.tier.look(for: self.errand) { _ in self.looked(through: number) }
+                self.tier.look(for: self.scope) { _ in self.looked(through: number) }
             case .confirm(let term, let end):
-                self.partition(of: term)?.streamed(upTo: end, in: term.epoch, now: self.now)
+                self.partition(of: term)?.writeAheadConfirmed(upTo: end, in: term.epoch, now: self.now)
             case .upload(let term, let end): self.tier.upload(term.partition, upTo: end)
-            case .delete(let numbers): self.delete(numbers.map { ObjectKeys.stream(self.id, number: $0) })
+            case .delete(let numbers): self.delete(numbers.map { ObjectKeys.writeAheadObject(self.id, number: $0) })
             case .startTimer(let time):
                 if let timer = self.timer { self.tier.loop.cancel(timer) }
                 self.timer = self.tier.loop.schedule(at: time) {
@@ -102,10 +103,10 @@ final class WriteAheadStream: @unchecked Sendable {
         }
     }
 
-    private func put(_ chunks: [StreamChunk], as number: Int64) {
+    private func put(_ chunks: [WriteAheadRange], as number: Int64) {
         let sources = chunks.map { (chunk: $0, partition: self.partition(of: $0.term)) }
         let metadataOffset = self.tier.image.lastOffset
-        self.tier.offLoop(for: self.errand) {
+        self.tier.offLoop(for: self.scope) {
             var object = WriteAheadObject(metadataOffset: metadataOffset, chunks: [])
             var unread: [(term: LeaderTerm, error: LogError?)] = []
             for (chunk, partition) in sources {
@@ -122,8 +123,8 @@ final class WriteAheadStream: @unchecked Sendable {
                 if let error { self.tier.observer?.cannotRead(term.partition, in: term.epoch, error) }
                 self.end(term)
             }
-            let key = ObjectKeys.stream(self.id, number: number)
-            self.tier.objects.put(key, object.parts, lane: .writeAhead, for: self.errand) {
+            let key = ObjectKeys.writeAheadObject(self.id, number: number)
+            self.tier.objects.put(key, object.parts, lane: .writeAhead, for: self.scope) {
                 self.execute(self.writer.stored(number))
             }
         }
@@ -132,7 +133,7 @@ final class WriteAheadStream: @unchecked Sendable {
     /// The replicas have applied every election whose successor may have missed the objects up to `number`.
     private func looked(through number: Int64) {
         for term in self.writer.unconfirmedTerms(through: number)
-        where self.partition(of: term)?.isStreaming(in: term.epoch) != true {
+        where self.partition(of: term)?.writesAhead(in: term.epoch) != true {
             self.forget(term)
         }
         self.execute(self.writer.looked(through: number, now: self.now))
@@ -144,10 +145,10 @@ final class WriteAheadStream: @unchecked Sendable {
     func collect(completion: @escaping @Sendable () -> Void) {
         self.release(self.writer.orphanedTerms[...]) {
             guard self.hasDeleted else { return completion() }
-            self.tier.objects.list(prefix: ObjectKeys.stream(self.id), for: self.errand) { entries in
+            self.tier.objects.list(prefix: ObjectKeys.writeAheadLog(self.id), for: self.scope) { entries in
                 self.delete(
                     entries.map(\.key).filter { key in
-                        guard case .stream(_, let number) = ObjectKeys.parse(key) else { return false }
+                        guard case .writeAheadObject(_, let number) = ObjectKeys.parse(key) else { return false }
                         return self.writer.hasDeleted(number)
                     })
                 completion()
@@ -161,7 +162,7 @@ final class WriteAheadStream: @unchecked Sendable {
         self.execute(deleted.flatMap { self.writer.superseded($0) })
         let rest = terms.dropFirst(deleted.count)
         guard let term = rest.first else { return completion() }
-        self.tier.readTrustedManifest(of: term.partition, for: self.errand) { manifest in
+        self.tier.readTrustedManifest(of: term.partition, for: self.scope) { manifest in
             if let manifest, manifest.id.epoch > term.epoch { self.execute(self.writer.superseded(term)) }
             self.release(rest.dropFirst(), completion: completion)
         }
@@ -172,6 +173,6 @@ final class WriteAheadStream: @unchecked Sendable {
         self.hasDeleted = true
         self.tier.parts.log.debug(
             "deleting write-ahead objects", ["first": LogValue(first), "count": LogValue(keys.count)])
-        self.tier.objects.delete(keys, for: self.errand) {}
+        self.tier.objects.delete(keys, for: self.scope) {}
     }
 }
