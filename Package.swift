@@ -94,7 +94,7 @@ let targets: [Target] =
             target("JavaPatterns", ["CPCRE2"]),
             target("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem"]),
             target(
-                "S3Store", ["ApusCore", "ByteSlices", "CCurl", "COpenSSL", "EventLoop", "ObjectStore", "Telemetry"]),
+                "S3Store", ["ApusCore", "ByteSlices", "CCurl", "COpenSSL", "EventLoop", "ObjectStore"]),
         ])
     + room(
         "Formats",
@@ -105,7 +105,7 @@ let targets: [Target] =
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
-            target("TimeZones"),
+            target("TimeZones", ["ApusCore"]),
             target("Configuration", ["ApusCore", "JavaPatterns", "TimeZones"]),
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
             target("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
@@ -156,7 +156,7 @@ let targets: [Target] =
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones"]),
-            target("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TimeZones"]),
+            target("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine"]),
         ])
     + room(
         "Node",
@@ -272,7 +272,7 @@ let targets: [Target] =
                 "ManagementAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaClient", "KafkaPrimitives", "Networking",
-                    "Serving", "Telemetry", "TimeZones",
+                    "Serving",
                 ]),
             target(
                 "ServiceContext",
@@ -317,13 +317,13 @@ let targets: [Target] =
                 "ThroughputAPI",
                 [
                     "ApusCore", "Authorization", "Configuration", "Elasticity", "EventLoop", "FileSystem",
-                    "KafkaClient", "ManagementAPI", "Metering", "Serving", "Telemetry", "Throughput", "Inspector",
+                    "KafkaClient", "ManagementAPI", "Metering", "Serving", "Throughput", "Inspector",
                 ]),
             target(
                 "InspectionAPI",
                 [
                     "Alerts", "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Inspection",
-                    "Inspector", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Serving", "TimeZones",
+                    "Inspector", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Serving",
                 ]),
             target(
                 "ServiceAssembly",
@@ -396,7 +396,7 @@ let targets: [Target] =
                     "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
                     "Logins", "ServiceAssembly", "Lag", "ObjectStore", "StoreAdministration", "StoredObjects",
                     "Elasticity", "ManagementAPI", "Throughput", "ThroughputAPI", "Alerts", "Inspection", "Serving",
-                    "Metering", "TimeZones", "JavaPatterns",
+                    "Metering", "JavaPatterns",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -432,7 +432,7 @@ let targets: [Target] =
                 resources: [.copy("Golden")]),
             tests("Configuration", ["ApusCore"], resources: [.copy("Fixtures")]),
             tests("KafkaRecords", ["ApusCore", "KafkaPrimitives"], resources: [.copy("Golden")]),
-            tests("TimeZones"),
+            tests("TimeZones", ["ApusCore"]),
             tests("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])
     + room(
@@ -485,7 +485,7 @@ let targets: [Target] =
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
-            tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TimeZones"]),
+            tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine"]),
             tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
         ])
     + room(

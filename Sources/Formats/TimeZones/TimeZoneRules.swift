@@ -1,3 +1,5 @@
+package import ApusCore
+
 /// The offsets from UTC that a place had and will have. All times are in seconds since 1970.
 package struct TimeZoneRules: Hashable, Sendable {
     /// Ascending. The first one is at the beginning of time.

@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The offsets of a zone in every year, from a text such as `CET-1CEST,M3.5.0,M10.5.0/3`.
 ///
 /// Source: RFC 9636, section 3.3.

@@ -4,7 +4,6 @@ import Authorization
 import Inspection
 package import Inspector
 package import ManagementAPI
-import TimeZones
 
 /// Findings, availability and reports. All need Describe on the cluster.
 package struct InspectionRoutes: Sendable {

@@ -1,7 +1,6 @@
 import ApusCore
 import Inspection
 import ManagementAPI
-import TimeZones
 
 /// A finding as it is at one time.
 struct ShownFinding: Sendable {

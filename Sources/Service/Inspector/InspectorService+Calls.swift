@@ -8,7 +8,6 @@ import KafkaPrimitives
 import Networking
 import Serving
 import Synchronization
-package import TimeZones
 
 /// What other services and the API ask of inspection. All of it works on any broker and checks no ACLs.
 extension InspectorService {

@@ -7,7 +7,6 @@ package import ManagementAPI
 import Metering
 import Serving
 import Synchronization
-import Telemetry
 
 /// `/apus/v1/usage`
 package struct UsageRoutes: Sendable {

@@ -1,6 +1,6 @@
 import Alerts
+import ApusCore
 import Testing
-import TimeZones
 
 @Suite("The progress of the reports")
 struct InspectionProgressTests {

@@ -1,3 +1,4 @@
+import ApusCore
 import FoundationEssentials
 import Testing
 import TimeZones

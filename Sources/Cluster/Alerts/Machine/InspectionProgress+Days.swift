@@ -1,4 +1,4 @@
-package import TimeZones
+package import ApusCore
 
 extension InspectionProgress {
     /// The last day that is over and reported. A clock that was ahead has closed days that are not over; they are reported

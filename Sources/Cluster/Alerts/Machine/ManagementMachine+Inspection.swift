@@ -1,7 +1,6 @@
 package import ApusCore
 package import Inspection
 package import StateMachine
-package import TimeZones
 
 extension ManagementMachine {
     /// What one command of an inspection has stored.

@@ -2,7 +2,6 @@ package import ApusCore
 package import Inspection
 package import KafkaPrimitives
 package import StateMachine
-package import TimeZones
 
 /// A record of `__apus_management`.
 ///

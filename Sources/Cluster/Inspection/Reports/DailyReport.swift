@@ -1,5 +1,4 @@
 package import ApusCore
-package import TimeZones
 
 /// The report of one day.
 package struct DailyReport: Hashable, Sendable {

@@ -1,5 +1,4 @@
 package import ApusCore
-import TimeZones
 
 /// Numbers and lists as they appear in findings and reports.
 package enum Wording {

@@ -1,3 +1,4 @@
+package import ApusCore
 package import TimeZones
 
 /// A time at which the reserved throughput is higher: one entry of `apus.throughput.schedules`.

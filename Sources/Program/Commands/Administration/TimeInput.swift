@@ -1,6 +1,5 @@
 package import ApusCore
 import CommandLineArguments
-import TimeZones
 
 /// Times and durations in the forms of Kafka's tools.
 package enum TimeInput {

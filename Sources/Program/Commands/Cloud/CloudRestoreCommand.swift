@@ -7,7 +7,6 @@ import NodeAssembly
 import ObjectStore
 import StoreAdministration
 import StoredObjects
-import Telemetry
 
 /// `apus cloud restore`
 enum CloudRestoreCommand {

@@ -3,7 +3,6 @@ import CommandLineArguments
 import ObjectStore
 import StoreAdministration
 import StoredObjects
-import Telemetry
 
 /// The output of `apus cloud status`.
 struct StoreReport {

@@ -7,7 +7,6 @@ import FileSystem
 import Inspection
 import KafkaClient
 import ManagementAPI
-import Telemetry
 import Throughput
 import ThroughputAPI
 

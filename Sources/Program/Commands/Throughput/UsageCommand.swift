@@ -3,8 +3,6 @@ import CommandLineArguments
 import EventLoop
 import Inspection
 import Metering
-import Telemetry
-import TimeZones
 
 /// `apus usage`: the ledger of the cluster.
 enum UsageCommand {

@@ -1,7 +1,6 @@
 package import ApusCore
 import CommandLineArguments
 package import KafkaClient
-import Telemetry
 
 /// One report of `apus top`, as lines for a screen, as text or as JSON. Columns keep their width when numbers change.
 package struct TopPage: Sendable {

@@ -2,7 +2,6 @@ import Alerts
 import ApusCore
 import EventLoop
 import Inspection
-import TimeZones
 
 /// Makes the reports of days that have no stored one, from the history. Runs on the service loop.
 final class ReportMaker: @unchecked Sendable {

@@ -1,5 +1,4 @@
 package import ApusCore
-import TimeZones
 
 /// How a value is read and checked, together with the schema of what is accepted.
 package struct Input<Value: Sendable>: Sendable {

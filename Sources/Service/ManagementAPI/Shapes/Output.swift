@@ -1,5 +1,4 @@
 package import ApusCore
-import Telemetry
 
 /// How a value is written as JSON, together with the schema of what is written.
 package struct Output<Value>: Sendable {

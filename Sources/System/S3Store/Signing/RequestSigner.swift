@@ -1,6 +1,5 @@
 package import ApusCore
 import ByteSlices
-import Telemetry
 
 /// An access key.
 package struct Credentials: Equatable, Sendable {

@@ -1,5 +1,3 @@
-package import ApusCore
-
 /// A timestamp in ISO 8601 format: `2026-11-21T10:00:00.000Z`.
 package struct UTCTime: Hashable, Sendable, CustomStringConvertible {
     package var timestamp: Timestamp

@@ -31,7 +31,7 @@ package struct CivilDate: Hashable, Comparable, Sendable, LosslessStringConverti
     }
 
     /// The first day of a month from 1 to 12.
-    static func first(of month: Int, _ year: Int) -> CivilDate {
+    package static func first(of month: Int, _ year: Int) -> CivilDate {
         let year = Int64(month <= 2 ? year - 1 : year)
         let era = year.floored(by: 400)
         let yearOfEra = year - era * 400
