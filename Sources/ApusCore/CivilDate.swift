@@ -40,9 +40,12 @@ package struct CivilDate: Hashable, Comparable, Sendable, LosslessStringConverti
         return CivilDate(days: era * Self.daysPerEra + dayOfEra - Self.daysBeforeEpoch)
     }
 
-    package var parts: (year: Int, month: Int, day: Int) {
-        let era = (self.days + Self.daysBeforeEpoch).floored(by: Self.daysPerEra)
-        let dayOfEra = Int(self.days + Self.daysBeforeEpoch - era * Self.daysPerEra)
+    package var parts: (year: Int, month: Int, day: Int) { Self.parts(ofDay: self.days) }
+
+    /// - Parameter days: since 1970-01-01. It may be the day of any `Timestamp`.
+    static func parts(ofDay days: Int64) -> (year: Int, month: Int, day: Int) {
+        let era = (days + Self.daysBeforeEpoch).floored(by: Self.daysPerEra)
+        let dayOfEra = Int(days + Self.daysBeforeEpoch - era * Self.daysPerEra)
         let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
         let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
         let shifted = (5 * dayOfYear + 2) / 153
@@ -51,16 +54,16 @@ package struct CivilDate: Hashable, Comparable, Sendable, LosslessStringConverti
     }
 
     /// From 0 for Monday to 6 for Sunday.
-    package var weekday: Int { Int((self.days % 7 + 10) % 7) }
+    package var weekday: Int { Int((self.days + 3).modulo(7)) }
 
     /// Midnight in UTC, in seconds since 1970.
     package var seconds: Int64 { self.days * Self.secondsPerDay }
 
-    package var description: String {
-        let (year, month, day) = self.parts
-        return [(year, 4), (month, 2), (day, 2)]
-            .map { String(repeating: "0", count: max(0, $1 - String($0).utf8.count)) + String($0) }
-            .joined(separator: "-")
+    package var description: String { Self.text(ofDay: self.days) }
+
+    static func text(ofDay days: Int64) -> String {
+        let (year, month, day) = Self.parts(ofDay: days)
+        return "\(year.padded(to: 4))-\(month.padded(to: 2))-\(day.padded(to: 2))"
     }
 
     package func adding(days: Int) -> CivilDate { CivilDate(days: self.days + Int64(Int32(clamping: days))) }
@@ -71,6 +74,9 @@ package struct CivilDate: Hashable, Comparable, Sendable, LosslessStringConverti
 extension Int64 {
     /// The quotient, rounded down.
     func floored(by divisor: Int64) -> Int64 { self / divisor - (self % divisor < 0 ? 1 : 0) }
+
+    /// What `floored` leaves. It is not negative.
+    func modulo(_ divisor: Int64) -> Int64 { (self % divisor + divisor) % divisor }
 }
 
 extension Int {
@@ -78,5 +84,11 @@ extension Int {
     package init?(digits: some Collection<UInt8>) {
         guard (1...9).contains(digits.count), digits.allSatisfy({ (48...57).contains($0) }) else { return nil }
         self = digits.reduce(0) { $0 * 10 + Int($1 - 48) }
+    }
+
+    /// The digits with leading zeros.
+    func padded(to width: Int) -> String {
+        let digits = String(self)
+        return String(repeating: "0", count: Swift.max(0, width - digits.utf8.count)) + digits
     }
 }

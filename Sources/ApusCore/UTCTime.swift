@@ -1,39 +1,50 @@
-/// A timestamp in ISO 8601 format: `2026-11-21T10:00:00.000Z`.
+/// A timestamp as text in UTC. Its description is in ISO 8601 format: `2026-11-21T10:00:00.000Z`.
 package struct UTCTime: Hashable, Sendable, CustomStringConvertible {
     package var timestamp: Timestamp
+
+    private static let weekdays = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
+    private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
 
     package init(_ timestamp: Timestamp) {
         self.timestamp = timestamp
     }
 
+    /// Reads the format of `httpDate`. The weekday and the name of the zone are ignored.
+    package init?(httpDate text: String) {
+        let words = text.split(separator: " ").map(String.init)
+        guard words.count == 6, let month = Self.months.firstIndex(of: words[2]), let day = Int(digits: words[1].utf8),
+            let milliseconds = InternetTime.milliseconds(
+                of: Array("\(words[3])-\((month + 1).padded(to: 2))-\(day.padded(to: 2))T\(words[4])Z".utf8)),
+            milliseconds >= 0
+        else { return nil }
+        self.init(Timestamp(milliseconds))
+    }
+
     package var description: String {
-        let (days, millisecond) = Self.divide(self.timestamp.rawValue, by: 86_400_000)
-        let (year, month, day) = Self.civil(days)
-        let seconds = millisecond / 1000
-        let date = "\(Self.pad(year, 4))-\(Self.pad(month, 2))-\(Self.pad(day, 2))"
-        let time = "\(Self.pad(seconds / 3600, 2)):\(Self.pad(seconds / 60 % 60, 2)):\(Self.pad(seconds % 60, 2))"
-        return "\(date)T\(time).\(Self.pad(millisecond % 1000, 3))Z"
+        "\(self.date)T\(self.clock).\(Int(self.timestamp.rawValue.modulo(1000)).padded(to: 3))Z"
     }
 
-    /// The date of a day since 1970-01-01 in the proleptic Gregorian calendar.
-    private static func civil(_ days: Int64) -> (year: Int64, month: Int64, day: Int64) {
-        let (era, dayOfEra) = self.divide(days + 719_468, by: 146_097)
-        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        // Years begin in March here, so that the leap day is the last day.
-        let shifted = (5 * dayOfYear + 2) / 153
-        let month = shifted < 10 ? shifted + 3 : shifted - 9
-        let year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-        return (year, month, dayOfYear - (153 * shifted + 2) / 5 + 1)
+    /// `2026-11-21T10:00:00Z`
+    package var wholeSeconds: String { "\(self.date)T\(self.clock)Z" }
+
+    /// `Sat, 21 Nov 2026 10:00:00 GMT`. Source: RFC 9110, section 5.6.7.
+    package var httpDate: String {
+        let date = CivilDate(seconds: self.seconds)
+        let (year, month, day) = date.parts
+        return
+            "\(Self.weekdays[date.weekday]), \(day.padded(to: 2)) \(Self.months[month - 1]) \(year) \(self.clock) GMT"
     }
 
-    private static func divide(_ value: Int64, by divisor: Int64) -> (quotient: Int64, remainder: Int64) {
-        let remainder = ((value % divisor) + divisor) % divisor
-        return ((value - remainder) / divisor, remainder)
+    /// `10:00:00`
+    package var clock: String { "\(Self.hourAndMinute(self.seconds)):\(Int(self.seconds.modulo(60)).padded(to: 2))" }
+
+    /// `10:00`, for a number of seconds since some midnight.
+    package static func hourAndMinute(_ seconds: Int64) -> String {
+        let minute = Int(seconds.modulo(CivilDate.secondsPerDay)) / 60
+        return "\((minute / 60).padded(to: 2)):\((minute % 60).padded(to: 2))"
     }
 
-    private static func pad(_ value: Int64, _ width: Int) -> String {
-        let digits = String(value)
-        return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
-    }
+    private var seconds: Int64 { self.timestamp.rawValue.floored(by: 1000) }
+
+    private var date: String { CivilDate.text(ofDay: self.seconds.floored(by: CivilDate.secondsPerDay)) }
 }

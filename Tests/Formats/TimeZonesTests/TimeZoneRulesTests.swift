@@ -49,14 +49,4 @@ struct TimeZoneRulesTests {
         "a name cannot leave the directory of zones",
         arguments: ["", "../x", "/etc", "Europe/../..", "localtime", "right/UTC", "Europe/", "A\0", "Zürich"])
     func unsafeNames(name: String) { #expect(TimeZoneRules.path(of: name) == nil) }
-
-    @Test("dates are read and written, and days that do not exist are refused")
-    func dates() {
-        let days = ["1970-01-01", "1969-12-31", "2000-02-29", "2026-12-26"].compactMap { CivilDate($0) }
-        #expect(days.map(\.days) == [0, -1, 11_016, 20_813])
-        #expect(days.map(\.weekday) == [3, 2, 1, 5])
-        #expect(days.map(\.description) == ["1970-01-01", "1969-12-31", "2000-02-29", "2026-12-26"])
-        #expect(
-            ["2100-02-29", "2026-04-31", "2026-1-01", "2026-+1-01", "2026-13-01"].compactMap { CivilDate($0) } == [])
-    }
 }

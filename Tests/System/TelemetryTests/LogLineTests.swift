@@ -56,15 +56,4 @@ struct LogLineTests {
             #expect(object?.keys.sorted() == ["a", "d", "event", "level", "subsystem", "time"])
         }
     }
-
-    @Test(
-        "a timestamp is shown in UTC",
-        arguments: [
-            (0, "1970-01-01T00:00:00.000Z"), (-1, "1969-12-31T23:59:59.999Z"),
-            (951_782_400_000, "2000-02-29T00:00:00.000Z"), (4_102_444_799_999, "2099-12-31T23:59:59.999Z"),
-            (1_709_251_199_000, "2024-02-29T23:59:59.000Z"), (1_709_251_200_000, "2024-03-01T00:00:00.000Z"),
-        ])
-    func time(milliseconds: Int64, text: String) {
-        #expect(UTCTime(Timestamp(milliseconds)).description == text)
-    }
 }

@@ -17,7 +17,7 @@ package struct ReportCalendar: Sendable {
 
     /// The local hour and minute.
     package func clock(at time: Timestamp) -> String {
-        Wording.clock(time.rawValue / 1000 + self.rules.offset(at: time.rawValue / 1000))
+        UTCTime.hourAndMinute(time.rawValue / 1000 + self.rules.offset(at: time.rawValue / 1000))
     }
 }
 

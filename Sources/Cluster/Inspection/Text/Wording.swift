@@ -37,18 +37,7 @@ package enum Wording {
     }
 
     /// ISO 8601 in UTC, in whole seconds.
-    package static func time(_ time: Timestamp) -> String {
-        let seconds = max(0, time.rawValue) / 1000
-        return "\(CivilDate(seconds: seconds))T\(self.clock(seconds)):\(self.twoDigits(seconds % 60))Z"
-    }
-
-    /// The hour and the minute of a number of seconds since some midnight.
-    package static func clock(_ seconds: Int64) -> String {
-        let second = (seconds % 86_400 + 86_400) % 86_400
-        return "\(self.twoDigits(second / 3600)):\(self.twoDigits(second / 60 % 60))"
-    }
-
-    private static func twoDigits(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
+    package static func time(_ time: Timestamp) -> String { UTCTime(max(time, 0)).wholeSeconds }
 
     package static func percent(_ share: Double) -> String { "\((share * 100).text(places: 0)) %" }
 

@@ -61,7 +61,7 @@ final class HTTPConnection: StreamReader {
 
     func begin(_ given: HTTPResponseHead, length: Int?) {
         var head = given
-        head.headers["Date"] = HTTPResponseHead.date(self.loop.clock.wall)
+        head.headers["Date"] = UTCTime(max(self.loop.clock.wall, 0)).httpDate
         self.perform(self.machine.beginResponse(head, length: length))
     }
 

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 
 /// The status and the headers of an HTTP response.
 package struct HTTPResponseHead: Hashable, Sendable {
@@ -27,24 +27,6 @@ package struct HTTPResponseHead: Hashable, Sendable {
     package static func errorBody(code: Int, message: String) -> [UInt8] {
         Array(JSONValue.object(["error_code": .integer(Int64(code)), "message": .string(message)]).text.utf8)
     }
-
-    /// A time as in the header `Date`: `Sun, 06 Nov 1994 08:49:37 GMT`.
-    package static func date(_ time: Timestamp) -> String {
-        let (days, seconds) = Int(max(0, time.rawValue) / 1000).quotientAndRemainder(dividingBy: 86_400)
-        // The calendar repeats every 400 years, which are 146,097 days.
-        var (year, day) = (1970 + days / 146_097 * 400, days % 146_097)
-        var february: Int { year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28 }
-        while day >= 337 + february { (year, day) = (year + 1, day - 337 - february) }
-        let lengths = [31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-        var month = 0
-        while day >= lengths[month] { (month, day) = (month + 1, day - lengths[month]) }
-        func padded(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        let clock = [seconds / 3600, seconds / 60 % 60, seconds % 60].map(padded).joined(separator: ":")
-        return "\(Self.weekdays[days % 7]), \(padded(day + 1)) \(Self.months[month]) \(year) \(clock) GMT"
-    }
-
-    private static let weekdays = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]
-    private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
 
     private static let reasons: [Int: String] = [
         100: "Continue", 200: "OK", 201: "Created", 202: "Accepted", 204: "No Content", 207: "Multi-Status",

@@ -16,18 +16,7 @@ package enum TimeInput {
     }
 
     /// Reads a time as in RFC 3339. As in Kafka, one without a zone is in UTC, and a zone may be `+02` or `+0200`.
-    package static func time(_ text: String) -> Timestamp? {
-        var bytes = Array(text.trimmed.utf8)
-        let sign = bytes.dropFirst("2026-05-01T".count).firstIndex { "+-".utf8.contains($0) }
-        switch sign.map({ bytes.count - $0 }) {
-        case "+02".count: bytes += ":00".utf8
-        case "+0200".count: bytes.insert(UInt8(ascii: ":"), at: bytes.count - 2)
-        case nil where bytes.last.map({ $0 | 0x20 }) != UInt8(ascii: "z"): bytes += "Z".utf8
-        default: break
-        }
-        // Negative timestamps have other meanings in ListOffsets.
-        return InternetTime.milliseconds(of: bytes).flatMap { $0 >= 0 ? Timestamp($0) : nil }
-    }
+    package static func time(_ text: String) -> Timestamp? { InternetTime.timestamp(ofISO8601: text) }
 
     /// The duration of an option with a unit, which may also be as in ISO 8601; nil if it is not given.
     static func duration(_ option: String, _ parsed: ParsedCommand) throws(CommandLineError) -> Interval? {

@@ -1,7 +1,6 @@
 import ApusCore
 import Authorization
 import CommandLineArguments
-import FoundationEssentials
 import KafkaClient
 
 /// `apus tokens`: like Kafka's `kafka-delegation-tokens`. Tokens are named by their ids, so that their secrets do not
@@ -162,9 +161,7 @@ enum TokensCommand {
 
     // MARK: - Output
 
-    private static func text(_ time: Timestamp) -> String {
-        Date(timeIntervalSince1970: Double(time.rawValue) / 1000).formatted(.iso8601)
-    }
+    private static func text(_ time: Timestamp) -> String { UTCTime(time).wholeSeconds }
 
     private static func json(_ token: DescribedToken, includesHMAC: Bool) -> JSONValue {
         var members: [JSONValue.Member] = [.init(name: "id", value: .string(token.id))]

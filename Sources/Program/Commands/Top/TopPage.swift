@@ -59,7 +59,7 @@ package struct TopPage: Sendable {
 
     private func heading(error: String?) -> [ScreenLine] {
         let (overview, total) = (self.activity.sample.overview, self.activity.total)
-        let clock = "\(UTCTime(self.time).description.dropLast(5).suffix(8)) UTC"
+        let clock = "\(UTCTime(self.time).clock) UTC"
         let style: ScreenLine.Style =
             switch overview.condition {
             case .healthy: .bold

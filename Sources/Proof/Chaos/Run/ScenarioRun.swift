@@ -81,7 +81,7 @@ package struct ScenarioRun {
     private func emptyResult() -> RunResult {
         var result = RunResult(
             scenario: self.scenario.name, summary: self.scenario.summary, cluster: self.program.kind,
-            program: self.program.path, startedAt: Date.now.formatted(.iso8601))
+            program: self.program.path, startedAt: UTCTime(WallClock.now()).wholeSeconds)
         result.nodes = self.scenario.cluster.nodes.map { NodeOutline(id: $0.id, zone: $0.zone, roles: $0.roles) }
         result.partitions = WorkloadClients.partitions(self.scenario.topics).map {
             PartitionOutline(topic: $0.topic, index: Int($0.partition.rawValue))

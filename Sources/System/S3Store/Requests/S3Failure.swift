@@ -58,7 +58,8 @@ struct S3Failure: Error {
         let text = "the server has responded with \(status) \(code)".trimmed
         if status == 404, code == "NoSuchKey" {
             self.init(.missing, text)
-        } else if Self.clockCodes.contains(code), let date = response.headers["date"].flatMap(Timestamp.init(httpDate:))
+        } else if Self.clockCodes.contains(code),
+            let date = response.headers["date"].flatMap(UTCTime.init(httpDate:))?.timestamp
         {
             self.init(.clock(date), "\(text); set the clock of this machine")
         } else if status == 401 || Self.credentialCodes.contains(code) {

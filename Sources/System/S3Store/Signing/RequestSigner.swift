@@ -40,7 +40,7 @@ package struct RequestSigner: Sendable {
     package func sign(
         method: String, path: String, query: String, headers: [String: String], at time: Timestamp
     ) -> [String: String] {
-        let date = UTCTime(time).description.prefix { $0 != "." }.filter { $0 != "-" && $0 != ":" } + "Z"
+        let date = UTCTime(time).wholeSeconds.filter { $0 != "-" && $0 != ":" }
         var headers = headers
         headers["x-amz-date"] = date
         headers["x-amz-security-token"] = self.credentials.token

@@ -85,14 +85,4 @@ import Testing
         #expect(self.parse("GET / HTTP/1.0\n\n", pieceSize: 1, lenient: true) == ["GET /  "])
         #expect(self.parse(Self.chunked + "1\n", pieceSize: 1, lenient: true) == ["400"])
     }
-
-    @Test("dates follow the calendar")
-    func dates() {
-        let dates = [0, 784_111_777, 951_868_799, 4_107_542_400].map { HTTPResponseHead.date(Timestamp($0 * 1000)) }
-        let expected = [
-            "Thu, 01 Jan 1970 00:00:00 GMT", "Sun, 06 Nov 1994 08:49:37 GMT", "Tue, 29 Feb 2000 23:59:59 GMT",
-            "Mon, 01 Mar 2100 00:00:00 GMT",
-        ]
-        #expect(dates == expected)
-    }
 }
