@@ -16,9 +16,7 @@ package enum Wording {
 
     /// `512 B`, `1.5 GB`.
     package static func bytes(_ count: some BinaryInteger) -> String {
-        var (value, units) = (Double(count), ["B", "kB", "MB", "GB", "TB", "PB"][...])
-        while value.magnitude >= 999.5, units.count > 1 { (value, units) = (value / 1000, units.dropFirst()) }
-        return "\(value.text(places: units.count == 6 || value.magnitude >= 100 ? 0 : 1)) \(units[units.startIndex])"
+        SizeFormat.oneDecimal.text(bytes: Double(count))
     }
 
     /// `250 ms`, `45 s`, `3 min 20 s`, `2 h 5 min`, `12 days`.

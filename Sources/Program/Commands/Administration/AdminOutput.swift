@@ -83,14 +83,12 @@ enum AdminOutput {
     static func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 
     /// Bytes with three digits: `950 B`, `1.20 kB`, `12.0 MB`.
-    static func size(_ bytes: Double) -> String {
-        self.scaled(bytes, [" B", " kB", " MB", " GB", " TB", " PB", " EB"])
-    }
+    static func size(_ bytes: Double) -> String { SizeFormat.threeDigits.text(bytes: bytes) }
 
     static func size(_ bytes: Int64) -> String { self.size(Double(bytes)) }
 
     /// A number with three digits: `950`, `1.20k`, `12.0M`.
-    static func number(_ value: Double) -> String { self.scaled(value, ["", "k", "M", "G", "T", "P", "E"]) }
+    static func number(_ value: Double) -> String { SizeFormat.threeDigits.text(count: value) }
 
     /// `[#####-----]  50%`
     static func bar(_ done: Int64, of total: Int64, width: Int) -> String {
@@ -98,12 +96,5 @@ enum AdminOutput {
         let (filled, percent) = (Int(share * Double(width)), "\(Int(share * 100))%")
         return "[" + String(repeating: "#", count: filled) + String(repeating: "-", count: width - filled) + "] "
             + String(repeating: " ", count: 4 - percent.count) + percent
-    }
-
-    private static func scaled(_ value: Double, _ units: [String]) -> String {
-        var (value, index) = (value, 0)
-        while value.magnitude >= 999.5, index < units.count - 1 { (value, index) = (value / 1000, index + 1) }
-        let places = index == 0 || value.magnitude >= 99.95 ? 0 : value.magnitude >= 9.995 ? 1 : 2
-        return value.text(places: places) + units[index]
     }
 }

@@ -78,14 +78,7 @@ extension GroupReport {
     }
 
     /// Formats bytes with up to four digits: `950 B`, `1200 kB`, `12 MB`.
-    static func size(_ bytes: Int64) -> String {
-        var value = bytes
-        for unit in ["B", "kB", "MB", "GB"] {
-            if value < 10_000 { return "\(value) \(unit)" }
-            value /= 1000
-        }
-        return "\(value) TB"
-    }
+    static func size(_ bytes: Int64) -> String { SizeFormat.whole.text(bytes: Double(bytes)) }
 
     private static func number(_ value: Int64?) -> JSONValue { value.map { .integer($0) } ?? .null }
 
