@@ -20,15 +20,9 @@ extension UsageSheet {
     }
 
     private static func encoded(_ text: String) -> String {
-        var result = ""
-        for scalar in text.unicodeScalars {
-            let hidden: [Unicode.GeneralCategory] = [.control, .format, .lineSeparator, .paragraphSeparator]
-            guard "%\"',;".unicodeScalars.contains(scalar) || hidden.contains(scalar.properties.generalCategory) else {
-                result.unicodeScalars.append(scalar)
-                continue
-            }
-            for byte in scalar.utf8 { result += (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true) }
-        }
-        return result
+        let hidden: [Unicode.GeneralCategory] = [.control, .format, .lineSeparator, .paragraphSeparator]
+        return text.percentEncoded(where: {
+            "%\"',;".unicodeScalars.contains($0) || hidden.contains($0.properties.generalCategory)
+        })
     }
 }

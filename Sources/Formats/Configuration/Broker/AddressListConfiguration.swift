@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The lists of addresses from which clients may connect, as text: `apus.connections.allow.addresses`,
 /// `apus.account.NAME.deny.addresses` and so on.
 package struct AddressListConfiguration: Hashable, Sendable {
@@ -47,18 +49,5 @@ package struct AddressListConfiguration: Hashable, Sendable {
 
     /// The name of an account in a key. Characters that `kafka-configs` does not accept in a key are percent-encoded, as
     /// in `CN%3Dclient`.
-    private static func decoded(_ name: Substring) -> String {
-        var bytes: [UInt8] = []
-        var rest = Array(name.utf8)[...]
-        while let byte = rest.popFirst() {
-            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-            if byte == UInt8(ascii: "%"), digits.utf8.count == 2, let code = UInt8(digits, radix: 16) {
-                bytes.append(code)
-                rest = rest.dropFirst(2)
-            } else {
-                bytes.append(byte)
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
-    }
+    private static func decoded(_ name: Substring) -> String { String(partlyPercentEncoded: name.utf8) }
 }

@@ -99,17 +99,9 @@ package struct BearerLoginConfiguration {
         else { throw self.error("\(Self.urlKey) requires \(idKey) and \(secretKey)") }
         var text = "grant_type=client_credentials"
         if let scope = self["sasl.oauthbearer.scope"] ?? self.options["scope"] {
-            text += "&scope=\(Self.percentEncoded(scope))"
+            text += "&scope=\(scope.percentEncoded(keeping: ""))"
         }
         return IssuerEndpoint.Form(text: text, user: id, password: secret)
-    }
-
-    private static func percentEncoded(_ text: String) -> String {
-        text.utf8.map { byte -> String in
-            let letter = Character(Unicode.Scalar(byte))
-            if letter.isASCII, letter.isLetter || letter.isNumber { return String(letter) }
-            return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
-        }.joined()
     }
 
     // MARK: Unsigned tokens

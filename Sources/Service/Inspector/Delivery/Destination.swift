@@ -96,7 +96,7 @@ package struct Destination: Hashable, Sendable {
         case .dingtalk:
             guard let secret = self.configuration.secret else { return (url, []) }
             let signed = signature(key: Array(secret.utf8), Array("\(time)\n\(secret)".utf8))
-            let encoded = signed.map { ["+": "%2B", "/": "%2F", "=": "%3D"][$0] ?? String($0) }.joined()
+            let encoded = signed.percentEncoded(keeping: "")
             return ("\(url)\(url.contains("?") ? "&" : "?")timestamp=\(time)&sign=\(encoded)", [])
         }
     }

@@ -148,34 +148,9 @@ package struct Router: Sendable {
 }
 
 extension String {
-    /// Nil unless the text is valid UTF-8 that is safe to compare. A plus in a query is a space.
-    package init?(percentEncoded encoded: some Collection<UInt8>, isQuery: Bool) {
-        var (bytes, rest) = ([UInt8](), encoded[...])
-        while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "%") {
-                guard let high = rest.popFirst()?.hexadecimalValue, let low = rest.popFirst()?.hexadecimalValue else {
-                    return nil
-                }
-                bytes.append(high << 4 | low)
-            } else {
-                bytes.append(isQuery && byte == UInt8(ascii: "+") ? 0x20 : byte)
-            }
-        }
-        guard let text = String(validating: bytes, as: UTF8.self), !text.hasTooManyMarks else { return nil }
-        self = text
-    }
-
     /// The text as one segment of a path, or as a value in a query.
     package var percentEncoded: String {
-        func isPlain(_ byte: UInt8) -> Bool {
-            (byte | 0x20) &- 0x61 < 26 || byte &- 0x2D < 2 || byte &- 0x30 < 10 || byte == UInt8(ascii: "_")
-        }
         // Clients remove segments of dots, and a dash stands for all.
-        let isSpecial = self == "-" || self == "." || self == ".."
-        guard isSpecial || !self.utf8.allSatisfy(isPlain) else { return self }
-        return self.utf8.map {
-            isPlain($0) && !isSpecial
-                ? String(Unicode.Scalar($0)) : ($0 < 16 ? "%0" : "%") + String($0, radix: 16, uppercase: true)
-        }.joined()
+        self.percentEncoded(keeping: self == "-" || self == "." || self == ".." ? "" : "-._")
     }
 }

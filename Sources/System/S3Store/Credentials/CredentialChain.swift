@@ -139,7 +139,8 @@ package struct CredentialChain: Sendable {
         guard token.isVisibleASCII else { throw CredentialError("\(source) has sent an invalid token") }
         var request = WebRequest(url: "\(address.origin)/latest/meta-data/iam/security-credentials/")
         request.headers = ["x-aws-ec2-metadata-token": token]
-        request.url += try self.response(to: request, from: source).text.trimmed.percentEncoded
+        let role = try self.response(to: request, from: source).text.trimmed
+        request.url += role.percentEncoded(keeping: .unreservedPunctuation)
         return try self.temporary(request, from: source)
     }
 

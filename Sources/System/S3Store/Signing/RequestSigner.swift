@@ -31,7 +31,8 @@ package struct RequestSigner: Sendable {
 
     /// The query as it is both sent and signed.
     package static func query(_ parameters: [String: String]) -> String {
-        parameters.sorted { $0.key < $1.key }.map { "\($0.percentEncoded)=\($1.percentEncoded)" }.joined(separator: "&")
+        func encoded(_ text: String) -> String { text.percentEncoded(keeping: .unreservedPunctuation) }
+        return parameters.sorted { $0.key < $1.key }.map { "\(encoded($0))=\(encoded($1))" }.joined(separator: "&")
     }
 
     /// The headers with date, token and signature. All of them are signed.

@@ -48,14 +48,4 @@ struct WebAddress: Equatable, Sendable {
 extension String {
     /// Whether it has neither spaces nor control characters, so that it cannot break out of a header or a URL.
     var isVisibleASCII: Bool { self.utf8.allSatisfy { (0x21...0x7e).contains($0) } }
-
-    /// With all but the unreserved characters of RFC 3986 escaped.
-    var percentEncoded: String {
-        self.utf8.map { byte in
-            switch Unicode.Scalar(byte) {
-            case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": String(Unicode.Scalar(byte))
-            default: (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
-            }
-        }.joined()
-    }
 }
