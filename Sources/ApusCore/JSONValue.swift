@@ -73,16 +73,10 @@ package enum JSONValue: Hashable, Sendable {
 }
 
 extension JSONValue {
-    /// The maximum nesting depth of parsed values.
-    private static let depthMax = 16
-
     /// Parses a value. Returns nil if `bytes` are not exactly one JSON value. Objects with duplicate keys are rejected,
     /// because parsers differ in which of the values they use.
     package init?(_ bytes: [UInt8]) {
-        var reader = Reader(rest: bytes[...])
-        guard let value = reader.value(depth: 0) else { return nil }
-        reader.skipSpace()
-        guard reader.rest.isEmpty else { return nil }
+        guard case .success(let value) = Self.read(bytes) else { return nil }
         self = value
     }
 
@@ -98,19 +92,7 @@ extension JSONValue {
 
     /// Like `init?(_:)`, for a text that a person has to correct.
     package init(parsing bytes: [UInt8]) throws(SyntaxError) {
-        var reader = Reader(rest: bytes[...])
-        let value = reader.value(depth: 0)
-        if value != nil { reader.skipSpace() }
-        if let value, reader.rest.isEmpty {
-            self = value
-            return
-        }
-        let fault = reader.fault ?? (reader.rest.startIndex, "expected the end of the text")
-        let before = bytes[..<fault.index]
-        let start = before.lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
-        throw SyntaxError(
-            line: before.count { $0 == 0x0A } + 1, column: before[start...].count { $0 & 0xC0 != 0x80 } + 1,
-            reason: fault.index == bytes.count ? "the text ends too early; \(fault.reason)" : fault.reason)
+        self = try Self.read(bytes).mapError { SyntaxError($0.fault, in: bytes) }.get()
     }
 
     /// The value of a key; nil if it does not exist or this is not an object.
@@ -141,145 +123,47 @@ extension JSONValue {
         return texts.count == values.count ? texts : nil
     }
 
-    /// Parses a value.
-    private struct Reader {
-        var rest: ArraySlice<UInt8>
-        /// The innermost reason for which a function has returned nil.
-        var fault: (index: Int, reason: String)?
+    /// A position in the text takes the place of a path.
+    private struct ReadError: JSONFailure {
+        let fault: JSONFault
 
-        private mutating func fail<Value>(_ reason: String, at index: Int? = nil) -> Value? {
-            if self.fault == nil { self.fault = (index ?? self.rest.startIndex, reason) }
-            return nil
-        }
+        func inside(element index: Int) -> ReadError { self }
 
-        mutating func skipSpace() {
-            while let byte = self.rest.first, [0x20, 0x09, 0x0A, 0x0D].contains(byte) { self.rest.removeFirst() }
-        }
+        func inside(member name: String) -> ReadError { self }
+    }
 
-        mutating func take(_ character: Character) -> Bool {
-            guard self.rest.first == character.asciiValue else { return false }
-            self.rest.removeFirst()
-            return true
-        }
-
-        mutating func value(depth: Int) -> JSONValue? {
-            guard depth < JSONValue.depthMax else { return self.fail("values are nested too deeply") }
-            self.skipSpace()
-            switch self.rest.first {
-            case UInt8(ascii: "{"): return self.object(depth: depth)
-            case UInt8(ascii: "["): return self.array(depth: depth)
-            case UInt8(ascii: "\""): return self.text().map(JSONValue.string)
-            case UInt8(ascii: "t"): return self.word("true", .boolean(true))
-            case UInt8(ascii: "f"): return self.word("false", .boolean(false))
-            case UInt8(ascii: "n"): return self.word("null", .null)
-            default: return self.number()
-            }
-        }
-
-        private mutating func word(_ word: String, _ value: JSONValue) -> JSONValue? {
-            guard self.rest.starts(with: word.utf8) else { return self.fail("expected a value") }
-            self.rest = self.rest.dropFirst(word.utf8.count)
+    private static func read(_ bytes: [UInt8]) -> Result<JSONValue, ReadError> {
+        Result { () throws(ReadError) in
+            var reader = JSONReader<ReadError>(bytes, dialect: .document)
+            let value = try reader.value()
+            try reader.finish()
             return value
         }
+    }
+}
 
-        private mutating func number() -> JSONValue? {
-            let letters = self.rest.prefix { (0x30...0x39).contains($0) || "+-.eE".utf8.contains($0) }
-            // Swift accepts more formats than JSON, such as "+1". They are rejected.
-            guard let first = letters.first, first == UInt8(ascii: "-") || (0x30...0x39).contains(first),
-                let number = Double(String(decoding: letters, as: UTF8.self)), number.isFinite
-            else { return self.fail("expected a value") }
-            self.rest = self.rest.dropFirst(letters.count)
-            return Int64(String(decoding: letters, as: UTF8.self)).map { .integer($0) } ?? .double(number)
-        }
-
-        private mutating func array(depth: Int) -> JSONValue? {
-            self.rest.removeFirst()
-            var values: [JSONValue] = []
-            self.skipSpace()
-            if self.take("]") { return .array(values) }
-            while let value = self.value(depth: depth + 1) {
-                values.append(value)
-                self.skipSpace()
-                if self.take("]") { return .array(values) }
-                guard self.take(",") else { return self.fail("expected ',' or ']'") }
+extension JSONValue.SyntaxError {
+    fileprivate init(_ fault: JSONFault, in bytes: [UInt8]) {
+        let (index, reason): (Int, String) =
+            switch fault.cause {
+            case .expectedValue, .expectedWord, .expectedDigit, .numberOutOfRange, .otherKind:
+                (fault.start, "expected a value")
+            case .expectedQuote where fault.position == bytes.count: (fault.start, "this string is not closed")
+            case .expectedQuote: (fault.start, "this string is not closed, or has a control character")
+            case .expectedEscape, .expectedHexadecimalDigit, .halfSurrogatePair:
+                (fault.start, "this string has an invalid escape")
+            case .invalidUTF8, .tooManyMarks: (fault.start, "this string is not valid text in UTF-8")
+            case .expectedName: (fault.start, "expected a key in double quotes")
+            case .repeatedName: (fault.start, "this key occurs twice")
+            case .expectedColon: (fault.position, "expected ':'")
+            case .expectedComma(let end): (fault.position, "expected ',' or '\(end)'")
+            case .expectedEnd: (fault.position, "expected the end of the text")
+            case .tooDeep: (fault.position, "values are nested too deeply")
             }
-            return nil
-        }
-
-        private mutating func object(depth: Int) -> JSONValue? {
-            self.rest.removeFirst()
-            var members: [Member] = []
-            var names: Set<String> = []
-            self.skipSpace()
-            if self.take("}") { return .object(members) }
-            while true {
-                self.skipSpace()
-                let start = self.rest.startIndex
-                guard let key = self.text() else { return nil }
-                guard names.insert(key).inserted else { return self.fail("this key occurs twice", at: start) }
-                self.skipSpace()
-                guard self.take(":") else { return self.fail("expected ':'") }
-                guard let value = self.value(depth: depth + 1) else { return nil }
-                members.append(Member(name: key, value: value))
-                self.skipSpace()
-                if self.take("}") { return .object(members) }
-                guard self.take(",") else { return self.fail("expected ',' or '}'") }
-            }
-        }
-
-        private mutating func text() -> String? {
-            let start = self.rest.startIndex
-            guard self.take("\"") else { return self.fail("expected a key in double quotes") }
-            var bytes: [UInt8] = []
-            while let byte = self.rest.popFirst() {
-                switch byte {
-                case UInt8(ascii: "\""):
-                    guard let text = String(validating: bytes, as: UTF8.self), !text.hasTooManyMarks else {
-                        return self.fail("this string is not valid text in UTF-8", at: start)
-                    }
-                    return text
-                case UInt8(ascii: "\\"):
-                    guard let scalar = self.escaped() else {
-                        return self.fail("this string has an invalid escape", at: start)
-                    }
-                    bytes += String(Character(scalar)).utf8
-                case 0..<0x20: return self.fail("this string is not closed, or has a control character", at: start)
-                default: bytes.append(byte)
-                }
-            }
-            return self.fail("this string is not closed", at: start)
-        }
-
-        private mutating func escaped() -> Unicode.Scalar? {
-            switch self.rest.popFirst() {
-            case UInt8(ascii: "\""): return "\""
-            case UInt8(ascii: "\\"): return "\\"
-            case UInt8(ascii: "/"): return "/"
-            case UInt8(ascii: "b"): return "\u{8}"
-            case UInt8(ascii: "f"): return "\u{C}"
-            case UInt8(ascii: "n"): return "\n"
-            case UInt8(ascii: "r"): return "\r"
-            case UInt8(ascii: "t"): return "\t"
-            case UInt8(ascii: "u"): return self.unicode()
-            default: return nil
-            }
-        }
-
-        /// Parses four hexadecimal digits. Characters beyond 16 bits consist of two escapes.
-        private mutating func unicode() -> Unicode.Scalar? {
-            guard let first = self.hexadecimal() else { return nil }
-            guard (0xD800..<0xDC00).contains(first) else { return Unicode.Scalar(first) }
-            guard self.take("\\"), self.take("u"), let second = self.hexadecimal(),
-                (0xDC00..<0xE000).contains(second)
-            else { return nil }
-            return Unicode.Scalar(0x10000 + (first - 0xD800) << 10 + (second - 0xDC00))
-        }
-
-        private mutating func hexadecimal() -> UInt32? {
-            let digits = self.rest.prefix(4)
-            guard digits.count == 4, digits.allSatisfy({ Character(Unicode.Scalar($0)).isHexDigit }) else { return nil }
-            self.rest = self.rest.dropFirst(4)
-            return UInt32(String(decoding: digits, as: UTF8.self), radix: 16)
-        }
+        let before = bytes[..<index]
+        let lineStart = before.lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
+        self.line = before.count { $0 == 0x0A } + 1
+        self.column = before[lineStart...].count { $0 & 0xC0 != 0x80 } + 1
+        self.reason = index == bytes.count ? "the text ends too early; \(reason)" : reason
     }
 }

@@ -39,6 +39,33 @@ struct JSONValueTests {
         #expect((JSONValue(Array(text.utf8)) != nil) == isValid)
     }
 
+    private struct Refusal: JSONFailure {
+        init(fault: JSONFault) {}
+
+        func inside(element index: Int) -> Refusal { self }
+
+        func inside(member name: String) -> Refusal { self }
+    }
+
+    private static func nested(_ depth: Int, around text: String) -> String {
+        String(repeating: "[", count: depth) + text + String(repeating: "]", count: depth)
+    }
+
+    /// A text, and whether it is accepted as a document and by the strict dialect.
+    private static let differences: [(String, [Bool])] = [
+        ("[01]", [true, false]), ("[1.]", [true, false]), ("[1-2]", [false, false]),
+        (#"{"\u00e9":1,"e\u0301":2}"#, [false, true]), (Self.nested(16, around: ""), [true, true]),
+        (Self.nested(16, around: "1"), [false, true]), (Self.nested(64, around: "1"), [false, true]),
+        (Self.nested(65, around: ""), [false, false]),
+    ]
+
+    @Test("each dialect has its own numbers, names and depth", arguments: Self.differences)
+    func dialects(text: String, accepted: [Bool]) {
+        var strict = JSONReader<Refusal>(Array(text.utf8))
+        let values = [JSONValue(Array(text.utf8)), try? strict.value()]
+        #expect(values.map { $0 != nil } == accepted)
+    }
+
     @Test("Parsing the text of a value returns the same value")
     func roundTrip() {
         let value = JSONValue.object([

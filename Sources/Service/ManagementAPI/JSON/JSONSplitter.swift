@@ -1,3 +1,5 @@
+import ApusCore
+
 /// Cuts concatenated JSON objects that arrive in pieces. It only pairs brackets and quotes, and looks at each byte once.
 package struct JSONSplitter: Sendable {
     private var bytes: [UInt8] = []

@@ -75,7 +75,7 @@ package struct RouteDeclaration: Sendable {
     struct Body: Sendable {
         var schema: Schema
         /// Nil if the handler reads the body as a stream.
-        var read: (@Sendable (inout JSONReader, inout Arguments) throws(APIError) -> Void)?
+        var read: (@Sendable (inout BodyReader, inout Arguments) throws(APIError) -> Void)?
     }
 
     struct Response: Sendable {

@@ -133,7 +133,7 @@ package struct Router: Sendable {
         let isStreamed = declaration.body != nil && readWhole == nil
         guard !isStreamed, route.method != .get else { return }
         let bytes = try await exchange.readBody()
-        var reader = JSONReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
+        var reader = BodyReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
         do {
             if let readWhole {
                 try readWhole(&reader, &arguments)

@@ -2,7 +2,7 @@ package import ApusCore
 
 /// How a value is read and checked, together with the schema of what is accepted.
 package struct Input<Value: Sendable>: Sendable {
-    package typealias Read = @Sendable (inout JSONReader) throws(APIError) -> Value
+    package typealias Read = @Sendable (inout BodyReader) throws(APIError) -> Value
     /// Reads all occurrences of a parameter in the path or the query; there is at least one.
     typealias Parse = @Sendable ([String]) throws(APIError) -> Value
 
@@ -19,7 +19,7 @@ package struct Input<Value: Sendable>: Sendable {
 
     /// A value that has the same text in JSON and in a URL.
     fileprivate init(
-        schema: Schema, text: @escaping @Sendable (inout JSONReader) throws(APIError) -> String,
+        schema: Schema, text: @escaping @Sendable (inout BodyReader) throws(APIError) -> String,
         convert: @escaping @Sendable (String) throws(APIError) -> Value
     ) {
         self.init(schema: schema) { reader throws(APIError) in try convert(try text(&reader)) }
@@ -31,7 +31,7 @@ package struct Input<Value: Sendable>: Sendable {
 
     /// Reads a whole document.
     package func value(of bytes: [UInt8]) throws(APIError) -> Value {
-        var reader = JSONReader(bytes)
+        var reader = BodyReader(bytes)
         let value = try self.read(&reader)
         try reader.finish()
         return value
@@ -104,12 +104,12 @@ package struct Input<Value: Sendable>: Sendable {
     }
 }
 
-extension JSONReader {
-    fileprivate static func string(_ reader: inout JSONReader) throws(APIError) -> String { try reader.string() }
+extension BodyReader {
+    fileprivate static func string(_ reader: inout BodyReader) throws(APIError) -> String { try reader.string() }
 
-    fileprivate static func number(_ reader: inout JSONReader) throws(APIError) -> String { try reader.number() }
+    fileprivate static func number(_ reader: inout BodyReader) throws(APIError) -> String { try reader.number() }
 
-    fileprivate static func numberOrString(_ reader: inout JSONReader) throws(APIError) -> String {
+    fileprivate static func numberOrString(_ reader: inout BodyReader) throws(APIError) -> String {
         try reader.peek() == .number ? try reader.number() : try reader.string()
     }
 }
@@ -123,7 +123,7 @@ extension Input {
     package static func text(_ size: ClosedRange<Int>) -> Input<String> {
         let schema = Schema.type(
             "string", ["minLength": .integer(Int64(size.lowerBound)), "maxLength": .integer(Int64(size.upperBound))])
-        return Input<String>(schema: schema, text: JSONReader.string) { text throws(APIError) in
+        return Input<String>(schema: schema, text: BodyReader.string) { text throws(APIError) in
             guard size.contains(text.utf8.count) else {
                 throw .invalid("must have \(size.lowerBound) to \(size.upperBound) bytes")
             }
@@ -133,7 +133,7 @@ extension Input {
 
     package static var topic: Input<String> {
         let schema = Schema.type("string", ["pattern": .string("^[a-zA-Z0-9._-]{1,249}$")])
-        return Input<String>(schema: schema, text: JSONReader.string) { name throws(APIError) in
+        return Input<String>(schema: schema, text: BodyReader.string) { name throws(APIError) in
             let isLegal = name.utf8.allSatisfy {
                 ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || "._-".utf8.contains($0)
             }
@@ -161,13 +161,13 @@ extension Input {
 
     /// A string of digits, or a number.
     package static func int64(_ range: ClosedRange<Int64>) -> Input<Int64> {
-        .integer(range, or: .quotedInteger, text: JSONReader.numberOrString)
+        .integer(range, or: .quotedInteger, text: BodyReader.numberOrString)
     }
 
     package static func double(_ range: ClosedRange<Double>) -> Input<Double> {
         let schema = Schema.type(
             "number", ["minimum": .double(range.lowerBound), "maximum": .double(range.upperBound)])
-        return Input<Double>(schema: schema, text: JSONReader.number) { text throws(APIError) in
+        return Input<Double>(schema: schema, text: BodyReader.number) { text throws(APIError) in
             guard let value = Double(text), range.contains(value) else {
                 throw .invalid("must be a number from \(range.lowerBound) to \(range.upperBound)")
             }
@@ -187,7 +187,7 @@ extension Input {
             .object(["type": .string("string"), "examples": .array([.string("2026-11-21T10:00:00Z")])]),
             .object(["type": .string("integer"), "minimum": .integer(0)]),
         ]
-        return Input<Timestamp>(schema: .plain(.object(["anyOf": .array(forms)])), text: JSONReader.numberOrString) {
+        return Input<Timestamp>(schema: .plain(.object(["anyOf": .array(forms)])), text: BodyReader.numberOrString) {
             text throws(APIError) in
             guard let milliseconds = Int64(text) ?? InternetTime.milliseconds(of: Array(text.utf8)),
                 milliseconds >= 0
@@ -215,7 +215,7 @@ extension Input {
     /// - Parameter ignoresCase: the names must be in upper case then.
     package static func among(_ choices: [(key: String, value: Value)], ignoresCase: Bool = false) -> Self {
         let names = choices.map(\.key)
-        return Self(schema: .oneOf(names), text: JSONReader.string) { text throws(APIError) in
+        return Self(schema: .oneOf(names), text: BodyReader.string) { text throws(APIError) in
             let text = ignoresCase ? text.uppercased() : text
             guard let index = names.firstIndex(where: { $0.utf8.elementsEqual(text.utf8) }) else {
                 throw .invalid("must be one of \(names.joined(separator: ", "))")
@@ -232,7 +232,7 @@ extension Input where Value: CaseIterable & RawRepresentable<String> {
 extension Input where Value: FixedWidthInteger {
     fileprivate static func integer(
         _ range: ClosedRange<Value>, or other: Schema? = nil,
-        text: @escaping @Sendable (inout JSONReader) throws(APIError) -> String = JSONReader.number
+        text: @escaping @Sendable (inout BodyReader) throws(APIError) -> String = BodyReader.number
     ) -> Self {
         var json = JSONValue.object([
             "type": .string("integer"), "minimum": .integer(Int64(range.lowerBound)),

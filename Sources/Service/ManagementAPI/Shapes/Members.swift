@@ -40,7 +40,7 @@ package struct Members: Sendable {
     private struct Member: Sendable {
         var property: Schema.Property
         var slot: Int
-        var read: @Sendable (inout JSONReader, inout Arguments) throws(APIError) -> Void
+        var read: @Sendable (inout BodyReader, inout Arguments) throws(APIError) -> Void
         var fillIn: @Sendable (inout Arguments) throws(APIError) -> Void
     }
 
@@ -74,7 +74,7 @@ package struct Members: Sendable {
 
     func schema(_ name: String) -> Schema { .object(name: name, self.members.map(\.property), isClosed: true) }
 
-    func read(_ reader: inout JSONReader, into arguments: inout Arguments) throws(APIError) {
+    func read(_ reader: inout BodyReader, into arguments: inout Arguments) throws(APIError) {
         try reader.members { name, reader throws(APIError) in
             guard let member = self.members.first(where: { $0.property.name == name }) else {
                 throw .unknown(name, "field", among: self.members.map(\.property.name))

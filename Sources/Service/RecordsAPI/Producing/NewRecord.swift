@@ -92,7 +92,7 @@ extension NewRecord {
         ]
     }
 
-    private init(from reader: inout JSONReader, hasID: Bool) throws(APIError) {
+    private init(from reader: inout BodyReader, hasID: Bool) throws(APIError) {
         var (record, seen) = (NewRecord(), SeenMembers())
         try reader.members { name, reader throws(APIError) in
             switch name {
@@ -110,7 +110,7 @@ extension NewRecord {
         self = record
     }
 
-    private static func payload(_ reader: inout JSONReader) throws(APIError) -> Payload? {
+    private static func payload(_ reader: inout BodyReader) throws(APIError) -> Payload? {
         guard try !reader.takeNull() else { return nil }
         var (format, payload, early, seen) = (Format?.none, Payload?.none, [UInt8]?.none, SeenMembers())
         try reader.members { name, reader throws(APIError) in
@@ -129,11 +129,11 @@ extension NewRecord {
             }
         }
         guard let early else { return payload }
-        var again = JSONReader(early)
+        var again = BodyReader(early)
         do { return try Self.data(&again, format ?? .binary) } catch { throw error.inside("data") }
     }
 
-    private static func data(_ reader: inout JSONReader, _ format: Format) throws(APIError) -> Payload? {
+    private static func data(_ reader: inout BodyReader, _ format: Format) throws(APIError) -> Payload? {
         guard try !reader.takeNull() else { return nil }
         switch format {
         case .binary: return Payload(format: format, bytes: try Self.decoded(try reader.stringBytes()))
