@@ -402,6 +402,12 @@ def test_the_description_is_valid(description):
     assert [name for name in schemas if name.endswith("2") and name[:-1] in schemas] == []
 
 
+def test_the_types_of_the_console_are_those_of_the_description(description, tmp_path):
+    done = subprocess.run([sys.executable, ROOT / "scripts/api_types.py", "--check", write(tmp_path / "openapi.json", description)],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+
+
 def fuzz(api, folder, *options):
     api("POST", "topics", {"name": "fuzzed", "partitions": 1})
     produce(api, "fuzzed", 3)

@@ -1,538 +1,1099 @@
-// The parts of the API's responses that the console reads. /apus/v1/openapi.json describes them whole.
+// Written by scripts/api_types.py from /apus/v1/openapi.json. Do not edit.
 
-/** A 64-bit integer in decimal. */
-type Int64 = string;
+declare namespace API {
+  /** A 64-bit integer in decimal. */
+  type Int64 = string;
 
-/** A time in ISO 8601. */
-type Time = string;
+  /** A time in ISO 8601. */
+  type Time = string;
 
-interface List<Row> {
-  data: Row[];
-}
+  /** What GET returns, by path below /apus/v1/. */
+  interface Resources {
+    "accounts": AccountPage;
+    "acls": AclPage;
+    "acls/explain": AccessExplanation;
+    "address-lists": AddressListList;
+    "alerts": AlertList;
+    "alerts/receivers": ReceiverList;
+    "alerts/rules": AlertRuleList;
+    "alerts/silences": SilenceList;
+    "availability": MonthAvailability;
+    "balancer": Balancer;
+    "balancer/plan": BalancerPlan;
+    "brokers": BrokerList;
+    "brokers/{broker}/decommission": Decommission;
+    "brokers/{broker}/replicas": ReplicaPage;
+    "clients": ConnectedClientPage;
+    "configs": ConfigList;
+    "features": FeatureList;
+    "findings": Findings;
+    "group": GroupDetails;
+    "groups": GroupSummaryPage;
+    "log-dirs": LogDirectoryList;
+    "login": LoginMethods;
+    "openapi.json": unknown;
+    "overview": Overview;
+    "quorum": Quorum;
+    "quotas": QuotaList;
+    "reassignments": ReassignmentPage;
+    "records": RecordPage;
+    "reports": ReportList;
+    "reports/{date}": DailyReport;
+    "session": Session;
+    "throughput": Throughput;
+    "tokens": TokenList;
+    "topics": TopicPage;
+    "topics/{topic}": Topic;
+    "topics/{topic}/partitions": PartitionPage;
+    "topics/{topic}/partitions/{partition}/producers": ProducerList;
+    "transaction": Transaction;
+    "transactions": TransactionPage;
+    "usage": UsageStatement;
+    "users": UserPage;
+    "zones": ZoneList;
+  }
 
-interface Page<Row> extends List<Row> {
-  total: number;
-  missing_brokers?: number[];
-}
+  interface AccessExplanation {
+    /** What the ACLs decide. */
+    allowed: boolean;
+    reason: "no_authorizer" | "super_user" | "acl" | "no_acl_for_resource" | "no_acl_allows";
+    explanation: string;
+    /** The ACL that decides. */
+    acl: Acl | null;
+    /** Why the user cannot connect from the host. Needs DescribeConfigs. */
+    address_refusal: string | null;
+  }
 
-interface Session {
-  principal: string;
-  method: string;
-  node_id: number;
-}
+  interface Account {
+    name: string;
+    /** The nearest account above it. */
+    parent: string | null;
+    has_password: boolean;
+    /** Its tokens that the caller may describe. */
+    tokens: number;
+    acls: number;
+    /** Empty allows all addresses. */
+    allow: string[];
+    deny: string[];
+  }
 
-interface Traffic {
-  bytes: Int64 | null;
-  bytes_in_per_second: number | null;
-  bytes_out_per_second: number | null;
-}
+  interface AccountPage {
+    data: Account[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
 
-interface Load extends Traffic {
-  records_in_per_second: number | null;
-  requests_per_second: number | null;
-  connections: number | null;
-}
+  interface Acl {
+    resource_type: string;
+    resource_name: string;
+    pattern_type: string;
+    principal: string;
+    host: string;
+    operation: string;
+    permission: string;
+  }
 
-interface Broker extends Load {
-  id: number;
-  zone: string | null;
-  address: string | null;
-  state: "active" | "unresponsive" | "stopping" | "down" | "decommissioning" | "decommissioned";
-  is_controller: boolean;
-  leaders: number;
-  replicas: number;
-  disk_total_bytes: Int64 | null;
-  disk_used_bytes: Int64 | null;
-}
+  interface AclList {
+    data: Acl[];
+  }
 
-interface Overview extends Load {
-  cluster_id: string;
-  version: string;
-  controller_id: number | null;
-  brokers: Broker[];
-  topics: number;
-  partitions: number;
-  offline_partitions: number;
-  under_replicated_partitions: number;
-  moving_partitions: number;
-}
+  interface AclPage {
+    data: Acl[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+    /** False if the node has no authorizer and allows everything. */
+    enabled: boolean;
+  }
 
-interface Zone {
-  zone: string | null;
-  state: "leads" | "draining" | "drained";
-  partitions_at_risk: number;
-}
+  interface AddressList {
+    account: string | null;
+    listener: string | null;
+    /** Empty allows all addresses. */
+    allow: string[];
+    deny: string[];
+  }
 
-/** Null for a local topic. */
-interface RemoteFigures {
-  remote_bytes: Int64 | null;
-  upload_lag_bytes: Int64 | null;
-  upload_lag_records: Int64 | null;
-}
+  interface AddressListList {
+    data: AddressList[];
+  }
 
-interface Topic extends Traffic, RemoteFigures {
-  name: string;
-  id: string;
-  internal: boolean;
-  storage: "local" | "tiered" | "cloud";
-  partition_count: number;
-  replication_factor: number;
-  under_replicated_partitions: number;
-  offline_partitions: number;
-  records: Int64 | null;
-  figures_age_seconds: number | null;
-  remark: string | null;
-  tags: Record<string, string> | null;
-}
+  interface Advice {
+    kind: string;
+    text: string;
+  }
 
-interface TopicPartition {
-  topic: string;
-  partition: number;
-}
+  interface AlertList {
+    data: Finding[];
+  }
 
-interface Outcome extends TopicPartition {
-  error: string | null;
-  changed?: boolean;
-}
+  interface AlertRule {
+    name: string;
+    /** The rule sees what this principal may see. */
+    owner: string;
+    group: string | null;
+    group_prefix: string | null;
+    topic: string | null;
+    measure: "records" | "bytes" | "seconds" | "stalled" | "expiring";
+    threshold: Int64 | null;
+    for_seconds: number;
+    severity: "warning" | "critical";
+    receivers: string[];
+    /** Whether it notifies the default receivers. */
+    default_receivers: boolean;
+    /** The number of groups for which it fires. */
+    firing: number;
+  }
 
-interface Partition extends RemoteFigures {
-  partition: number;
-  leader: number | null;
-  leader_epoch: number;
-  replicas: number[];
-  isr: number[];
-  adding: number[];
-  removing: number[];
-  at_zone_risk: boolean | null;
-  start_offset: Int64 | null;
-  end_offset: Int64 | null;
-  bytes: Int64 | null;
-}
+  interface AlertRuleList {
+    data: AlertRule[];
+  }
 
-interface Producer {
-  producer_id: Int64;
-  producer_epoch: number;
-  last_write: Time | null;
-  transaction_start_offset: Int64 | null;
-}
+  interface Assignment {
+    topic: string;
+    partition: number;
+    replicas: number[];
+  }
 
-interface Config {
-  name: string;
-  value: string | null;
-  own: boolean;
-  source: string;
-  sensitive: boolean;
-  read_only: boolean;
-  documentation: string | null;
-}
+  interface Availability {
+    /** Null if no round was due. */
+    percent: number | null;
+    /** A round counts once for each probe partition. */
+    good_rounds: number;
+    due_rounds: number;
+    downtime_seconds: number;
+  }
 
-interface Bytes {
-  type: "STRING" | "BINARY";
-  data: string;
-  size: number;
-  truncated?: boolean;
-}
+  interface AvailabilityTarget {
+    edition: string;
+    percent: number;
+  }
 
-interface StoredRecord {
-  partition: number;
-  offset: Int64;
-  timestamp: Time | null;
-  timestamp_ms: Int64;
-  key: Bytes | null;
-  value: Bytes | null;
-  headers: { name: Bytes; value: Bytes | null }[];
-}
+  interface Balancer {
+    mode: "off" | "membership" | "continuous";
+    /** The broker that runs the balancer. */
+    broker: number | null;
+    bytes_per_second: Int64;
+    idle: boolean;
+    decommissioned: number[];
+    /** New brokers that are being filled. */
+    pending: number[];
+    running: RunningMove[];
+    waiting_moves: number;
+    waiting_leader_changes: number;
+    remaining_bytes: Int64;
+    /** If nothing holds up the moves. */
+    seconds_left: number;
+    /** Whether moves wait for one of the obstacles to go. */
+    held_up: boolean;
+    obstacles: string[];
+  }
 
-interface RecordPage {
-  records: StoredRecord[];
-  cursor: string;
-  done: boolean;
-  scanned: { records: Int64 | number; bytes: Int64 | number };
-  partitions: { partition: number; error: string | null }[];
-}
+  interface BalancerPlan {
+    moves: PlannedMove[];
+    leader_changes: PlannedMove[];
+    elections: number;
+    bytes: Int64;
+    seconds: number;
+    obstacles: string[];
+  }
 
-interface Produced {
-  error_code: number;
-  message?: string;
-  partition_id: number;
-  offset: Int64 | number;
-}
-
-interface Lag {
-  records: Int64 | null;
-  bytes: Int64 | null;
-  seconds: number | null;
-}
-
-interface GroupSummary {
-  id: string;
-  type: string;
-  state: string;
-  members: number;
-  topics: string[];
-  topic_count: number;
-  lag: Lag;
-  rebalances: number;
-}
-
-interface Group {
-  id: string;
-  state: string;
-  protocol_type: string;
-  assignor: string | null;
-  coordinator: number;
-  lag: Lag;
-  members: { id: string; instance_id: string | null; client_id: string; host: string; assignment: TopicPartition[] }[];
-  offsets: (TopicPartition & { committed: Int64 | null; end: Int64 | null; lag: Lag; member: string | null })[];
-  rebalances: { time: Time; epoch: number; cause: string; reason: string; duration_ms: Int64 | number | null }[] | null;
-}
-
-interface OffsetReset {
-  offsets: (TopicPartition & { committed: Int64 | null; new: Int64; lag: Int64 | null })[];
-}
-
-interface Placement extends TopicPartition {
-  replicas: number[];
-}
-
-interface Reassignment extends Placement {
-  state: string;
-  target: number[];
-  adding: number[];
-  removing: number[];
-  copied_bytes: Int64 | null;
-  total_bytes: Int64 | null;
-  obstacle: string | null;
-}
-
-interface Balancer {
-  mode: string;
-  bytes_per_second: Int64;
-  running: TopicPartition[];
-  waiting_moves: number;
-  remaining_bytes: Int64;
-  seconds_left: number;
-  held_up: boolean;
-  obstacles: string[];
-}
-
-interface BalancerPlan {
-  moves: unknown[];
-  leader_changes: unknown[];
-  bytes: Int64;
-  seconds: number;
-  obstacles: string[];
-}
-
-interface LogDirectory {
-  path: string;
-  offline: boolean;
-  cordoned: boolean;
-  total_bytes: Int64 | null;
-  usable_bytes: Int64 | null;
-  bytes: Int64;
-  replicas: number;
-}
-
-interface QuorumMember {
-  id: number;
-  directory_id: string;
-  log_end_offset: Int64 | null;
-  lag: Int64 | null;
-  silence_seconds: number | null;
-  endpoints: string[];
-}
-
-interface Quorum {
-  leader: number;
-  epoch: number;
-  high_watermark: Int64;
-  dynamic: boolean;
-  voters: QuorumMember[];
-  observers: QuorumMember[];
-}
-
-interface TransactionSummary {
-  transactional_id: string;
-  producer_id: Int64;
-  state: string;
-  coordinator: number;
-}
-
-interface Transaction extends TransactionSummary {
-  producer_epoch: number;
-  timeout_seconds: number;
-  started_at: Time | null;
-  partitions: TopicPartition[];
-}
-
-interface Connection {
-  broker: number;
-  listener: string;
-  principal: string;
-  address: string;
-  port: number;
-  client_id: string | null;
-  software_name: string | null;
-  software_version: string | null;
-  connected_at: Time;
-  bytes_in: Int64;
-  bytes_out: Int64;
-  apis: { name: string; version: number; latest: number }[];
-}
-
-interface Software {
-  name: string | null;
-  version: string | null;
-  connections: number;
-}
-
-interface Token {
-  id: string;
-  owner: string;
-  issued_at: Time;
-  expires_at: Time;
-  max_expires_at: Time;
-}
-
-interface AddressList {
-  account: string | null;
-  listener: string | null;
-  allow: string[];
-  deny: string[];
-}
-
-interface Acl {
-  resource_type: string;
-  resource_name: string;
-  pattern_type: string;
-  principal: string;
-  host: string;
-  operation: string;
-  permission: string;
-}
-
-interface Explanation {
-  allowed: boolean;
-  reason: string;
-  explanation: string;
-  acl: Acl | null;
-  address_refusal: string | null;
-}
-
-interface Quota {
-  user: string | null;
-  client_id: string | null;
-  ip: string | null;
-  defaults: string[];
-  values: Record<string, number>;
-}
-
-interface Finding {
-  check: string;
-  subject: string;
-  severity: "warning" | "critical";
-  state: "firing" | "resolved";
-  value: string;
-  cause: string;
-  remedy: string;
-  consequences: string[];
-  since: Time;
-  duration_seconds: number;
-  silenced: boolean;
-  rule: string | null;
-}
-
-interface Availability {
-  percent: number | null;
-  downtime_seconds: number;
-}
-
-interface Target {
-  edition: string;
-  percent: number;
-}
-
-interface MonthlyAvailability {
-  time_zone: string;
-  month: string;
-  target: Target | null;
-  total: Availability;
-  allowed_downtime_seconds: number | null;
-  today: Availability | null;
-  days: (Availability & { date: string })[];
-  zones: (Availability & { zone: string | null })[];
-}
-
-interface Report {
-  date: string;
-  time_zone: string;
-  complete: boolean;
-  start: Time;
-  end: Time;
-  availability: Availability;
-  target: Target | null;
-  points: {
-    time: Time;
-    probe_ms: number | null;
-    probe_max_ms: number | null;
+  interface Broker {
+    id: number;
+    zone: string | null;
+    /** Of the listener whose logins this request has used. */
+    address: string | null;
+    /** An unresponsive broker is not fenced yet, but does not answer this node. */
+    state: "active" | "unresponsive" | "stopping" | "down" | "decommissioning" | "decommissioned";
+    is_controller: boolean;
+    leaders: number;
+    replicas: number;
+    /** The size of all replicas. */
+    bytes: Int64 | null;
     bytes_in_per_second: number | null;
     bytes_out_per_second: number | null;
-  }[];
-  bytes_in: Int64;
-  bytes_out: Int64;
-  findings: Finding[];
-  omitted_findings: number;
-  disks: { broker: number; path: string; used_percent: number; total_bytes: Int64; full_in_hours: number | null }[];
-  lags: { group: string; records: Int64 }[];
-  advice: { kind: string; text: string }[];
-}
+    records_in_per_second: number | null;
+    requests_per_second: number | null;
+    connections: number | null;
+    disk_total_bytes: Int64 | null;
+    disk_used_bytes: Int64 | null;
+    /** The age of the sizes. */
+    figures_age_seconds: number | null;
+  }
 
-interface Rule {
-  name: string;
-  group?: string | null;
-  group_prefix?: string | null;
-  topic: string | null;
-  measure: string;
-  threshold?: Int64 | null;
-  for_seconds: number;
-  severity: string;
-  receivers: string[];
-  default_receivers: boolean;
-  firing: number;
-}
+  interface BrokerList {
+    data: Broker[];
+  }
 
-interface Silence {
-  id: string;
-  owner: string;
-  check: string | null;
-  rule: string | null;
-  subject: string | null;
-  comment: string | null;
-  ends_at: Time;
-}
+  interface ClientSoftware {
+    name: string | null;
+    version: string | null;
+    connections: number;
+  }
 
-interface Receiver {
-  name: string;
-  format: string;
-  origin: string | null;
-  default: boolean;
-  queued: number | null;
-  last_error: string | null;
-}
+  interface Config {
+    name: string;
+    value: string | null;
+    /** Whether the value is set here and not inherited. */
+    own: boolean;
+    source: "unknown" | "topic" | "broker" | "broker_defaults" | "file" | "default" | "logger" | "client_metrics" | "group";
+    sensitive: boolean;
+    read_only: boolean;
+    documentation: string | null;
+  }
 
-interface Limit {
-  reserved: Int64 | null;
-  ceiling: Int64 | null;
-  schedule: string | null;
-  used: Int64 | null;
-}
+  interface ConfigList {
+    data: Config[];
+  }
 
-interface Schedule {
-  name: string;
-  on: string;
-  at: string;
-  minutes: number;
-  zone: string;
-  produce: Int64 | null;
-  fetch: Int64 | null;
-  running: boolean;
-  starts_at: Time | null;
-}
+  interface ConnectedClient {
+    broker: number;
+    listener: string;
+    principal: string;
+    address: string;
+    port: number;
+    client_id: string | null;
+    software_name: string | null;
+    software_version: string | null;
+    connected_at: Time;
+    bytes_in: Int64;
+    bytes_out: Int64;
+    apis: UsedApi[];
+  }
 
-interface Throughput {
-  edition: string | null;
-  produce: Limit;
-  fetch: Limit;
-  schedules: Schedule[];
-}
+  interface ConnectedClientPage {
+    data: ConnectedClient[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+    software: ClientSoftware[];
+    missing_brokers: number[];
+    /** Whether a broker has more than the 20,000 that it reports. */
+    truncated: boolean;
+  }
 
-interface Amounts {
-  bytes_in: Int64;
-  bytes_out: Int64;
-  bytes_across_zones: Int64;
-  stored_byte_hours: Int64;
-}
+  interface Credential {
+    mechanism: string;
+    iterations: number;
+  }
 
-interface Usage extends List<Amounts & { start: Time | null; account: string | null; topic: string | null }> {
-  from: Time;
-  to: Time;
-  total: Amounts;
-  hours: { start: Time; complete: boolean; elastic_bytes_in: Int64 | null; elastic_bytes_out: Int64 | null }[];
-}
+  interface DailyReport {
+    date: string;
+    time_zone: string;
+    cluster_id: string;
+    /** False until the day is over. */
+    complete: boolean;
+    start: Time;
+    end: Time;
+    availability: Availability;
+    target: AvailabilityTarget | null;
+    zones: ZoneAvailability[];
+    points: ReportPoint[];
+    bytes_in: Int64;
+    bytes_out: Int64;
+    /** At most 100, as they were at the end of the day. */
+    findings: Finding[];
+    omitted_findings: number;
+    disks: DiskForecast[];
+    /** The groups with the largest lag of the day. */
+    lags: GroupBacklog[];
+    advice: Advice[];
+  }
 
-interface Schema {
-  $ref?: string;
-  type?: string | string[];
-  format?: string;
-  description?: string;
-  enum?: unknown[];
-  items?: Schema;
-  properties?: Record<string, Schema>;
-  required?: string[];
-  anyOf?: Schema[];
-  oneOf?: Schema[];
-  allOf?: Schema[];
-}
+  interface DayAvailability {
+    date: string;
+    /** Null if no round was due. */
+    percent: number | null;
+    /** A round counts once for each probe partition. */
+    good_rounds: number;
+    due_rounds: number;
+    downtime_seconds: number;
+  }
 
-interface Message {
-  $ref?: string;
-  description?: string;
-  content?: Record<string, { schema?: Schema }>;
-}
+  interface Decommission {
+    brokers: number[];
+    /** Whether the brokers can be stopped. */
+    empty: boolean;
+    replicas_left: number;
+    bytes_left: Int64;
+    seconds_left: number | null;
+    /** Why replicas do not move. */
+    problems: string[];
+  }
 
-interface Operation {
-  summary?: string;
-  description?: string;
-  tags?: string[];
-  parameters?: { name: string; in: string; required?: boolean; description?: string; schema?: Schema }[];
-  requestBody?: Message;
-  responses: Record<string, Message>;
-}
+  interface DirectoryMove {
+    topic: string;
+    partition: number;
+    from: string;
+    to: string;
+    bytes: Int64;
+  }
 
-interface Description {
-  paths: Record<string, Record<string, Operation>>;
-  components: { schemas: Record<string, Schema> };
-}
+  interface DirectoryMoveList {
+    data: DirectoryMove[];
+  }
 
-/** What GET returns, by path below /apus/v1. */
-interface Resources {
-  "login": { methods: string[] };
-  "session": Session;
-  "openapi.json": Description;
-  "overview": Overview;
-  "zones": List<Zone>;
-  "topics": Page<Topic>;
-  "topics/{topic}": Topic;
-  "topics/{topic}/partitions": Page<Partition>;
-  "topics/{topic}/partitions/{partition}/producers": List<Producer>;
-  "configs": List<Config>;
-  "records": RecordPage;
-  "groups": Page<GroupSummary>;
-  "group": Group;
-  "log-dirs": List<LogDirectory> & { missing_brokers: number[] };
-  "brokers/{id}/replicas": Page<TopicPartition & { path: string; bytes: Int64; offset_lag: Int64; future: boolean }>;
-  "reassignments": Page<Reassignment>;
-  "balancer": Balancer;
-  "quorum": Quorum;
-  "features": List<{ name: string; level: number; min_level: number; max_level: number }>;
-  "transactions": Page<TransactionSummary>;
-  "transaction": Transaction;
-  "clients": Page<Connection> & { truncated: boolean; software: Software[] };
-  "users": Page<{ name: string; credentials: { mechanism: string; iterations: number }[] }>;
-  "tokens": List<Token>;
-  "address-lists": List<AddressList>;
-  "acls": Page<Acl> & { enabled: boolean };
-  "acls/explain": Explanation;
-  "quotas": List<Quota>;
-  "findings": List<Finding> & { inspector: number | null; inspected_at: Time | null; not_inspected: number[] };
-  "availability": MonthlyAvailability;
-  "reports": List<{ date: string; complete: boolean; availability_percent: number | null; findings: number }>;
-  "reports/{date}": Report;
-  "alerts": List<Finding>;
-  "alerts/rules": List<Rule>;
-  "alerts/silences": List<Silence>;
-  "alerts/receivers": List<Receiver>;
-  "throughput": Throughput;
-  "usage": Usage;
+  interface DiskForecast {
+    broker: number;
+    path: string;
+    used_percent: number;
+    total_bytes: Int64;
+    full_in_hours: number | null;
+  }
+
+  interface Feature {
+    name: string;
+    /** 0 if the feature is disabled. */
+    level: number;
+    min_level: number;
+    max_level: number;
+  }
+
+  interface FeatureList {
+    data: Feature[];
+  }
+
+  interface FeatureUpdate {
+    name: string;
+    from: number;
+    to: number;
+  }
+
+  interface FeatureUpdateList {
+    data: FeatureUpdate[];
+  }
+
+  interface Finding {
+    id: string;
+    check: string;
+    subject: string;
+    /** Of a resolved finding, the highest that it had. */
+    severity: "warning" | "critical";
+    state: "firing" | "resolved";
+    /** What is wrong. */
+    value: string;
+    cause: string;
+    remedy: string;
+    consequences: string[];
+    since: Time;
+    resolved_at: Time | null;
+    duration_seconds: number;
+    silenced: boolean;
+    rule: string | null;
+  }
+
+  interface Findings {
+    /** Null if it does not answer. */
+    inspector: number | null;
+    inspected_at: Time | null;
+    /** Brokers without inspection. */
+    not_inspected: number[];
+    /** The most urgent first. */
+    data: Finding[];
+  }
+
+  interface GroupBacklog {
+    group: string;
+    records: Int64;
+  }
+
+  interface GroupDetails {
+    id: string;
+    state: string;
+    protocol_type: string;
+    assignor: string;
+    coordinator: number;
+    /** Of the partitions with a committed offset. */
+    lag: GroupLag;
+    members: GroupMember[];
+    offsets: GroupOffset[];
+    /** The last 20, the newest first. */
+    rebalances: GroupRebalance[] | null;
+  }
+
+  interface GroupLag {
+    /** Null if it is unknown. */
+    records: Int64 | null;
+    bytes: Int64 | null;
+    /** The age of the first unread record. */
+    seconds: number | null;
+  }
+
+  interface GroupMember {
+    id: string;
+    instance_id: string | null;
+    client_id: string;
+    host: string;
+    assignment: GroupPartition[];
+  }
+
+  interface GroupOffset {
+    topic: string;
+    partition: number;
+    committed: Int64 | null;
+    start: Int64 | null;
+    end: Int64 | null;
+    lag: GroupLag;
+    /** The id of the member that reads the partition. */
+    member: string | null;
+  }
+
+  interface GroupPartition {
+    topic: string;
+    partition: number;
+  }
+
+  interface GroupRebalance {
+    time: Time;
+    epoch: number;
+    cause: string;
+    reason: string;
+    duration_ms: number | null;
+  }
+
+  interface GroupSummary {
+    id: string;
+    type: string;
+    state: string;
+    protocol_type: string;
+    coordinator: number;
+    members: number;
+    /** The first 20. */
+    topics: string[];
+    topic_count: number;
+    lag: GroupLag;
+    /** In the last ten minutes. */
+    rebalances: number;
+  }
+
+  interface GroupSummaryPage {
+    data: GroupSummary[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+    /** The age of the brokers' reports. */
+    age_ms: number;
+    /** Brokers that have not reported. */
+    missing_brokers: number[];
+  }
+
+  interface LogDirectory {
+    broker: number;
+    path: string;
+    offline: boolean;
+    /** Whether it gets no new replicas. */
+    cordoned: boolean;
+    /** The size of its volume. */
+    total_bytes: Int64 | null;
+    usable_bytes: Int64 | null;
+    /** The size of its replicas. */
+    bytes: Int64;
+    replicas: number;
+  }
+
+  interface LogDirectoryList {
+    data: LogDirectory[];
+    /** The brokers that did not respond. Their part of the list is missing. */
+    missing_brokers: number[];
+  }
+
+  interface LoginMethods {
+    methods: ("password" | "bearer" | "certificate" | "anonymous")[];
+  }
+
+  interface MonthAvailability {
+    time_zone: string;
+    month: string;
+    target: AvailabilityTarget | null;
+    total: Availability;
+    /** What the target still allows; negative if it is missed. */
+    allowed_downtime_seconds: number | null;
+    today: Availability | null;
+    days: DayAvailability[];
+    /** As seen from each zone. */
+    zones: ZoneAvailability[];
+  }
+
+  interface NewSession {
+    /** Send it as a bearer token. It ends after 30 idle minutes or 12 hours. */
+    token: string;
+    principal: string;
+  }
+
+  interface NewToken {
+    /** The user name of a login with the token. */
+    id: string;
+    owner: string;
+    requester: string;
+    renewers: string[];
+    issued_at: Time;
+    expires_at: Time;
+    max_expires_at: Time;
+    /** The password of a login with the token. */
+    hmac: string;
+  }
+
+  interface OffsetReset {
+    executed: boolean;
+    offsets: ResetOffset[];
+  }
+
+  interface Overview {
+    cluster_id: string;
+    version: string;
+    /** The broker that has answered. */
+    node_id: number;
+    controller_id: number | null;
+    time: Time;
+    topics: number;
+    partitions: number;
+    offline_partitions: number;
+    under_replicated_partitions: number;
+    moving_partitions: number;
+    /** The size of all replicas. */
+    bytes: Int64 | null;
+    bytes_in_per_second: number | null;
+    bytes_out_per_second: number | null;
+    records_in_per_second: number | null;
+    requests_per_second: number | null;
+    connections: number | null;
+    brokers: Broker[];
+  }
+
+  interface Partition {
+    partition: number;
+    leader: number | null;
+    leader_epoch: number;
+    replicas: number[];
+    isr: number[];
+    /** Replicas outside of the ISR that may lead. */
+    eligible: number[];
+    adding: number[];
+    removing: number[];
+    /** Whether losing a zone stops acks=all. Needs DescribeConfigs. */
+    at_zone_risk: boolean | null;
+    start_offset: Int64 | null;
+    /** The high watermark. */
+    end_offset: Int64 | null;
+    /** From the leader's last report. */
+    bytes: Int64 | null;
+    /** The size in the object store; null for a local topic. */
+    remote_bytes: Int64 | null;
+    upload_lag_bytes: Int64 | null;
+    upload_lag_records: Int64 | null;
+  }
+
+  interface PartitionName {
+    topic: string;
+    partition: number;
+  }
+
+  interface PartitionOutcome {
+    topic: string;
+    partition: number;
+    changed: boolean;
+    /** Why this partition has failed. */
+    error: string | null;
+  }
+
+  interface PartitionOutcomeList {
+    data: PartitionOutcome[];
+  }
+
+  interface PartitionPage {
+    data: Partition[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
+
+  interface PlannedMove {
+    topic: string;
+    partition: number;
+    from: number;
+    to: number;
+    bytes: Int64;
+    reason: string;
+  }
+
+  interface ProduceDataSize {
+    type: "BINARY" | "STRING" | "JSON";
+    size: number;
+  }
+
+  interface ProduceResponse {
+    /** 200 if the record is stored, 504 if that is unknown. */
+    error_code: number;
+    message?: string;
+    /** The name of Kafka's error code. */
+    error?: string;
+    cluster_id?: string;
+    topic_name?: string;
+    partition_id?: number;
+    offset?: number | Int64;
+    timestamp?: Time;
+    key?: ProduceDataSize;
+    value?: ProduceDataSize;
+  }
+
+  interface Producer {
+    producer_id: Int64;
+    producer_epoch: number;
+    coordinator_epoch: number;
+    last_write: Time | null;
+    /** Null without an open transaction. */
+    transaction_start_offset: Int64 | null;
+  }
+
+  interface ProducerList {
+    data: Producer[];
+  }
+
+  interface Quorum {
+    leader: number;
+    epoch: number;
+    high_watermark: Int64;
+    /** Whether voters can be added and removed. */
+    dynamic: boolean;
+    voters: QuorumReplica[];
+    observers: QuorumReplica[];
+  }
+
+  interface QuorumReplica {
+    id: number;
+    directory_id: string;
+    log_end_offset: Int64 | null;
+    /** The committed records that it lacks. */
+    lag: Int64 | null;
+    /** The time since its last fetch. */
+    silence_seconds: number | null;
+    endpoints: string[];
+  }
+
+  interface Quota {
+    user: string | null;
+    client_id: string | null;
+    ip: string | null;
+    /** The parts that stand for all without a quota of their own. */
+    defaults: ("user" | "client_id" | "ip")[];
+    values: { [name: string]: number };
+  }
+
+  interface QuotaList {
+    data: Quota[];
+  }
+
+  interface ReadProgress {
+    partition: number;
+    /** How far the read has come. */
+    position: Int64 | null;
+    start: Int64 | null;
+    end: Int64 | null;
+    /** Why the partition was not read. */
+    error: string | null;
+  }
+
+  interface Reassignment {
+    topic: string;
+    partition: number;
+    state: "moving" | "complete" | "different" | "missing";
+    replicas: number[];
+    target: number[];
+    adding: number[];
+    removing: number[];
+    copied_bytes: Int64 | null;
+    total_bytes: Int64 | null;
+    /** Why the move cannot end. */
+    obstacle: string | null;
+  }
+
+  interface ReassignmentPage {
+    data: Reassignment[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
+
+  interface ReassignmentProposal {
+    current: Assignment[];
+    proposed: Assignment[];
+  }
+
+  interface ReassignmentVerification {
+    data: Reassignment[];
+    throttles_removed: boolean;
+  }
+
+  interface Receiver {
+    name: string;
+    format: "webhook" | "alertmanager" | "slack" | "dingtalk";
+    /** Scheme, host and port. The rest of the URL is a secret. */
+    origin: string | null;
+    default: boolean;
+    /** Messages that wait; null if the inspector does not answer. */
+    queued: number | null;
+    last_error: string | null;
+  }
+
+  interface ReceiverList {
+    data: Receiver[];
+  }
+
+  interface ReceiverTest {
+    delivered: boolean;
+    error: string | null;
+  }
+
+  interface Record {
+    partition: number;
+    offset: Int64;
+    timestamp: Time | null;
+    timestamp_ms: Int64;
+    key: RecordBytes | null;
+    value: RecordBytes | null;
+    headers: RecordHeader[];
+    /** Headers beyond the first 10,000. */
+    omitted_headers?: number;
+  }
+
+  interface RecordBytes {
+    /** BINARY data is in Base64. */
+    type: "STRING" | "BINARY";
+    data: string;
+    /** In bytes, before truncation. */
+    size: number;
+    truncated?: boolean;
+  }
+
+  interface RecordDeletion {
+    topic: string;
+    partition: number;
+    start_offset_before: Int64 | null;
+    start_offset: Int64 | null;
+    /** Why this partition has failed. */
+    error: string | null;
+  }
+
+  interface RecordDeletionList {
+    data: RecordDeletion[];
+  }
+
+  interface RecordHeader {
+    name: RecordBytes;
+    value: RecordBytes | null;
+  }
+
+  interface RecordPage {
+    /** In the order of their partition, and merged by time. */
+    records: Record[];
+    cursor: string;
+    /** Whether the partitions without an error have no more records now. */
+    done: boolean;
+    stopped: "end" | "limit" | "bytes" | "time";
+    scanned: Scanned;
+    partitions: ReadProgress[];
+  }
+
+  interface Replica {
+    topic: string;
+    partition: number;
+    path: string;
+    bytes: Int64;
+    offset_lag: Int64;
+    /** Whether it is the copy that a move is making. */
+    future: boolean;
+  }
+
+  interface ReplicaPage {
+    data: Replica[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
+
+  interface ReportList {
+    data: ReportSummary[];
+  }
+
+  interface ReportPoint {
+    /** The start of a quarter of an hour. */
+    time: Time;
+    availability_percent: number | null;
+    probe_ms: number | null;
+    probe_max_ms: number | null;
+    bytes_in_per_second: number;
+    bytes_out_per_second: number;
+  }
+
+  interface ReportSummary {
+    date: string;
+    complete: boolean;
+    availability_percent: number | null;
+    findings: number;
+  }
+
+  interface ResetOffset {
+    topic: string;
+    partition: number;
+    committed: Int64 | null;
+    new: Int64;
+    /** The records after the new offset. */
+    lag: Int64;
+  }
+
+  interface RunningMove {
+    topic: string;
+    partition: number;
+    adding: number[];
+    removing: number[];
+    bytes: Int64;
+    missing_bytes: Int64;
+    /** Why the move cannot end. */
+    stalled: string | null;
+  }
+
+  interface Scanned {
+    records: Int64;
+    bytes: Int64;
+  }
+
+  interface Session {
+    principal: string;
+    method: "password" | "bearer" | "certificate" | "anonymous";
+    listener: string;
+    node_id: number;
+  }
+
+  interface Silence {
+    id: string;
+    owner: string;
+    check: string | null;
+    rule: string | null;
+    subject: string | null;
+    comment: string;
+    ends_at: Time;
+  }
+
+  interface SilenceList {
+    data: Silence[];
+  }
+
+  interface StartedReassignment {
+    data: PartitionOutcome[];
+    /** The plan that restores the previous replicas. */
+    rollback: Assignment[];
+  }
+
+  interface Throughput {
+    edition: "basic" | "standard" | "professional" | null;
+    produce: ThroughputLimit;
+    fetch: ThroughputLimit;
+    schedules: ThroughputSchedule[];
+  }
+
+  interface ThroughputLimit {
+    /** Bytes per second now, with the schedules. */
+    reserved: Int64 | null;
+    /** Bytes per second now; null if nothing is throttled. */
+    ceiling: Int64 | null;
+    /** The schedule that has raised the reserved rate. */
+    schedule: string | null;
+    /** Bytes per second of all clients, if the cluster has a rate. */
+    used: Int64 | null;
+  }
+
+  interface ThroughputSchedule {
+    name: string;
+    on: string;
+    at: string;
+    minutes: number;
+    zone: string;
+    produce: Int64 | null;
+    fetch: Int64 | null;
+    running: boolean;
+    /** Of the running or the next period. */
+    starts_at: Time | null;
+    ends_at: Time | null;
+  }
+
+  interface Token {
+    /** The user name of a login with the token. */
+    id: string;
+    owner: string;
+    requester: string;
+    renewers: string[];
+    issued_at: Time;
+    expires_at: Time;
+    max_expires_at: Time;
+  }
+
+  interface TokenExpiry {
+    expires_at: Time;
+  }
+
+  interface TokenList {
+    data: Token[];
+  }
+
+  interface Topic {
+    name: string;
+    id: string;
+    internal: boolean;
+    storage: "local" | "tiered" | "cloud";
+    partition_count: number;
+    replication_factor: number;
+    under_replicated_partitions: number;
+    offline_partitions: number;
+    /** The size of the leaders' local logs. */
+    bytes: Int64 | null;
+    /** The size in the object store; null for a local topic. */
+    remote_bytes: Int64 | null;
+    upload_lag_bytes: Int64 | null;
+    upload_lag_records: Int64 | null;
+    /** The end offsets minus the start offsets. */
+    records: Int64 | null;
+    bytes_in_per_second: number | null;
+    bytes_out_per_second: number | null;
+    figures_age_seconds: number | null;
+    /** Null, like the tags, if the inspector does not respond. */
+    remark: string | null;
+    tags: { [name: string]: string } | null;
+  }
+
+  interface TopicPage {
+    data: Topic[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
+
+  interface Transaction {
+    transactional_id: string;
+    coordinator: number;
+    producer_id: Int64;
+    producer_epoch: number;
+    state: string;
+    timeout_seconds: number;
+    started_at: Time | null;
+    partitions: PartitionName[];
+  }
+
+  interface TransactionPage {
+    data: TransactionSummary[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+    /** The brokers that did not respond. Their part of the list is missing. */
+    missing_brokers: number[];
+  }
+
+  interface TransactionSummary {
+    transactional_id: string;
+    producer_id: Int64;
+    state: string;
+    coordinator: number;
+  }
+
+  interface UsageAmounts {
+    /** Record batches that producers were acknowledged. */
+    bytes_in: Int64;
+    /** Record batches that consumers were sent. */
+    bytes_out: Int64;
+    /** Sent to consumers and followers in other zones. */
+    bytes_across_zones: Int64;
+    /** Of one replica. */
+    stored_byte_hours: Int64;
+  }
+
+  interface UsageHour {
+    start: Time;
+    /** False while the hour runs, and if a broker lost counts in it. */
+    complete: boolean;
+    /** Null without Describe on the cluster. */
+    elastic_bytes_in: Int64 | null;
+    elastic_bytes_out: Int64 | null;
+  }
+
+  interface UsageRow {
+    /** Of the hour, or of the day in UTC. */
+    start: Time | null;
+    /** User:NAME, or (cluster) for replication and storage. */
+    account: string | null;
+    /** (other) for topics that the caller may not describe. */
+    topic: string | null;
+    /** Record batches that producers were acknowledged. */
+    bytes_in: Int64;
+    /** Record batches that consumers were sent. */
+    bytes_out: Int64;
+    /** Sent to consumers and followers in other zones. */
+    bytes_across_zones: Int64;
+    /** Of one replica. */
+    stored_byte_hours: Int64;
+  }
+
+  interface UsageStatement {
+    from: Time;
+    to: Time;
+    total: UsageAmounts;
+    hours: UsageHour[];
+    data: UsageRow[];
+  }
+
+  interface UsedApi {
+    name: string;
+    version: number;
+    /** The latest stable version of the protocol. */
+    latest: number;
+  }
+
+  interface User {
+    name: string;
+    credentials: Credential[];
+  }
+
+  interface UserPage {
+    data: User[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
+
+  interface Zone {
+    /** Null for the brokers without a broker.rack. */
+    zone: string | null;
+    state: "leads" | "draining" | "drained";
+    brokers: number[];
+    fenced: number[];
+    leaders: number;
+    replicas: number;
+    /** Partitions that would refuse acks=all without the zone. */
+    partitions_at_risk: number;
+    /** Partitions whose leader cannot leave the drained zone. */
+    stuck_partitions: number;
+  }
+
+  interface ZoneAvailability {
+    zone: string;
+    /** Null if no round was due. */
+    percent: number | null;
+    /** A round counts once for each probe partition. */
+    good_rounds: number;
+    due_rounds: number;
+    downtime_seconds: number;
+  }
+
+  interface ZoneList {
+    data: Zone[];
+  }
 }

@@ -24,6 +24,16 @@ interface Call {
   body?: unknown;
 }
 
+/** What all paged lists of the API have in common. */
+interface Page<Row> {
+  data: Row[];
+  total: number;
+  missing_brokers?: number[];
+}
+
+/** The figures that the API has both for the cluster and for each broker. */
+type Load = Pick<API.Overview, keyof API.Overview & keyof API.Broker>;
+
 /** One visit of a page. Its whole state is in the URL. */
 interface View {
   /** A parameter of the URL, or the empty string. */

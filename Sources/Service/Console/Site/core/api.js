@@ -94,10 +94,10 @@ export async function send(call, options) {
 
 /**
  * Reads a resource.
- * @template {keyof Resources} Path
+ * @template {keyof API.Resources} Path
  * @param {Path} path Each `{name}` in it takes the parameter of that name.
  * @param {Query} parameters @param {Options} options By default, the read ends when the user leaves the page.
- * @returns {Promise<Resources[Path]>}
+ * @returns {Promise<API.Resources[Path]>}
  */
 export function get(path, parameters = {}, options = { signal: pageReads.signal }) {
   const query = { ...parameters };

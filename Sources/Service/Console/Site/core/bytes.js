@@ -5,7 +5,7 @@ export function base64(text) {
   return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""));
 }
 
-/** @param {Bytes} bytes */
+/** @param {API.RecordBytes} bytes */
 export function decode({ type, data }) {
   return type === "STRING" ? new TextEncoder().encode(data) : Uint8Array.from(atob(data), (c) => c.charCodeAt(0));
 }

@@ -11,11 +11,11 @@ const HISTORY_MS = 300_000;
 const updates = new EventTarget();
 
 export const cluster = {
-  /** The last answer. @type {Overview | null} */
+  /** The last answer. @type {API.Overview | null} */
   overview: null,
   /** Why the last request failed. @type {ApiError | null} */
   error: null,
-  /** Oldest first. @type {{ time: number, overview: Overview | null }[]} */
+  /** Oldest first. @type {{ time: number, overview: API.Overview | null }[]} */
   history: [],
 };
 
@@ -49,10 +49,10 @@ export async function watchCluster() {
   }
 }
 
-/** @param {Broker} broker */
+/** @param {API.Broker} broker */
 export const isDown = (broker) => broker.state === "down" || broker.state === "unresponsive";
 
-/** The condition of the cluster, and what is wrong with it. @param {Overview} overview */
+/** The condition of the cluster, and what is wrong with it. @param {API.Overview} overview */
 export function health(overview) {
   const { brokers, offline_partitions: offline, under_replicated_partitions: short } = overview;
   const partitions = (/** @type {number} */ n) => n === 1 ? "1 partition is" : `${n} partitions are`;

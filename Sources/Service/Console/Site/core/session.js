@@ -3,7 +3,7 @@
 import { ApiError, get, send, token } from "./api.js";
 import { base64 } from "./bytes.js";
 
-/** @type {Session | null} */
+/** @type {API.Session | null} */
 let current = null;
 
 export const session = () => current;

@@ -26,10 +26,10 @@ const SOFTWARE_SHOWN = 6;
 /** @param {string | null} title @param {string | null} version */
 const software = (title, version) => title === null ? "Not stated" : `${title} ${version ?? ""}`;
 
-/** @param {Connection} connection */
+/** @param {API.ConnectedClient} connection */
 const clientId = ({ client_id }) => client_id === null ? "No client id" : name(client_id);
 
-/** @param {Connection} one */
+/** @param {API.ConnectedClient} one */
 function showConnection(one) {
   const about = facts([
     ["Software", software(one.software_name, one.software_version)],
@@ -51,7 +51,7 @@ function showConnection(one) {
   openDialog(clientId(one), "drawer", h("div.body", { tabindex: 0 }, about, h("div.card", apis)));
 }
 
-/** @type {Column<Connection>[]} */
+/** @type {Column<API.ConnectedClient>[]} */
 const columns = [
   {
     title: "Client id",
@@ -69,7 +69,7 @@ const columns = [
 
 /** @param {View} view */
 export function clientsPage(view) {
-  /** @param {Software} one */
+  /** @param {API.ClientSoftware} one */
   const figure = (one) => ({
     label: one.name ?? "Software not stated",
     value: plural(one.connections, "connection"),

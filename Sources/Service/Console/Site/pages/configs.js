@@ -11,7 +11,7 @@ import { badge, button, iconButton, mono, muted } from "../ui/widgets.js";
 
 /** @typedef {{ type: string, name?: string }} Owner */
 
-/** @param {Owner} owner @param {Config} [config] */
+/** @param {Owner} owner @param {API.Config} [config] */
 function setConfig(owner, config) {
   change({
     title: config ? config.name : "Set a config",
@@ -31,7 +31,7 @@ function setConfig(owner, config) {
   });
 }
 
-/** @param {Owner} owner @param {Config} config */
+/** @param {Owner} owner @param {API.Config} config */
 function resetConfig(owner, { name }) {
   change({
     title: `Reset ${name}`,
@@ -43,7 +43,7 @@ function resetConfig(owner, { name }) {
   });
 }
 
-/** The value as it is, and in larger units where that helps. @param {Config} config */
+/** The value as it is, and in larger units where that helps. @param {API.Config} config */
 function shownValue({ name, value, sensitive }) {
   if (value === null || value === "") return muted(sensitive ? "hidden" : value === null ? "not set" : "empty");
   const isLarge = /^\d{4,18}$/.test(value);
@@ -54,7 +54,7 @@ function shownValue({ name, value, sensitive }) {
 
 /** @param {View} view @param {Owner} owner */
 export function configsTab(view, owner) {
-  /** @type {Column<Config>[]} */
+  /** @type {Column<API.Config>[]} */
   const columns = [
     { title: "Name", kind: "text", cell: ({ name, documentation }) => h("span", { title: documentation }, name) },
     { title: "Value", kind: "text", cell: shownValue },
@@ -73,7 +73,7 @@ export function configsTab(view, owner) {
     },
   ];
 
-  /** @param {List<Config>} configs */
+  /** @param {API.ConfigList} configs */
   function render({ data }) {
     const changed = data.filter(({ source }) => source !== "default");
     const ordered = [...changed.filter(({ own }) => own), ...changed.filter(({ own }) => !own)];

@@ -12,7 +12,7 @@ import { addSilence } from "./alerts/silences.js";
 /** A longer list would not be read. */
 const FINDINGS_SHOWN = 200;
 
-/** @param {Finding} one */
+/** @param {API.Finding} one */
 export function finding(one) {
   const isOpen = one.state === "firing";
   /** @type {[string, Child][]} */
@@ -44,7 +44,7 @@ export function finding(one) {
   );
 }
 
-/** @param {Finding[]} all */
+/** @param {API.Finding[]} all */
 export function findingList(all) {
   const more = all.length > FINDINGS_SHOWN && h("footer", `${all.length - FINDINGS_SHOWN} more are not shown.`);
   return [all.slice(0, FINDINGS_SHOWN).map(finding), more];
@@ -53,7 +53,7 @@ export function findingList(all) {
 /** @param {View} view */
 export function findingsPage(view) {
   const load = () => get("findings", view.get("days") ? { state: "all", days: view.get("days") } : {});
-  /** @param {Time | null} inspectedAt */
+  /** @param {API.Time | null} inspectedAt */
   const none = (inspectedAt) =>
     inspectedAt
       ? allClear("No findings", "All checks have passed.")

@@ -17,7 +17,7 @@ import { trafficCharts } from "./traffic.js";
 
 const ROWS = 5;
 
-/** @param {Overview} overview */
+/** @param {API.Overview} overview */
 function figures(overview) {
   const { brokers, offline_partitions: offline, under_replicated_partitions: short } = overview;
   const down = brokers.filter(isDown).length;
@@ -53,7 +53,7 @@ function figures(overview) {
   ]);
 }
 
-/** @param {Page<Topic>} page */
+/** @param {API.TopicPage} page */
 function busiestTopics({ data }) {
   const content = data.length === 0
     ? empty("No topics yet", null, button("Create topic", createTopic, { icon: "plus" }))
@@ -66,7 +66,7 @@ function busiestTopics({ data }) {
   return card("Busiest topics", h("a", { href: href("topics") }, "All topics"), content);
 }
 
-/** @param {Page<GroupSummary>} page */
+/** @param {API.GroupSummaryPage} page */
 function largestLag({ data }) {
   const content = data.length === 0
     ? empty("No groups yet", "A group appears when a consumer joins it or commits an offset.")
@@ -77,7 +77,7 @@ function largestLag({ data }) {
   return card("Largest lag", h("a", { href: href("groups") }, "All groups"), content);
 }
 
-/** @param {List<Finding>} list */
+/** @param {API.AlertList} list */
 function openFindings({ data }) {
   const all = h("a", { href: href("findings") }, data.length > ROWS ? `All ${data.length} findings` : "All findings");
   return data.length > 0 && card("Open findings", all, data.slice(0, ROWS).map(finding));

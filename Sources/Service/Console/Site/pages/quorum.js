@@ -11,7 +11,7 @@ import { badge, button, card, heading, iconButton, mono, stats, status } from ".
 /** Followers fetch at least twice in this time. */
 const SILENCE_SECONDS = 2;
 
-/** @param {QuorumMember} member */
+/** @param {API.QuorumReplica} member */
 const isSilent = ({ silence_seconds: silence }) => silence === null || silence > SILENCE_SECONDS;
 
 function addVoter() {
@@ -38,11 +38,11 @@ function removeVoter(id) {
   });
 }
 
-/** @param {Quorum} quorum */
+/** @param {API.Quorum} quorum */
 function members({ leader, epoch, high_watermark, dynamic, voters, observers }) {
-  const isPresent = (/** @type {QuorumMember} */ member) => member.id === leader || !isSilent(member);
+  const isPresent = (/** @type {API.QuorumReplica} */ member) => member.id === leader || !isSilent(member);
   const spare = voters.filter(isPresent).length - Math.floor(voters.length / 2) - 1;
-  /** @type {Column<QuorumMember>[]} */
+  /** @type {Column<API.QuorumReplica>[]} */
   const columns = [
     { title: "Node", cell: ({ id }) => [`Node ${id} `, id === leader && badge("Leader", "info")] },
     { title: "State", cell: (member) => isPresent(member) ? status("Responding", "good") : status("Silent", "bad") },
@@ -85,7 +85,7 @@ function members({ leader, epoch, high_watermark, dynamic, voters, observers }) 
   ];
 }
 
-/** @param {Resources["features"]} list */
+/** @param {API.FeatureList} list */
 function features({ data }) {
   return card(
     "Features",

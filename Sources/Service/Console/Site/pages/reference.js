@@ -142,7 +142,8 @@ export function referencePage(view) {
   /** @type {Description | undefined} */
   let description;
   const save = () => description && download("openapi.json", JSON.stringify(description, null, 2));
-  const list = live(view, async () => description ??= await get("openapi.json"), (loaded) => routes(view, loaded), {
+  const load = async () => description ??= /** @type {Description} */ (await get("openapi.json"));
+  const list = live(view, load, (loaded) => routes(view, loaded), {
     seconds: 0,
   });
   view.onRefresh(() => list.querySelectorAll("[open]").forEach((open) => open.removeAttribute("open")));

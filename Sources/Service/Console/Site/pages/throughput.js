@@ -100,7 +100,7 @@ function deleteSchedule(name) {
   });
 }
 
-/** A bar up to the ceiling, with a mark at the reserved rate. @param {string} title @param {Limit} limit */
+/** A bar up to the ceiling, with a mark at the reserved rate. @param {string} title @param {API.ThroughputLimit} limit */
 function gauge(title, { reserved, ceiling, schedule, used }) {
   if (reserved === null && ceiling === null) {
     return card(title, null, empty("Not limited", "No rate is reserved, and none is the ceiling."));
@@ -123,7 +123,7 @@ function gauge(title, { reserved, ceiling, schedule, used }) {
   );
 }
 
-/** @type {Column<Schedule>[]} */
+/** @type {Column<API.ThroughputSchedule>[]} */
 const columns = [
   { title: "Schedule", kind: "text", cell: ({ name }) => name },
   {

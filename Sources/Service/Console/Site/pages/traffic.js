@@ -9,7 +9,7 @@ import { card } from "../ui/widgets.js";
 /** A chart is at least this wide, so that its first points do not fill it. */
 const SPAN_MIN_MS = 30_000;
 
-/** @param {(overview: Overview) => Load | undefined} pick Whose load to show. */
+/** @param {(overview: API.Overview) => Load | undefined} pick Whose load to show. */
 export function trafficCharts(pick) {
   const times = cluster.history.map(({ time }) => time);
   const loads = cluster.history.map(({ overview }) => overview && pick(overview));

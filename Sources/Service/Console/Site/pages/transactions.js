@@ -17,7 +17,7 @@ function transactionState(state) {
   );
 }
 
-/** @type {Column<TransactionSummary>[]} */
+/** @type {Column<API.TransactionSummary>[]} */
 const columns = [
   {
     title: "Transactional id",
@@ -52,7 +52,7 @@ export function transactionsPage(view) {
 /** @param {View} view */
 export function transactionPage(view) {
   const id = view.get("id");
-  const producers = (/** @type {TopicPartition} */ { topic, partition }) =>
+  const producers = (/** @type {API.PartitionName} */ { topic, partition }) =>
     h("a", { href: href("topic", { name: topic, tab: "partitions", producers: partition }) }, "Producers");
   return [
     heading(name(id), { parent: ["transactions", "Transactions"] }),

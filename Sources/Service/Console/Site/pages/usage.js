@@ -37,7 +37,7 @@ function query(view) {
   return { by: (view.get("by") || "account,topic").split(","), ...period(view.get("days")) };
 }
 
-/** @param {View} view @param {Usage} usage */
+/** @param {View} view @param {API.UsageStatement} usage */
 function statement(view, { total, hours, data }) {
   /** @param {"elastic_bytes_in" | "elastic_bytes_out"} figure */
   const elastic = (figure) =>

@@ -36,7 +36,7 @@ function showCondition(condition, banner) {
   }
 }
 
-/** @param {Session} session */
+/** @param {API.Session} session */
 export function frame(session) {
   const navigation = h("nav", { "aria-label": "Pages" });
   const [condition, banner] = [h("span.condition"), h("div.slot.banner", { role: "status" })];

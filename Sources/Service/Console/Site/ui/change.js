@@ -86,7 +86,7 @@ export function change(spec) {
   (first instanceof HTMLElement ? first : spec.destructive ? cancel : submit).focus();
 }
 
-/** Throws the first failure of a request that has an outcome for each partition. @param {Outcome[]} outcomes */
+/** Throws the first failure of a request that has an outcome for each partition. @param {API.PartitionOutcome[]} outcomes */
 export function checkOutcomes(outcomes) {
   const failed = outcomes.filter(({ error }) => error);
   if (failed.length === 0) return;

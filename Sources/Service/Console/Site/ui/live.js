@@ -54,7 +54,7 @@ export function live(view, load, render, { seconds = 3, head, isOptional = false
   return region;
 }
 
-/** A region that shows the cluster's overview, which arrives each second. @param {View} view @param {(overview: Overview) => Child} render */
+/** A region that shows the cluster's overview, which arrives each second. @param {View} view @param {(overview: API.Overview) => Child} render */
 export function liveCluster(view, render) {
   const region = h("div.live");
   function update() {

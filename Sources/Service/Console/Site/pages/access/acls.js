@@ -68,7 +68,7 @@ export function addAcl(given = {}) {
   });
 }
 
-/** @param {Acl} acl */
+/** @param {API.Acl} acl */
 function deleteAcl(acl) {
   const resource = `${words(acl.resource_type).toLowerCase()} ${acl.resource_name}${
     acl.pattern_type === "PREFIXED" ? "…" : ""
@@ -85,7 +85,7 @@ function deleteAcl(acl) {
   });
 }
 
-/** @type {Column<Acl>[]} */
+/** @type {Column<API.Acl>[]} */
 export const aclColumns = [
   { title: "Principal", kind: "text", cell: (acl) => acl.principal },
   { title: "Permission", cell: ({ permission }) => badge(words(permission), permission === "ALLOW" ? "good" : "bad") },

@@ -10,11 +10,11 @@ import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
 import { button, iconButton, mono, muted } from "../../ui/widgets.js";
 
-/** @param {AddressList} entry */
+/** @param {API.AddressList} entry */
 const scope = ({ account, listener }) =>
   account !== null ? `Account ${account}` : listener !== null ? `Listener ${listener}` : "All clients";
 
-/** @param {AddressList} [entry] */
+/** @param {API.AddressList} [entry] */
 function setLists(entry) {
   change({
     title: entry ? scope(entry) : "Add address lists",
@@ -44,7 +44,7 @@ function setLists(entry) {
   });
 }
 
-/** @type {Column<AddressList>[]} */
+/** @type {Column<API.AddressList>[]} */
 const columns = [
   { title: "Applies to", kind: "text", cell: scope },
   {

@@ -24,7 +24,7 @@ const QUESTION = [
   { name: "host", label: "From host", placeholder: "Optional", short: true },
 ];
 
-/** @param {Explanation} answer @param {Values} question */
+/** @param {API.AccessExplanation} answer @param {Values} question */
 function verdict({ allowed, explanation, acl, address_refusal }, question) {
   return [
     notice(allowed ? "good" : "bad", h("strong", allowed ? "Allowed. " : "Denied. "), explanation),

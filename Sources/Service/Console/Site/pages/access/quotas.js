@@ -21,7 +21,7 @@ const LIMITS = [
   ["connection_creation_rate", "New connections", "Connections per second", rate],
 ];
 
-/** What a quota applies to, as members of a request. @param {Quota} quota */
+/** What a quota applies to, as members of a request. @param {API.Quota} quota */
 const entityOf = ({ user, client_id, ip, defaults }) => ({
   user: user ?? undefined,
   client_id: client_id ?? undefined,
@@ -29,7 +29,7 @@ const entityOf = ({ user, client_id, ip, defaults }) => ({
   defaults,
 });
 
-/** @param {Quota} quota */
+/** @param {API.Quota} quota */
 function subject(quota) {
   const parts = ENTITIES.filter(([key]) => quota[key] !== null || quota.defaults.includes(key));
   return parts.map((
@@ -37,7 +37,7 @@ function subject(quota) {
   ) => [muted(`${label} `), quota[key] === null ? badge("Default") : name(quota[key]), " "]);
 }
 
-/** @param {Quota} [quota] */
+/** @param {API.Quota} [quota] */
 function setQuota(quota) {
   const kinds = (/** @type {Values} */ values) =>
     quota ? (quota.ip !== null || quota.defaults.includes("ip") ? ["ip"] : []) : values.kind.split(" ");
@@ -87,7 +87,7 @@ function setQuota(quota) {
   });
 }
 
-/** @param {Quota} quota */
+/** @param {API.Quota} quota */
 function deleteQuota(quota) {
   const values = Object.fromEntries(Object.keys(quota.values).map((key) => [key, null]));
   change({
@@ -100,10 +100,10 @@ function deleteQuota(quota) {
   });
 }
 
-/** @type {Column<Quota>[]} */
+/** @type {Column<API.Quota>[]} */
 const columns = [
   { title: "Applies to", kind: "text", cell: subject },
-  ...LIMITS.map(([key, title, , format], index) => /** @type {Column<Quota>} */ ({
+  ...LIMITS.map(([key, title, , format], index) => /** @type {Column<API.Quota>} */ ({
     title,
     kind: "number",
     minor: index > 1,

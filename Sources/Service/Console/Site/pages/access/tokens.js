@@ -30,7 +30,7 @@ function createToken() {
         lifetime_seconds: integer(lifetime),
       },
     }),
-    done(/** @type {Token & { hmac: string }} */ { id, hmac }) {
+    done(/** @type {API.NewToken} */ { id, hmac }) {
       const secrets = [
         h("h3", "User name"),
         copyable(id, "the user name"),
@@ -47,7 +47,7 @@ function createToken() {
   });
 }
 
-/** @param {Token} token */
+/** @param {API.Token} token */
 function renewToken({ id }) {
   change({
     title: "Renew the token",
@@ -58,7 +58,7 @@ function renewToken({ id }) {
   });
 }
 
-/** @param {Token} token */
+/** @param {API.Token} token */
 function expireToken({ id }) {
   change({
     title: "Expire the token",
@@ -70,7 +70,7 @@ function expireToken({ id }) {
   });
 }
 
-/** @type {Column<Token>[]} */
+/** @type {Column<API.Token>[]} */
 const columns = [
   { title: "Token", cell: ({ id }) => mono(id) },
   { title: "Owner", kind: "wide", cell: ({ owner }) => owner },

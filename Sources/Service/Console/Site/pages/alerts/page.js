@@ -10,7 +10,7 @@ import { receiversTab } from "./receivers.js";
 import { rulesTab } from "./rules.js";
 import { silencesTab } from "./silences.js";
 
-/** @param {List<Finding>} list */
+/** @param {API.AlertList} list */
 function firing({ data }) {
   return h(
     "div.card",

@@ -72,7 +72,7 @@ function deleteReceiver(name) {
   });
 }
 
-/** @type {Column<Receiver>[]} */
+/** @type {Column<API.Receiver>[]} */
 const columns = [
   { title: "Receiver", kind: "text", cell: (one) => [one.name, " ", one.default && badge("Default", "info")] },
   { title: "Format", minor: true, cell: ({ format }) => FORMATS.find(([id]) => id === format)?.[1] ?? format },

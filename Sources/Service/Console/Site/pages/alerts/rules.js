@@ -87,7 +87,7 @@ function deleteRule(rule) {
   });
 }
 
-/** @param {Rule} rule */
+/** @param {API.AlertRule} rule */
 function condition({ measure, threshold, for_seconds }) {
   const text = {
     records: `Lag above ${count(threshold)} records`,
@@ -99,7 +99,7 @@ function condition({ measure, threshold, for_seconds }) {
   return [text, for_seconds > 0 && muted(`, after ${duration(for_seconds)}`)];
 }
 
-/** @type {Column<Rule>[]} */
+/** @type {Column<API.AlertRule>[]} */
 const columns = [
   { title: "Rule", kind: "text", cell: (rule) => rule.name },
   {

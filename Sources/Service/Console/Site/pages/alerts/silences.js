@@ -11,7 +11,7 @@ import { button, iconButton, muted, relative } from "../../ui/widgets.js";
 /** @type {[string, string][]} */
 const DURATIONS = [["3600", "1 hour"], ["14400", "4 hours"], ["86400", "1 day"], ["604800", "1 week"]];
 
-/** @param {Finding} [finding] What the fields begin with. */
+/** @param {API.Finding} [finding] What the fields begin with. */
 export function addSilence(finding) {
   change({
     title: "Add a silence",
@@ -44,7 +44,7 @@ export function addSilence(finding) {
   });
 }
 
-/** @param {Silence} silence */
+/** @param {API.Silence} silence */
 function endSilence({ id, rule, check }) {
   change({
     title: "End the silence",
@@ -55,7 +55,7 @@ function endSilence({ id, rule, check }) {
   });
 }
 
-/** @type {Column<Silence>[]} */
+/** @type {Column<API.Silence>[]} */
 const columns = [
   { title: "Of", kind: "text", cell: ({ rule, check }) => [muted(rule ? "Rule " : "Check "), rule ?? check] },
   { title: "Subject", kind: "text", cell: ({ subject }) => subject ?? muted("All") },

@@ -37,14 +37,14 @@ export function cancelMoves() {
     submit: "Cancel moves",
     destructive: true,
     call: () => ({ method: "POST", path: "reassignments/cancel", body: { all: true } }),
-    done(/** @type {List<Outcome>} */ { data }) {
+    done(/** @type {API.PartitionOutcomeList} */ { data }) {
       checkOutcomes(data);
       return `Cancelled ${plural(data.length, "move")}.`;
     },
   });
 }
 
-/** @param {Balancer} balancer */
+/** @param {API.Balancer} balancer */
 export function configureBalancer(balancer) {
   change({
     title: "Configure the balancer",
@@ -74,7 +74,7 @@ export function decommission(id) {
     destructive: true,
     preview: {
       call: () => ({ method: "GET", path: "balancer/plan", query: { decommission: id } }),
-      render: (/** @type {BalancerPlan} */ plan) =>
+      render: (/** @type {API.BalancerPlan} */ plan) =>
         h(
           "div.notes",
           `${plural(plan.moves.length, "move")} with ${bytes(plan.bytes)}, in about ${duration(plan.seconds)}.`,
@@ -113,7 +113,7 @@ export function unregister(id) {
   });
 }
 
-/** Cordons a log directory, or ends that. @param {string} id @param {LogDirectory} directory */
+/** Cordons a log directory, or ends that. @param {string} id @param {API.LogDirectory} directory */
 export function cordon(id, { path, cordoned }) {
   const verb = cordoned ? "Uncordon" : "Cordon";
   change({

@@ -27,7 +27,7 @@ import { cordon, decommission, recommission, unregister } from "./actions.js";
 import { diskUse } from "./list.js";
 import { brokerState } from "./picture.js";
 
-/** @param {Broker} broker */
+/** @param {API.Broker} broker */
 function summary(broker) {
   const { id } = broker;
   const isLeaving = broker.state === "decommissioning" || broker.state === "decommissioned";
@@ -50,7 +50,7 @@ function summary(broker) {
 
 /** @param {View} view @param {string} id */
 function directories(view, id) {
-  /** @type {Column<LogDirectory>[]} */
+  /** @type {Column<API.LogDirectory>[]} */
   const columns = [
     { title: "Path", kind: "text", cell: ({ path }) => mono(path) },
     {
@@ -82,7 +82,7 @@ function directories(view, id) {
 function replicas(view, id) {
   return live(
     view,
-    () => get("brokers/{id}/replicas", { id, ...pageQuery(view) }),
+    () => get("brokers/{broker}/replicas", { broker: id, ...pageQuery(view) }),
     (page) =>
       pagedTable(view, "replicas", page, [
         {
@@ -101,7 +101,7 @@ function replicas(view, id) {
 /** @param {View} view */
 export function brokerPage(view) {
   const id = view.get("id");
-  const find = (/** @type {Overview} */ { brokers }) => brokers.find((broker) => String(broker.id) === id);
+  const find = (/** @type {API.Overview} */ { brokers }) => brokers.find((broker) => String(broker.id) === id);
   const unknown = () => [
     heading(`Broker ${id}`, { parent: ["brokers", "Brokers"] }),
     h("div.card", empty("Not found", "No broker with this id is registered.")),

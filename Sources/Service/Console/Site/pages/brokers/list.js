@@ -28,7 +28,7 @@ import { brokerState, zonePicture } from "./picture.js";
 
 const MOVES_SHOWN = 50;
 
-/** How full a disk is. @param {number | null} used @param {Int64 | null} total */
+/** How full a disk is. @param {number | null} used @param {API.Int64 | null} total */
 export function diskUse(used, total) {
   if (used === null || total === null) return MISSING;
   const fraction = used / (Number(total) || 1);
@@ -38,7 +38,7 @@ export function diskUse(used, total) {
   ];
 }
 
-/** @type {Column<Broker>[]} */
+/** @type {Column<API.Broker>[]} */
 const columns = [
   { title: "Broker", cell: ({ id }) => brokerLink(id) },
   { title: "State", cell: brokerState },
@@ -55,10 +55,10 @@ const columns = [
   },
 ];
 
-/** @param {Page<Reassignment>} page */
+/** @param {API.ReassignmentPage} page */
 function moves({ data, total }) {
   if (total === 0) return card("Moves in progress", null, allClear("No replica is moving"));
-  /** @param {Reassignment} move */
+  /** @param {API.Reassignment} move */
   const path = ({ replicas, target, adding, removing }) => [
     replicas.filter((id) => !adding.includes(id)).map((id) =>
       removing.includes(id) ? replica(id, "leaving", "warn") : replica(id, "stays", "plain")
@@ -90,7 +90,7 @@ const MODES = {
   continuous: "It keeps replicas and leaders even at all times.",
 };
 
-/** @param {Balancer} state */
+/** @param {API.Balancer} state */
 function balancer(state) {
   const isIdle = state.running.length + state.waiting_moves === 0;
   const time = state.held_up ? "held up" : `about ${duration(state.seconds_left)}`;
@@ -117,7 +117,7 @@ function balancer(state) {
 
 /** @param {View} view */
 function layout(view) {
-  /** The picture does not wait for these, which need a controller. @type {Zone[]} */
+  /** The picture does not wait for these, which need a controller. @type {API.Zone[]} */
   let zones = [];
   /** @param {string | null} name */
   function zoneActions(name) {

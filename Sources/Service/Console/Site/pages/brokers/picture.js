@@ -6,12 +6,12 @@ import { byteRate, bytes, count, plural } from "../../core/format.js";
 import { href } from "../../core/router.js";
 import { badge, muted, status } from "../../ui/widgets.js";
 
-/** @param {Broker} broker */
+/** @param {API.Broker} broker */
 export function brokerState(broker) {
   return status(broker.state, isDown(broker) ? "bad" : broker.state === "active" ? "good" : "warn");
 }
 
-/** @param {Broker} broker @param {number} most The most replicas that a broker has. */
+/** @param {API.Broker} broker @param {number} most The most replicas that a broker has. */
 function tile(broker, most) {
   const share = (/** @type {number} */ replicas) => h("span", { "--fill": (replicas / (most || 1)).toFixed(3) });
   return h(
@@ -28,7 +28,7 @@ function tile(broker, most) {
   );
 }
 
-/** @param {Overview} overview @param {(zone: string | null) => Child} [aside] Beside the name of a zone. */
+/** @param {API.Overview} overview @param {(zone: string | null) => Child} [aside] Beside the name of a zone. */
 export function zonePicture({ brokers }, aside) {
   const most = Math.max(...brokers.map(({ replicas }) => replicas));
   const zones = [...new Set(brokers.map(({ zone }) => zone))].sort();

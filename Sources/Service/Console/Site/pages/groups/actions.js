@@ -7,10 +7,10 @@ import { change } from "../../ui/change.js";
 import { table } from "../../ui/table.js";
 import { name } from "../../ui/widgets.js";
 
-/** @param {Group} group */
+/** @param {API.GroupDetails} group */
 const topicsOf = ({ offsets }) => [...new Set(offsets.map(({ topic }) => topic))];
 
-/** @param {Group} group */
+/** @param {API.GroupDetails} group */
 export function resetOffsets(group) {
   const query = { id: group.id };
   const running = group.members.length > 0 && ` Stop its ${plural(group.members.length, "member")} first.`;
@@ -70,7 +70,7 @@ export function resetOffsets(group) {
           topics: topic ? [{ topic, partitions: integers(partitions) }] : undefined,
         },
       }),
-      render: (/** @type {OffsetReset} */ { offsets }) =>
+      render: (/** @type {API.OffsetReset} */ { offsets }) =>
         table("Preview", offsets, [
           { title: "Partition", kind: "wide", cell: ({ topic, partition }) => `${topic}-${partition}` },
           { title: "Committed", kind: "number", cell: (row) => count(row.committed) },
@@ -91,7 +91,7 @@ export function resetOffsets(group) {
   });
 }
 
-/** @param {Group} group */
+/** @param {API.GroupDetails} group */
 export function deleteOffsets(group) {
   change({
     title: "Delete offsets",

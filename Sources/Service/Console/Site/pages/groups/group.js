@@ -26,10 +26,10 @@ import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
 import { lagColumns } from "./lag.js";
 import { groupState } from "./list.js";
 
-/** @param {View} view @param {Group} group */
+/** @param {View} view @param {API.GroupDetails} group */
 function offsets(view, group) {
   const clients = new Map(group.members.map(({ id, client_id }) => [id, client_id]));
-  /** @param {Group["offsets"][0]} row */
+  /** @param {API.GroupOffset} row */
   const committed = ({ topic, partition, committed: at }) =>
     at === null
       ? MISSING
@@ -49,7 +49,7 @@ function offsets(view, group) {
   ], empty("No offsets", "The group has not committed an offset."));
 }
 
-/** @param {TopicPartition[]} assignment */
+/** @param {API.PartitionName[]} assignment */
 function assigned(assignment) {
   /** @type {Map<string, number[]>} */
   const byTopic = new Map(assignment.map(({ topic }) => [topic, []]));
@@ -58,7 +58,7 @@ function assigned(assignment) {
   return [...byTopic].map(([topic, partitions]) => h("div", topicLink(topic), muted(` ${partitions.join(", ")}`)));
 }
 
-/** @param {View} view @param {Group} group */
+/** @param {View} view @param {API.GroupDetails} group */
 function members(view, group) {
   return pagedTable(view, "members", localPage(view, group.members, ({ id }) => id), [
     {
@@ -72,7 +72,7 @@ function members(view, group) {
   ], empty("No members", "No consumer of this group is running."));
 }
 
-/** @param {View} view @param {Group} group */
+/** @param {View} view @param {API.GroupDetails} group */
 function rebalances(view, group) {
   const none = group.rebalances
     ? empty("No rebalances", "The group has not rebalanced since its coordinator took it over.")
@@ -91,7 +91,7 @@ function rebalances(view, group) {
   ], none);
 }
 
-/** @param {View} view @param {Group} group */
+/** @param {View} view @param {API.GroupDetails} group */
 function content(view, group) {
   const { id, lag } = group;
   const actions = [

@@ -3,7 +3,7 @@
 import { bytes, count, duration } from "../../core/format.js";
 import { meter } from "../../ui/widgets.js";
 
-/** @template {{ lag: Lag }} Row @param {Row[]} rows The bars are relative to the largest. @returns {Column<Row>[]} */
+/** @template {{ lag: API.GroupLag }} Row @param {Row[]} rows The bars are relative to the largest. @returns {Column<Row>[]} */
 export function lagColumns(rows) {
   const largest = rows.reduce((most, { lag }) => Math.max(most, Number(lag.records)), 0);
   return [

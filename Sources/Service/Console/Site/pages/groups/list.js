@@ -17,7 +17,7 @@ export function groupState(state) {
   return status(state, /^stable$/i.test(state) ? "good" : /^(empty|dead)$/i.test(state) ? "plain" : "warn");
 }
 
-/** @param {GroupSummary} group */
+/** @param {API.GroupSummary} group */
 function topics({ topics: [first], topic_count }) {
   if (first === undefined) return MISSING;
   return [h("span.clipped", topicLink(first)), topic_count > 1 && muted(` +${topic_count - 1}`)];

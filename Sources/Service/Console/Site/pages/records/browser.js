@@ -17,14 +17,14 @@ import { showRecord } from "./record.js";
 /** More characters than a row of the table can show. */
 const PREVIEW_LENGTH = 300;
 
-/** @param {Bytes | null} content */
+/** @param {API.RecordBytes | null} content */
 function preview(content) {
   if (content === null || content.size === 0) return muted(content ? "empty" : "null");
   if (content.type === "BINARY") return [badge("Binary"), " ", mono(hex(decode(content).subarray(0, 48)))];
   return mono(content.data.slice(0, PREVIEW_LENGTH).replace(/\r?\n\s*/g, " "));
 }
 
-/** @param {string} topic @returns {Column<StoredRecord>[]} */
+/** @param {string} topic @returns {Column<API.Record>[]} */
 const columns = (topic) => [
   {
     title: "Time",

@@ -14,7 +14,7 @@ function produceCall(topic, body) {
   return { method: "POST", path: `/v3/clusters/${cluster.overview?.cluster_id}/topics/${topic}/records`, body };
 }
 
-/** The status of the response is 200 also if the record was refused. @param {Produced} result */
+/** The status of the response is 200 also if the record was refused. @param {API.ProduceResponse} result */
 function done({ error_code, message, partition_id, offset }) {
   if (error_code !== 200) throw new ApiError(400, message ?? `The record was refused with code ${error_code}.`);
   return `Wrote offset ${offset} of partition ${partition_id}.`;
@@ -51,10 +51,11 @@ export function produce(topic) {
   });
 }
 
-/** Writes the same bytes as a new record. @param {string} topic @param {StoredRecord} record */
+/** Writes the same bytes as a new record. @param {string} topic @param {API.Record} record */
 export function produceAgain(topic, { partition, key, value, headers }) {
-  const content = (/** @type {Bytes | null} */ bytes) => bytes ? { type: bytes.type, data: bytes.data } : undefined;
-  const encoded = (/** @type {Bytes | null} */ bytes) =>
+  const content = (/** @type {API.RecordBytes | null} */ bytes) =>
+    bytes ? { type: bytes.type, data: bytes.data } : undefined;
+  const encoded = (/** @type {API.RecordBytes | null} */ bytes) =>
     bytes && (bytes.type === "STRING" ? base64(bytes.data) : bytes.data);
   change({
     title: "Produce again",

@@ -29,7 +29,7 @@ export function recordQuery(view, topic) {
   };
 }
 
-/** A record with its whole key, value and headers. @param {string} topic @param {StoredRecord} record */
+/** A record with its whole key, value and headers. @param {string} topic @param {API.Record} record */
 export async function whole(topic, record) {
   const parts = [record.key, record.value, ...record.headers.flatMap(({ name, value }) => [name, value])];
   if (!parts.some((part) => part?.truncated)) return record;
@@ -46,9 +46,9 @@ export async function whole(topic, record) {
 }
 
 export class RecordReader {
-  /** @type {StoredRecord[]} */
+  /** @type {API.Record[]} */
   records = [];
-  /** @type {RecordPage["partitions"]} */
+  /** @type {API.ReadProgress[]} */
   failedPartitions = [];
   /** @type {ApiError | null} */
   error = null;

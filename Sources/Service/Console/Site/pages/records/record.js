@@ -16,7 +16,7 @@ import { whole } from "./reader.js";
 /** A browser lays out longer texts too slowly. The download has everything. */
 const SHOWN_BYTES = { STRING: 200_000, BINARY: 16_384 };
 
-/** @param {string} title @param {Bytes | null} content @param {string} file The name of its download. */
+/** @param {string} title @param {API.RecordBytes | null} content @param {string} file The name of its download. */
 function part(title, content, file) {
   if (content === null || content.size === 0) {
     return h("div.actions", h("h3", title), muted(content ? "empty" : "null"));
@@ -36,13 +36,13 @@ function part(title, content, file) {
   );
 }
 
-/** @param {Bytes | null} content */
+/** @param {API.RecordBytes | null} content */
 function headerText(content) {
   if (content === null) return muted("null");
   return content.type === "STRING" ? mono(name(content.data)) : mono(muted("hex "), hex(decode(content)));
 }
 
-/** @param {string} topic @param {StoredRecord} record */
+/** @param {string} topic @param {API.Record} record */
 function details(topic, record) {
   const file = `${topic}-${record.partition}-${record.offset}`;
   return [
@@ -63,7 +63,7 @@ function details(topic, record) {
   ];
 }
 
-/** @param {string} topic @param {StoredRecord} listed May be cut off. */
+/** @param {string} topic @param {API.Record} listed May be cut off. */
 export async function showRecord(topic, listed) {
   const { partition, offset } = listed;
   const body = h("div.body", { tabindex: 0 }, loading());

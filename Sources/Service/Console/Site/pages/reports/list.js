@@ -9,7 +9,7 @@ import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, table } from "../../ui/table.js";
 import { badge, card, heading, iconButton, stats } from "../../ui/widgets.js";
 
-/** @param {number | null} measured @param {Target | null} target @returns {Tone | false} */
+/** @param {number | null} measured @param {API.AvailabilityTarget | null} target @returns {Tone | false} */
 export function availabilityTone(measured, target) {
   if (measured === null) return false;
   return measured === 100 ? "good" : target && measured < target.percent ? "bad" : "warn";
@@ -21,7 +21,7 @@ function lastDay(month, step) {
   return new Date(Date.UTC(year, number + step, 0));
 }
 
-/** @param {View} view @param {MonthlyAvailability} availability */
+/** @param {View} view @param {API.MonthAvailability} availability */
 function month(view, { month, time_zone, target, total, today, allowed_downtime_seconds: allowed, days, zones }) {
   const turn = (/** @type {number} */ step) => () =>
     view.set({ month: lastDay(month, step).toISOString().slice(0, 7) });

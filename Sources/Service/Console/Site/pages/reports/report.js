@@ -13,7 +13,7 @@ import { diskUse } from "../brokers/list.js";
 import { findingList } from "../findings.js";
 import { availabilityTone } from "./list.js";
 
-/** @param {Report} report */
+/** @param {API.DailyReport} report */
 function charts({ points, start, end, time_zone: timeZone }) {
   const hours = new Intl.DateTimeFormat("en-GB", { timeZone, timeStyle: "short" });
   const axis = {
@@ -22,7 +22,7 @@ function charts({ points, start, end, time_zone: timeZone }) {
     end: Date.parse(end),
     time: (/** @type {number} */ time) => hours.format(time),
   };
-  /** @param {string} label @param {(value: number | null) => string} format @param {[string, Exclude<keyof Report["points"][0], "time">][]} lines */
+  /** @param {string} label @param {(value: number | null) => string} format @param {[string, Exclude<keyof API.ReportPoint, "time">][]} lines */
   function chart(label, format, ...lines) {
     const series = lines.map(([name, figure]) => ({ name, values: points.map((point) => point[figure]) }));
     return card(label, legend(series, () => ""), lineChart({ label, series, format, ...axis }));
@@ -37,7 +37,7 @@ function charts({ points, start, end, time_zone: timeZone }) {
   );
 }
 
-/** @param {Report} report */
+/** @param {API.DailyReport} report */
 function content(report) {
   const { date, availability, target, findings, disks, lags, advice } = report;
   const save = () => saveResponse(`apus-report-${date}.html`, { method: "GET", path: `reports/${segment(date)}/html` });

@@ -55,7 +55,7 @@ export function deleteTopic(name) {
   });
 }
 
-/** @param {Topic} topic */
+/** @param {API.Topic} topic */
 export function addPartitions({ name, partition_count }) {
   change({
     title: "Add partitions",
@@ -68,7 +68,7 @@ export function addPartitions({ name, partition_count }) {
   });
 }
 
-/** @param {Topic} topic */
+/** @param {API.Topic} topic */
 export function editNote({ name, remark, tags }) {
   const lines = Object.entries(tags ?? {}).map(([key, value]) => `${key}=${value}`).join("\n");
   change({
@@ -136,7 +136,7 @@ export function deleteRecords(name) {
     preview: {
       call: (values) => call(values, true),
       render: (
-        /** @type {List<Outcome & { start_offset_before: Int64 | null, start_offset: Int64 | null }>} */ { data },
+        /** @type {API.RecordDeletionList} */ { data },
       ) =>
         table("Preview", data, [
           { title: "Partition", cell: (row) => row.partition },
@@ -145,14 +145,14 @@ export function deleteRecords(name) {
         ]),
     },
     call: (values) => call(values, false),
-    done(/** @type {List<Outcome>} */ { data }) {
+    done(/** @type {API.PartitionOutcomeList} */ { data }) {
       checkOutcomes(data);
       return "Deleted the records.";
     },
   });
 }
 
-/** @param {Topic} topic */
+/** @param {API.Topic} topic */
 export function reassign({ name, replication_factor }) {
   change({
     title: "Reassign partitions",
@@ -175,7 +175,7 @@ export function reassign({ name, replication_factor }) {
         path: "reassignments/plan",
         body: { topics: [name], brokers: integers(brokers), replication_factor: integer(replicas) },
       }),
-      render(/** @type {{ current: Placement[], proposed: Placement[] }} */ { current, proposed }) {
+      render(/** @type {API.ReassignmentProposal} */ { current, proposed }) {
         const present = new Map(current.map(({ partition, replicas }) => [partition, replicas]));
         return table("Preview", proposed, [
           { title: "Partition", cell: (row) => row.partition },
@@ -193,7 +193,7 @@ export function reassign({ name, replication_factor }) {
         additional: true,
       },
     }),
-    done(/** @type {List<Outcome>} */ { data }) {
+    done(/** @type {API.PartitionOutcomeList} */ { data }) {
       checkOutcomes(data);
       return `Started to reassign ${name}.`;
     },
@@ -207,7 +207,7 @@ export function electLeaders(topic) {
     text: `The first replica of each partition${topic ? ` of ${topic}` : ""} becomes its leader, if it is in sync.`,
     submit: "Elect leaders",
     call: () => ({ method: "POST", path: "elections", body: topic ? { topics: [topic] } : { all: true } }),
-    done(/** @type {List<Outcome>} */ { data }) {
+    done(/** @type {API.PartitionOutcomeList} */ { data }) {
       checkOutcomes(data);
       return `Changed ${plural(data.filter(({ changed }) => changed).length, "leader")}.`;
     },

@@ -11,18 +11,18 @@ import { createTopic } from "./actions.js";
 /** Figures that are older than this say so. */
 const FRESH_SECONDS = 15;
 
-/** @param {Topic} topic */
+/** @param {API.Topic} topic */
 export function topicHealth({ offline_partitions: offline, under_replicated_partitions: short }) {
   if (offline > 0) return badge(`${offline} offline`, "bad");
   return short > 0 ? badge(`${short} under-replicated`, "warn") : status("In sync", "good");
 }
 
-/** @param {Topic} topic */
+/** @param {API.Topic} topic */
 export function figuresAge({ figures_age_seconds: age }) {
   return age !== null && age > FRESH_SECONDS && `${duration(age)} ago`;
 }
 
-/** @param {Topic[]} rows @returns {(Column<Topic> | false)[]} */
+/** @param {API.Topic[]} rows @returns {(Column<API.Topic> | false)[]} */
 const columns = (rows) => [
   {
     title: "Topic",

@@ -15,7 +15,7 @@ export function replica(id, role, look) {
   return h("span.replica", { class: look, title: `Broker ${id}: ${role}` }, id, h("span.unseen", ` ${role}`));
 }
 
-/** @param {Partition} partition */
+/** @param {API.Partition} partition */
 function replicas({ replicas, leader, isr, adding, removing }) {
   return replicas.map((id) => {
     if (id === leader) return replica(id, "leader", "leader");
@@ -26,7 +26,7 @@ function replicas({ replicas, leader, isr, adding, removing }) {
   });
 }
 
-/** @param {Partition} partition */
+/** @param {API.Partition} partition */
 function condition({ leader, replicas, isr, adding, removing, at_zone_risk }) {
   if (leader === null) return badge("Offline", "bad");
   if (adding.length + removing.length > 0) return badge("Moving", "info");
@@ -34,7 +34,7 @@ function condition({ leader, replicas, isr, adding, removing, at_zone_risk }) {
   return at_zone_risk ? status("Depends on one zone", "plain") : status("In sync", "good");
 }
 
-/** @param {string} topic @param {string} partition @param {Int64} start */
+/** @param {string} topic @param {string} partition @param {API.Int64} start */
 function abortTransaction(topic, partition, start) {
   change({
     title: "Abort the transaction",
@@ -54,7 +54,7 @@ function abortTransaction(topic, partition, start) {
 /** @param {View} view @param {string} topic @param {string} partition */
 function producers(view, topic, partition) {
   const back = () => h("a", { href: href("topic", { name: topic, tab: "partitions" }) }, "All partitions");
-  /** @type {Column<Producer>[]} */
+  /** @type {Column<API.Producer>[]} */
   const columns = [
     { title: "Producer id", cell: (producer) => mono(producer.producer_id) },
     { title: "Epoch", kind: "number", cell: (producer) => producer.producer_epoch },

@@ -13,7 +13,7 @@ import { addPartitions, deleteRecords, deleteTopic, editNote, electLeaders, reas
 import { figuresAge, topicHealth } from "./list.js";
 import { partitionsTab } from "./partitions.js";
 
-/** @param {Topic} topic */
+/** @param {API.Topic} topic */
 function actions(topic) {
   return [
     !topic.internal && button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
@@ -29,7 +29,7 @@ function actions(topic) {
   ];
 }
 
-/** @param {Topic} topic */
+/** @param {API.Topic} topic */
 function summary(topic) {
   const isRemote = topic.storage !== "local";
   const tags = Object.entries(topic.tags ?? {}).map(([key, value]) => badge(value ? `${key}: ${value}` : key));
