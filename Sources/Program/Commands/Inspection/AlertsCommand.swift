@@ -81,7 +81,7 @@ enum AlertsCommand {
     /// Prints the result as JSON or the sentence.
     static func finish(_ result: JSONValue, _ sentence: String, _ parsed: ParsedCommand, _ terminal: Terminal) -> Int32
     {
-        if parsed.has("--json") { terminal.write(result.indentedText + "\n") } else { terminal.line(sentence) }
+        APIView(result).print(or: sentence.printable + "\n", parsed, terminal)
         return 0
     }
 

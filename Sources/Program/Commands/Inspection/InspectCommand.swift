@@ -29,21 +29,20 @@ enum InspectCommand {
         }
         let open = result.rows.filter { $0.text("state") == "firing" }
         let critical = open.count { $0.text("severity") == "critical" }
-        if parsed.has("--json") {
-            terminal.write(result.indentedText + "\n")
-        } else {
-            for finding in result.rows { terminal.write(self.text(of: finding) + "\n") }
-            let counts =
-                open.isEmpty
-                ? "No open findings." : "\(Wording.count(open.count, "open finding")), \(critical) critical."
-            let time = result.text("inspected_at").map {
-                " Broker \(result.shown("inspector")) inspected the cluster at \(self.time($0))."
-            }
-            terminal.line(counts + (time ?? (open.isEmpty ? " The first inspection has not ended yet." : "")))
-            let others = (result["not_inspected"]?.array ?? []).map(\.text)
-            if !others.isEmpty { terminal.line("These brokers are not inspected: \(others.joined(separator: ", ")).") }
-        }
+        APIView(result).print(or: self.text(of: result, open: open.count, critical: critical), parsed, terminal)
         return critical > 0 ? 1 : 0
+    }
+
+    private static func text(of result: JSONValue, open: Int, critical: Int) -> String {
+        let counts = open == 0 ? "No open findings." : "\(Wording.count(open, "open finding")), \(critical) critical."
+        let time = result.text("inspected_at").map {
+            " Broker \(result.shown("inspector")) inspected the cluster at \(self.time($0))."
+        }
+        var lines = result.rows.map { self.text(of: $0) }
+        lines.append(counts + (time ?? (open == 0 ? " The first inspection has not ended yet." : "")))
+        let others = (result["not_inspected"]?.array ?? []).map(\.text)
+        if !others.isEmpty { lines.append("These brokers are not inspected: \(others.joined(separator: ", ")).") }
+        return lines.map { $0 + "\n" }.joined()
     }
 
     /// `2026-11-21 10:00:00 UTC`.

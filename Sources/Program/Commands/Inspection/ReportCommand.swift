@@ -39,7 +39,7 @@ enum ReportCommand {
             let result = try RouteCall.run(parsed) {
                 try await $0.json("GET", "/availability", query: ["month": month == "current" ? nil : month])
             }
-            terminal.write(parsed.has("--json") ? result.indentedText + "\n" : self.text(month: result))
+            APIView(result).print(or: self.text(month: result), parsed, terminal)
             return 0
         }
         let date = parsed.value("--date") ?? "today"
@@ -47,7 +47,7 @@ enum ReportCommand {
         let path = "/reports/\(date.percentEncoded)"
         guard isPage else {
             let report = try RouteCall.run(parsed) { try await $0.json("GET", path) }
-            terminal.write(parsed.has("--json") ? report.indentedText + "\n" : self.text(day: report))
+            APIView(report).print(or: self.text(day: report), parsed, terminal)
             return 0
         }
         let page = try RouteCall.run(parsed) { try await $0.bytes("GET", path + "/html") }

@@ -146,11 +146,7 @@ enum ThroughputCommand {
             let plan = ThroughputPlan(try await ThroughputSettings(admin).configuration, zonesIn: PosixFileSystem())
             return ThroughputReport(plan, rates: await self.usedRates(admin), at: WallClock.now())
         }
-        guard !parsed.has("--json") else {
-            terminal.write((JSONValue(ThroughputReport.output.bytes(report)) ?? .null).indentedText + "\n")
-            return 0
-        }
-        self.print(report, terminal)
+        APIView(report, as: ThroughputReport.output).print(or: self.text(of: report), parsed, terminal)
         return 0
     }
 
@@ -166,9 +162,9 @@ enum ThroughputCommand {
         }
     }
 
-    private static func print(_ report: ThroughputReport, _ terminal: Terminal) {
+    private static func text(of report: ThroughputReport) -> String {
         func text(_ rate: Int64?) -> String { rate.map { "\(AdminOutput.size($0))/s" } ?? "-" }
-        if let edition = report.edition { terminal.line("Edition: \(edition.rawValue)") }
+        let edition = report.edition.map { "Edition: \($0.rawValue)\n" } ?? ""
         var limits = TextTable([
             .init("Direction"), .init("Reserved", .right), .init("Ceiling", .right), .init("Used", .right),
             .init("Schedule"),
@@ -180,8 +176,7 @@ enum ThroughputCommand {
                 text(report.rates?[direction]), limit.schedule ?? "-",
             ])
         }
-        terminal.write(limits.text)
-        guard !report.schedules.isEmpty else { return }
+        guard !report.schedules.isEmpty else { return edition + limits.text }
         var schedules = TextTable([
             .init("Schedule"), .init("When"), .init("For", .right), .init("Produce", .right),
             .init("Fetch", .right),
@@ -197,6 +192,6 @@ enum ThroughputCommand {
                 schedule.isRunning ? "running" : next ?? "never",
             ])
         }
-        terminal.write("\n" + schedules.text)
+        return edition + limits.text + "\n" + schedules.text
     }
 }

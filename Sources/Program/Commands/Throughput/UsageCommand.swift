@@ -56,8 +56,7 @@ enum UsageCommand {
         if isCSV {
             terminal.write(body)
         } else if let usage = JSONValue(body) {
-            terminal.write(
-                parsed.has("--json") ? usage.indentedText + "\n" : self.text(of: usage, by: columns, now: now))
+            APIView(usage).print(or: self.text(of: usage, by: columns, now: now), parsed, terminal)
         } else {
             throw CommandFailure("the broker's answer is not JSON")
         }

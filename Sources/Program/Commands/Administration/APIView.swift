@@ -1,0 +1,24 @@
+import ApusCore
+import CommandLineArguments
+import ManagementAPI
+
+/// The result of a command in the JSON of the management API, so that scripts read the same keys from both.
+struct APIView {
+    private let json: JSONValue
+
+    /// A response that `RouteCall` has received, or a part of it.
+    init(_ response: JSONValue) {
+        self.json = response
+    }
+
+    /// A value that the command has found with Kafka's requests, written by the `Output` of its route.
+    init<Value>(_ value: Value, as output: Output<Value>) {
+        guard let json = JSONValue(output.bytes(value)) else { preconditionFailure("an Output writes valid JSON") }
+        self.json = json
+    }
+
+    /// Prints the JSON with `--json`, and otherwise `text`, which has its own line breaks.
+    func print(or text: @autoclosure () -> String, _ parsed: ParsedCommand, _ terminal: Terminal) {
+        terminal.write(parsed.has("--json") ? self.json.indentedText + "\n" : text())
+    }
+}
