@@ -5,8 +5,11 @@ import Glibc
 
 extension Properties {
     /// Reads a file or a pipe, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.
-    init(file: String, overrides: [String] = []) throws(CommandFailure) {
-        try self.init(overrides: overrides) { () throws(ConfigurationError) in try Self.parse(file) }
+    ///
+    /// - Parameter file: nil if there are only the overrides.
+    init(file: String?, overrides: [String] = []) throws(CommandFailure) {
+        try self.init(overrides: overrides) { () throws(ConfigurationError) in try file.map(Self.parse) ?? Properties()
+        }
     }
 
     /// The same with the variables and the defaults of a container image.

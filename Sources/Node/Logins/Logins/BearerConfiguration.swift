@@ -101,7 +101,8 @@ struct BearerConfiguration {
             throw self.error("\(Self.urlKey) is missing: it is the URL of the issuer's key set")
         }
         let endpoint = try IssuerEndpoint(
-            url, key: Self.urlKey, of: self.listener, options: options, javaOptions: self.javaOptions, log: self.log)
+            url, key: Self.urlKey, of: .listener(name: self.listener.name), options: options,
+            javaOptions: self.javaOptions, log: self.log)
         let refresh = Interval.milliseconds(try self.integer("sasl.oauthbearer.jwks.endpoint.refresh.ms"))
         let backoff = Interval.milliseconds(try self.integer("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"))
         let backoffMax = Interval.milliseconds(try self.integer("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"))

@@ -9,7 +9,7 @@ import Telemetry
 /// `sasl.oauthbearer.*` settings (KIP-255, KIP-768).
 package struct BearerLoginConfiguration {
     private let value: (_ name: String) -> String?
-    let listener: ListenerEndpoint
+    private let owner: ConfigOwner
     /// The options of the JAAS entry.
     let options: [String: String]
     /// Java options, which contain the list of allowed URLs.
@@ -26,7 +26,7 @@ package struct BearerLoginConfiguration {
         clock: NodeClock, log: Logger
     ) {
         self.value = { configuration.value($0, listener: listener, mechanism: Mechanism.oauthBearer.rawValue) }
-        self.listener = listener
+        self.owner = .listener(name: listener.name)
         self.options = options
         self.javaOptions = javaOptions
         self.clock = clock
@@ -36,7 +36,7 @@ package struct BearerLoginConfiguration {
     /// The same for a command, from Kafka's client configs. It reports failures itself, so they are not logged.
     package init(client configs: [String: String], options: [String: String], javaOptions: String) {
         self.value = { configs[$0] }
-        self.listener = ListenerEndpoint(name: "", host: "", port: 0, securityProtocol: .saslPlaintext)
+        self.owner = .command
         self.options = options
         self.javaOptions = javaOptions
         self.clock = .system
@@ -46,19 +46,17 @@ package struct BearerLoginConfiguration {
     /// Does not contact the issuer, which may be unavailable while a node starts.
     package func login() throws(StartError) -> BearerLogin {
         let source = try self[LoginCallback.key] == LoginCallback.issued.rawValue ? self.issued() : self.unsigned()
-        let (clock, log, name) = (self.clock, self.log, self.listener.name)
+        let (clock, log, owner) = (self.clock, self.log, self.owner)
         return BearerLogin(clock: { (clock.wall, clock.monotonic) }) { () throws(LoginFailure) in
             do throws(StartError) {
                 return try source()
             } catch {
-                log.warn("cannot get a token", ["listener": LogValue(name), "error": LogValue(error.message)])
+                if case .listener(let name) = owner {
+                    log.warn("cannot get a token", ["listener": LogValue(name), "error": LogValue(error.message)])
+                }
                 throw LoginFailure(error.message)
             }
         }
-    }
-
-    private func error(_ reason: String) -> StartError {
-        StartError(.listener, "\(self.listener.errorPrefix)\(reason)")
     }
 
     private subscript(name: String) -> String? {
@@ -70,10 +68,10 @@ package struct BearerLoginConfiguration {
 
     private func issued() throws(StartError) -> Source {
         guard let url = self[Self.urlKey] else {
-            throw self.error("\(Self.urlKey) is missing: it is the URL that issues the token")
+            throw self.owner.error("\(Self.urlKey) is missing: it is the URL that issues the token")
         }
         let endpoint = try IssuerEndpoint(
-            url, key: Self.urlKey, of: self.listener, options: self.options, javaOptions: self.javaOptions,
+            url, key: Self.urlKey, of: self.owner, options: self.options, javaOptions: self.javaOptions,
             log: self.log)
         if endpoint.isFile {
             // A missing file at startup is a configuration error.
@@ -96,7 +94,7 @@ package struct BearerLoginConfiguration {
         let secretKey = "sasl.oauthbearer.client.credentials.client.secret"
         guard let id = self[idKey] ?? self.options["clientId"],
             let secret = self[secretKey] ?? self.options["clientSecret"]
-        else { throw self.error("\(Self.urlKey) requires \(idKey) and \(secretKey)") }
+        else { throw self.owner.error("\(Self.urlKey) requires \(idKey) and \(secretKey)") }
         var text = "grant_type=client_credentials"
         if let scope = self["sasl.oauthbearer.scope"] ?? self.options["scope"] {
             text += "&scope=\(scope.percentEncoded(keeping: ""))"
@@ -109,13 +107,13 @@ package struct BearerLoginConfiguration {
     private func unsigned() throws(StartError) -> Source {
         let subject = "unsecuredLoginStringClaim_\(self.options["unsecuredLoginPrincipalClaimName"] ?? "sub")"
         guard self.options[subject]?.isEmpty == false else {
-            throw self.error(
+            throw self.owner.error(
                 "a token is needed: set \(LoginCallback.key)=\(LoginCallback.issued.rawValue), or for an "
                     + "unsigned token the JAAS option \(subject)")
         }
         let name = "unsecuredLoginLifetimeSeconds"
         guard let seconds = Int32(self.options[name] ?? "3600"), seconds > 0 else {
-            throw self.error("\(name) must be a positive number")
+            throw self.owner.error("\(name) must be a positive number")
         }
         let (claims, clock) = (try self.claims(), self.clock)
         return { () throws(StartError) in
@@ -133,7 +131,9 @@ package struct BearerLoginConfiguration {
             case "unsecuredLoginStringClaim":
                 value = .string(text)
             case "unsecuredLoginNumberClaim":
-                guard let number = Double(text), number.isFinite else { throw self.error("\(option) must be a number") }
+                guard let number = Double(text), number.isFinite else {
+                    throw self.owner.error("\(option) must be a number")
+                }
                 value = .double(number)
             case "unsecuredLoginListClaim":
                 // The first character is the separator.
@@ -141,14 +141,11 @@ package struct BearerLoginConfiguration {
             default:
                 continue
             }
-            guard parts[1] != "iat", parts[1] != "exp" else { throw self.error("\(option): this claim cannot be set") }
+            guard parts[1] != "iat", parts[1] != "exp" else {
+                throw self.owner.error("\(option): this claim cannot be set")
+            }
             claims.append(JSONValue.Member(name: parts[1], value: value))
         }
         return claims
     }
-}
-
-extension ListenerEndpoint {
-    /// What an error about the listener's settings begins with; nothing for the settings of a command.
-    var errorPrefix: String { self.name.isEmpty ? "" : "listener \(self.name): " }
 }

@@ -36,19 +36,18 @@ struct IssuerEndpoint: Sendable {
     ///   - options: those of the JAAS entry, which may have `ssl.truststore.*` settings.
     /// - Throws: if `javaOptions` do not allow the URL (CVE-2025-27817).
     init(
-        _ url: String, key: String, of listener: ListenerEndpoint, options: [String: String], javaOptions: String,
+        _ url: String, key: String, of owner: ConfigOwner, options: [String: String], javaOptions: String,
         log: Logger
     ) throws(StartError) {
         let allowed = JavaOption.value(of: Self.allowedProperty, in: javaOptions) ?? ""
         guard allowed.split(separator: ",").contains(Substring(url)) else {
-            throw StartError(
-                .listener,
-                "\(listener.errorPrefix)\(key)=\(url): the URL is not allowed; add it to "
+            throw owner.error(
+                "\(key)=\(url): the URL is not allowed; add it to "
                     + "-D\(Self.allowedProperty)= in KAFKA_OPTS")
         }
-        let tls = try TLSSettings(options: options, listener: listener).tls()
+        let tls = try TLSSettings(options: options, of: owner).tls()
         guard tls.identity == nil else {
-            throw StartError(.listener, "\(listener.errorPrefix)a key store for \(url) is not supported")
+            throw owner.error("a key store for \(url) is not supported")
         }
         self.url = url
         self.javaOptions = javaOptions
@@ -56,7 +55,7 @@ struct IssuerEndpoint: Sendable {
             self.authorities =
                 try tls.trust == .system ? Self.authorities(of: javaOptions, log: log) : tls.trust.pemText()
         } catch {
-            throw StartError(.listener, "\(listener.errorPrefix)the trust store for \(url): \(error)")
+            throw owner.error("the trust store for \(url): \(error)")
         }
     }
 

@@ -25,22 +25,22 @@ struct TLSSettings {
         }
     }
 
-    private let listener: ListenerEndpoint
+    private let owner: ConfigOwner
     private let value: (_ name: String) -> String?
     /// Whether `ssl.client.auth` applies.
     private let mayAskClients: Bool
 
     init(configuration: BrokerConfiguration, listener: ListenerEndpoint) {
-        self.listener = listener
+        self.owner = .listener(name: listener.name)
         self.value = { configuration.value($0, listener: listener) }
         // A client that authenticates with SASL needs no certificate, unless the setting of this listener requires one.
         self.mayAskClients =
             !listener.securityProtocol.usesSASL || configuration.hasOwnValue("ssl.client.auth", listener: listener)
     }
 
-    /// The settings for connections to an identity provider, which are options of the listener's JAAS entry.
-    init(options: [String: String], listener: ListenerEndpoint) {
-        self.listener = listener
+    /// The settings for connections to an identity provider, which are options of the owner's JAAS entry.
+    init(options: [String: String], of owner: ConfigOwner) {
+        self.owner = owner
         self.value = { options[$0] }
         self.mayAskClients = false
     }
@@ -66,7 +66,7 @@ struct TLSSettings {
     private func clientAuthentication() throws(StartError) -> TLSConfiguration.ClientAuthentication {
         guard self.mayAskClients, let text = self["ssl.client.auth"] else { return .none }
         guard let wanted = TLSConfiguration.ClientAuthentication(rawValue: text.lowercased()) else {
-            throw self.error("ssl.client.auth=\(text): expected required, requested or none")
+            throw self.owner.error("ssl.client.auth=\(text): expected required, requested or none")
         }
         return wanted
     }
@@ -77,7 +77,7 @@ struct TLSSettings {
         // Older TLS versions may also be listed. They are ignored, because Java does not support them either.
         guard names.isEmpty || !versions.isEmpty else {
             let served = TLSConfiguration.Version.allCases.map(\.rawValue).joined(separator: ", ")
-            throw self.error("ssl.enabled.protocols must contain one of \(served)")
+            throw self.owner.error("ssl.enabled.protocols must contain one of \(served)")
         }
         tls.versionMax = versions == [.tls12] ? .tls12 : .tls13
         tls.versionMin = versions == [.tls13] ? .tls13 : .tls12
@@ -92,89 +92,65 @@ struct TLSSettings {
 
     private func list(_ name: String) -> [String] { ConfigValue.entries(self[name]) }
 
-    private func error(_ reason: String) -> StartError {
-        StartError(.listener, "\(self.listener.errorPrefix)\(reason)")
-    }
-
     // MARK: Stores
 
-    private enum StoreType {
-        case pem
-        /// PKCS12, JKS or JCEKS. The content of the file determines which of them.
-        case binary
-    }
-
-    private func type(_ name: String) throws(StartError) -> StoreType {
-        switch self[name]?.uppercased() ?? "JKS" {
-        case "PEM": return .pem
-        case "PKCS12", "JKS", "JCEKS": return .binary
-        case let other: throw self.error("\(name)=\(other): expected PEM, PKCS12 or JKS")
+    private func readStores<Value>(_ read: (TLSStores) throws(TLSStores.Failure) -> Value) throws(StartError) -> Value {
+        do {
+            return try read(TLSStores { self[$0] })
+        } catch {
+            throw self.owner.error(error.message)
         }
     }
 
+    /// Refuses the combinations of configs that a Kafka broker refuses.
     private func identity() throws(StartError) -> TLSConfiguration.Identity? {
-        let type = try self.type("ssl.keystore.type")
-        let location = self["ssl.keystore.location"]
-        let storePassword = self["ssl.keystore.password"]
-        let keyPassword = self["ssl.key.password"]
-        if let key = self["ssl.keystore.key"] {
-            if location != nil {
-                throw self.error("Both SSL key store location and separate private key are specified.")
+        let isPEM = try self.readStores { stores throws(TLSStores.Failure) in try stores.isPEM("ssl.keystore.type") }
+        let hasLocation = self["ssl.keystore.location"] != nil
+        let hasChain = self["ssl.keystore.certificate.chain"] != nil
+        let password = self["ssl.keystore.password"]
+        if self["ssl.keystore.key"] != nil {
+            guard !hasLocation else {
+                throw self.owner.error("Both SSL key store location and separate private key are specified.")
             }
-            guard type == .pem else {
-                throw self.error("SSL private key can be specified only for PEM, but ssl.keystore.type is not PEM.")
+            guard isPEM else {
+                throw self.owner.error(
+                    "SSL private key can be specified only for PEM, but ssl.keystore.type is not PEM.")
             }
-            guard let chain = self["ssl.keystore.certificate.chain"] else {
-                throw self.error("SSL private key is specified, but certificate chain is not specified.")
+            guard hasChain else {
+                throw self.owner.error("SSL private key is specified, but certificate chain is not specified.")
             }
-            try self.checkNoPassword(storePassword, of: "key")
-            return .pem(chain: chain, key: key, password: keyPassword)
+        } else if hasChain {
+            throw self.owner.error("SSL certificate chain is specified, but private key is not specified")
+        } else if !hasLocation, password != nil {
+            throw self.owner.error("SSL key store is not specified, but key store password is specified.")
         }
-        if self["ssl.keystore.certificate.chain"] != nil {
-            throw self.error("SSL certificate chain is specified, but private key is not specified")
-        }
-        guard let location else {
-            if storePassword != nil {
-                throw self.error("SSL key store is not specified, but key store password is specified.")
-            }
-            return nil
-        }
-        guard type == .pem else {
-            return .pkcs12File(path: location, password: storePassword ?? "", keyPassword: keyPassword)
-        }
-        try self.checkNoPassword(storePassword, of: "key")
-        return .pemFile(path: location, password: keyPassword)
+        if isPEM { try self.checkNoPassword(password, of: "key") }
+        return try self.readStores { stores throws(TLSStores.Failure) in try stores.identity() }
     }
 
+    /// Refuses the combinations of configs that a Kafka broker refuses.
     private func trust() throws(StartError) -> TLSConfiguration.Trust {
-        let type = try self.type("ssl.truststore.type")
-        let location = self["ssl.truststore.location"]
+        let isPEM = try self.readStores { stores throws(TLSStores.Failure) in try stores.isPEM("ssl.truststore.type") }
+        let hasLocation = self["ssl.truststore.location"] != nil
         let password = self["ssl.truststore.password"]
-        if let certificates = self["ssl.truststore.certificates"] {
-            if location != nil {
-                throw self.error("Both SSL trust store location and separate trust certificates are specified.")
+        if self["ssl.truststore.certificates"] != nil {
+            guard !hasLocation else {
+                throw self.owner.error("Both SSL trust store location and separate trust certificates are specified.")
             }
-            guard type == .pem else {
-                throw self.error(
+            guard isPEM else {
+                throw self.owner.error(
                     "SSL trust store certs can be specified only for PEM, but ssl.truststore.type is not PEM.")
             }
-            try self.checkNoPassword(password, of: "trust")
-            return .pem(certificates)
+        } else if !hasLocation, password != nil {
+            throw self.owner.error("SSL trust store is not specified, but trust store password is specified.")
         }
-        guard let location else {
-            if password != nil {
-                throw self.error("SSL trust store is not specified, but trust store password is specified.")
-            }
-            return .system
-        }
-        guard type == .pem else { return .pkcs12File(path: location, password: password ?? "") }
-        try self.checkNoPassword(password, of: "trust")
-        return .pemFile(path: location)
+        if isPEM { try self.checkNoPassword(password, of: "trust") }
+        return try self.readStores { stores throws(TLSStores.Failure) in try stores.trust() }
     }
 
     private func checkNoPassword(_ password: String?, of kind: String) throws(StartError) {
         guard password == nil else {
-            throw self.error(
+            throw self.owner.error(
                 "SSL \(kind) store password cannot be specified with PEM format, only key password may be specified.")
         }
     }

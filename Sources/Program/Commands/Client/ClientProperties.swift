@@ -6,23 +6,27 @@ import SASL
 
 /// Kafka's client configs, from a file (`--command-config`) and from options.
 struct ClientProperties {
-    private var properties = Properties()
+    private let properties: Properties
     /// Where they come from, for errors.
     private let file: String
 
     /// - Parameter assignments: `key=value` pairs that replace those of the file.
     init(file: String?, assignments: [String] = []) throws {
         self.file = file ?? "client configs"
-        if let file { self.properties = try Properties(file: file) }
-        for assignment in assignments { try self.properties.override(assignment) }
+        self.properties = try Properties(file: file, overrides: assignments)
     }
 
     /// The TLS configuration, or nil without TLS.
     func tls() throws -> TLSConfiguration? {
         guard try self.security().usesTLS else { return nil }
         var tls = TLSConfiguration()
-        tls.trust = try self.trust()
-        tls.identity = try self.identity()
+        let stores = TLSStores { self[$0] }
+        do {
+            tls.trust = try stores.trust()
+            tls.identity = try stores.identity()
+        } catch {
+            throw CommandFailure("\(self.file): \(error.message)")
+        }
         // Kafka's default is https. An empty value disables host name verification.
         tls.checksHost = (self["ssl.endpoint.identification.algorithm"] ?? "https").lowercased() == "https"
         return tls
@@ -113,42 +117,4 @@ struct ClientProperties {
 
     /// As in Kafka, white space around a value does not count.
     subscript(key: String) -> String? { self.properties[key]?.value.trimmed }
-
-    private func trust() throws -> TLSConfiguration.Trust {
-        if let certificates = self["ssl.truststore.certificates"] { return .pem(certificates) }
-        guard let path = self["ssl.truststore.location"] else { return .system }
-        switch try self.type("ssl.truststore.type") {
-        case .pem: return .pemFile(path: path)
-        case .pkcs12: return .pkcs12File(path: path, password: self["ssl.truststore.password"] ?? "")
-        }
-    }
-
-    private func identity() throws -> TLSConfiguration.Identity? {
-        let password = self["ssl.key.password"]
-        if let chain = self["ssl.keystore.certificate.chain"] {
-            guard let key = self["ssl.keystore.key"] else {
-                throw CommandFailure("\(self.file): ssl.keystore.certificate.chain requires ssl.keystore.key")
-            }
-            return .pem(chain: chain, key: key, password: password)
-        }
-        guard let path = self["ssl.keystore.location"] else { return nil }
-        switch try self.type("ssl.keystore.type") {
-        case .pem: return .pemFile(path: path, password: password)
-        case .pkcs12:
-            return .pkcs12File(path: path, password: self["ssl.keystore.password"] ?? "", keyPassword: password)
-        }
-    }
-
-    private enum StoreType {
-        case pem, pkcs12
-    }
-
-    private func type(_ key: String) throws -> StoreType {
-        switch self[key]?.uppercased() ?? "JKS" {
-        case "PEM": return .pem
-        // Java detects the format from the file.
-        case "PKCS12", "JKS", "JCEKS": return .pkcs12
-        case let other: throw CommandFailure("\(self.file): \(key) is \(other); expected PEM, PKCS12, JKS or JCEKS")
-        }
-    }
 }

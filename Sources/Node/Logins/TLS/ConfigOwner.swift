@@ -1,0 +1,16 @@
+import Serving
+
+/// Whose configs for TLS or for a login are read.
+enum ConfigOwner {
+    case listener(name: String)
+    /// A command, which adds the name of its file to errors itself.
+    case command
+
+    /// An error in the owner's configs.
+    func error(_ reason: String) -> StartError {
+        switch self {
+        case .listener(let name): StartError(.listener, "listener \(name): \(reason)")
+        case .command: StartError(.listener, reason)
+        }
+    }
+}
