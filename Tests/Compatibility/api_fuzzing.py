@@ -21,6 +21,10 @@ def before_call(context, case, kwargs):
     if zlib.crc32(repr((path, query, body)).encode()) % 4 and not (case.method == "DELETE" and case.path.endswith(("{topic}", "_name}"))):
         for values in (path, query):
             values.update({name: value for name, value in EXISTING.items() if name in values})
+    # Requests also take names from earlier responses. Once a request has decommissioned or cordoned a broker, a deleted
+    # internal topic cannot be created again, and all later commits would rightly fail.
+    if case.method == "DELETE" and case.path.endswith(("{topic}", "_name}")):
+        path.update({name: "absent" for name, value in path.items() if name.startswith("topic") and str(value).startswith("__")})
     for values, name, most in [(query, "wait_ms", 20), (query, "sample_seconds", 0), (body, "partitions", 9), (body, "partitions_count", 9)]:
         # Valid values only cost time. Those above the limits must be refused.
         if isinstance(values.get(name), int) and most < values[name] <= 1_000_000:

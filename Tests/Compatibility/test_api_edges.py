@@ -54,6 +54,19 @@ def test_offsets_change_only_as_they_are_named(api):
     assert [row["committed"] for row in api.get("group", id="g")["offsets"]] == ["0", "0"]
 
 
+def test_no_group_exists_while_the_offsets_topic_cannot_be_created(apus, request):
+    with managed_cluster(apus, request, ["offsets.topic.replication.factor=4"]) as cluster:
+        api = Client(cluster)
+        api("POST", "topics", {"name": "read", "partitions": 1})
+        wait_until(lambda: api.request("GET", "topics/read")[0] == 200, 10, "the node knows the topic")
+        asked = [("GET", "group", {"id": "g"}), ("DELETE", "group", {"id": "g"}), ("GET", f"{api.v3}/consumer-groups/g/lags", {}),
+                 ("DELETE", "group/offsets", {"id": "g", "topic": "read"})]
+        for user, expected in [("admin", 404), ("alice", 403)]:
+            assert [Client(cluster, user).request(method, path, **query)[0] for method, path, query in asked] == [expected] * 4
+        preview = api("POST", "group/reset", {"to": "earliest", "topics": [{"topic": "read"}]}, id="g")
+        assert preview["offsets"] == [{"topic": "read", "partition": 0, "committed": None, "new": "0", "lag": "0"}]
+
+
 def test_a_read_from_beyond_the_end_returns_no_lower_offset(api):
     api("POST", "topics", {"name": "ahead", "partitions": 1})
     produce(api, "ahead", [1000] * 2)

@@ -232,7 +232,8 @@ extension Admin {
             $0.errorCode
         }
         guard coordinator.errorCode == .noError else {
-            throw .refused(coordinator.errorCode, nil, "finding the coordinator of group '\(group)'")
+            throw .refused(
+                coordinator.errorCode, coordinator.errorMessage, "finding the coordinator of group '\(group)'")
         }
         return coordinator.nodeId
     }

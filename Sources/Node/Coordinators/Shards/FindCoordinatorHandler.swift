@@ -33,6 +33,13 @@ struct FindCoordinatorHandler: Sendable {
             case .transaction: InternalTopic.transactions
             }
         }
+
+        var replicationFactorConfig: String {
+            switch self {
+            case .group: "offsets.topic.replication.factor"
+            case .transaction: "transaction.state.log.replication.factor"
+            }
+        }
     }
 
     func handle(_ request: Request) throws {
@@ -69,6 +76,15 @@ struct FindCoordinatorHandler: Sendable {
         self.topicCreation.create([type.topic], for: nil)
     }
 
+    /// Why the internal topic does not exist.
+    private func absence(of type: KeyType) -> String {
+        guard let refusal = self.topicCreation.refusal(of: type.topic) else {
+            return "the topic \(type.topic) is being created"
+        }
+        return "the topic \(type.topic) cannot be created: \(refusal) It needs \(type.replicationFactorConfig) brokers "
+            + "that are neither cordoned nor decommissioned; start, uncordon or recommission brokers, or lower that config"
+    }
+
     private func coordinator(
         of key: String, _ type: KeyType?, _ view: ListenerView, _ request: Request
     ) -> Coordinator {
@@ -87,7 +103,7 @@ struct FindCoordinatorHandler: Sendable {
         }
         guard let topic = view.image.topic(named: type.topic), !topic.partitions.isEmpty else {
             answer.errorCode = .coordinatorNotAvailable
-            answer.errorMessage = "the topic \(type.topic) is being created"
+            answer.errorMessage = self.absence(of: type)
             return answer
         }
         let partition = topic[CoordinatorKey.partition(of: key, count: topic.partitions.count)]

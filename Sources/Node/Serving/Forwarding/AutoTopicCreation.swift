@@ -14,6 +14,8 @@ package final class AutoTopicCreation: Sendable {
     private let queue: ForwardingQueue
     private let configuration: BrokerConfiguration
     private let underWay = Mutex<Set<String>>([])
+    /// The controller's reasons, only for internal topics, which limits their number.
+    private let refusals = Mutex<[String: String]>([:])
 
     package init(queue: ForwardingQueue, configuration: BrokerConfiguration) {
         self.queue = queue
@@ -37,9 +39,20 @@ package final class AutoTopicCreation: Sendable {
         if let caller {
             self.queue.send(Self.frame(request, clientID: caller.clientID), from: caller) { _ in done() }
         } else {
-            self.queue.send(
-                request, isMisdirected: { $0.topics.contains { $0.errorCode == .notController } },
-                completion: { _ in done() })
+            self.queue.send(request, isMisdirected: { $0.topics.contains { $0.errorCode == .notController } }) {
+                if case .success(let response) = $0 { self.noteRefusals(in: response) }
+                done()
+            }
+        }
+    }
+
+    /// Why the controller has refused this broker's last request for an internal topic; nil if it has not. Thread-safe.
+    package func refusal(of internalTopic: String) -> String? { self.refusals.withLock { $0[internalTopic] } }
+
+    private func noteRefusals(in response: CreateTopicsResponse) {
+        for topic in response.topics where InternalTopic.isInternal(topic.name) {
+            let exists = topic.errorCode == .noError || topic.errorCode == .topicAlreadyExists
+            self.refusals.withLock { $0[topic.name] = exists ? nil : topic.errorMessage ?? "\(topic.errorCode)" }
         }
     }
 

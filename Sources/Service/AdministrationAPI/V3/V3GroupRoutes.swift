@@ -98,12 +98,7 @@ enum V3GroupRoutes {
 
     private static func declareGroup(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> DescribedGroup {
         let id = r.path("consumer_group_id", Inputs.name)
-        return { call in
-            guard let group = try await call.admin.describeGroup(call[id]) else {
-                throw APIError(.groupIDNotFound, "group '\(call[id].excerpt)' does not exist")
-            }
-            return group
-        }
+        return { call in try await call.group(named: call[id]) }
     }
 
     private static func declareConsumer(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> Consumer {

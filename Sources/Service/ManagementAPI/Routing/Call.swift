@@ -120,6 +120,27 @@ package final class Call: Sendable {
         return topic
     }
 
+    /// Throws for every group while the cluster has no `__consumer_offsets`. Call it before a request that cannot create
+    /// the group, because the search for a coordinator would create that topic, or wait in vain if that is impossible.
+    ///
+    /// - Throws: 403 without the right to `operation`; otherwise 404.
+    package func requireOffsetsTopic(to operation: AccessOperation, group id: String) throws(APIError) {
+        guard self.node.image.topic(named: InternalTopic.offsets) == nil else { return }
+        try self.require(operation, on: .group, id)
+        throw .missingGroup(id)
+    }
+
+    /// Asks the coordinator of a group.
+    ///
+    /// - Parameter timeout: nil for that of `admin`.
+    /// - Throws: 404 if the group does not exist, or the errors of `Admin.describeGroup`.
+    package func group(named id: String, timeout: Interval? = nil) async throws -> DescribedGroup {
+        try self.requireOffsetsTopic(to: .describe, group: id)
+        let admin = Admin(self.admin.cluster, timeout: timeout ?? self.admin.timeout)
+        guard let group = try await admin.describeGroup(id) else { throw APIError.missingGroup(id) }
+        return group
+    }
+
     // MARK: The response
 
     /// Whether the status was sent.
@@ -195,6 +216,12 @@ package struct StreamedValues<Value: Sendable>: Sendable {
             self.isOver = true
             return .failure(error)
         }
+    }
+}
+
+extension APIError {
+    fileprivate static func missingGroup(_ id: String) -> APIError {
+        APIError(.groupIDNotFound, "group '\(id.excerpt)' does not exist")
     }
 }
 

@@ -1,6 +1,5 @@
 import ApusCore
 import Authorization
-import ClusterMetadata
 package import KafkaClient
 package import Serving
 
@@ -77,8 +76,6 @@ package struct Router: Sendable {
     private func remedy(for error: APIError, of caller: Caller) -> String? {
         switch error.kafkaError {
         case .securityDisabled: "set authorizer.class.name on all nodes"
-        case .coordinatorNotAvailable where self.node.image.topic(named: InternalTopic.offsets) == nil:
-            "\(InternalTopic.offsets) does not exist, because it needs offsets.topic.replication.factor running brokers"
         case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed,
             .transactionalIDAuthorizationFailed:
             "no ACL allows this to \(caller.principal), and the brokers' audit logs name the operation"

@@ -72,6 +72,7 @@ struct GroupRoutes: Sendable {
         Route(.delete, "/apus/v1/group", id: "deleteGroup", tag: "Groups", "Delete a group without members.") { r in
             let id = r.groupID()
             return r.returnsNothing { call in
+                try call.requireOffsetsTopic(to: .delete, group: call[id])
                 try await call.admin.deleteGroup(call[id])
                 self.reports.invalidate()
             }
@@ -80,9 +81,7 @@ struct GroupRoutes: Sendable {
 
     private func describe(group id: String, _ call: Call) async throws -> Details {
         let admin = Admin(call.admin.cluster, timeout: Self.coordinatorTimeout)
-        guard var group = try await admin.describeGroup(id) else {
-            throw APIError(.groupIDNotFound, "group '\(id.excerpt)' does not exist")
-        }
+        var group = try await call.group(named: id, timeout: admin.timeout)
         // The assignments of classic groups are bytes that the coordinator does not filter.
         let image = call.node.image
         let topics = Set(group.members.flatMap { $0.partitions.map(\.topic) })

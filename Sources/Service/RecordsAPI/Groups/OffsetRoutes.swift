@@ -72,7 +72,7 @@ struct OffsetRoutes: Sendable {
             let executes = r.field("execute", .bool, default: false, "Otherwise nothing is changed.")
             return r.returns(Self.plan) { call in
                 let target = try Self.target(call[goal], call[offset], call[shift], call[time])
-                let committed = try await call.admin.committedOffsets(of: call[id])
+                let committed = try await Self.committedOffsets(of: call[id], call)
                 let partitions = try Self.partitions(call[choices], committed, call)
                 let plan = try await call.admin.planReset(of: partitions, to: target, committed: committed)
                 if call[executes] {
@@ -90,7 +90,9 @@ struct OffsetRoutes: Sendable {
             let partitions = r.query("partition", optional: .partition.list(1...1000), "Default: all partitions.")
             return r.returnsNothing { call in
                 let choice = Choice(topic: call[topic], partitions: call[partitions])
-                try await call.admin.deleteOffsets(try choice.resolved(call, field: "partition"), of: call[id])
+                let chosen = try choice.resolved(call, field: "partition")
+                try call.requireOffsetsTopic(to: .delete, group: call[id])
+                try await call.admin.deleteOffsets(chosen, of: call[id])
                 self.reports.invalidate()
             }
         }
@@ -108,6 +110,15 @@ struct OffsetRoutes: Sendable {
             throw APIError(.nonEmptyGroup, "group '\(group.excerpt)' has members; stop them first")
         }
         self.reports.invalidate()
+    }
+
+    /// Does not create `__consumer_offsets`, so that a preview changes nothing.
+    private static func committedOffsets(of group: String, _ call: Call) async throws -> [TopicPartition: Offset] {
+        guard call.node.image.topic(named: InternalTopic.offsets) == nil else {
+            return try await call.admin.committedOffsets(of: group)
+        }
+        try call.require(.describe, on: .group, group)
+        return [:]
     }
 
     private static func offsets(of cursor: ReadCursor, _ call: Call) throws(APIError) -> [TopicPartition: Offset] {

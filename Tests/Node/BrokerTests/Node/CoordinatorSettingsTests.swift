@@ -49,6 +49,26 @@ import Testing
         return try test.ask(request).errorCode
     }
 
+    @Test("FindCoordinator says why the internal topic cannot be created")
+    func tooFewBrokers() throws {
+        let test = try TestNode(seed: 34, properties: ["offsets.topic.replication.factor": "2"])
+        try test.start()
+        #expect(test.runUntilServing())
+        var request = FindCoordinatorRequest()
+        request.coordinatorKeys = ["reports"]
+        let messages = try (0..<2).map { _ in
+            defer { _ = test.machine.run(for: .seconds(1)) { false } }
+            return try test.ask(request).coordinators.first?.errorMessage
+        }
+        let refusal = """
+            the topic __consumer_offsets cannot be created: Unable to replicate the partition 2 time(s): The target \
+            replication factor of 2 cannot be reached because only 1 broker(s) are registered or some brokers have all \
+            their log directories cordoned. It needs offsets.topic.replication.factor brokers that are neither cordoned \
+            nor decommissioned; start, uncordon or recommission brokers, or lower that config
+            """
+        #expect(messages == ["the topic __consumer_offsets is being created", refusal])
+    }
+
     @Test("Session timeouts outside of the limits are rejected")
     func sessionTimeoutLimits() throws {
         let test = try self.serving(["group.min.session.timeout.ms": "5000", "group.max.session.timeout.ms": "7000"])
