@@ -127,13 +127,12 @@ package struct BrokerRetirement: Sendable {
 
     /// Those of the brokers that are also voters of the metadata quorum. They must leave it before they stop.
     package func voters(among brokers: Set<NodeID>) async throws(ClientError) -> [NodeID] {
-        var topic = DescribeQuorumRequest.TopicData()
-        topic.topicName = "__cluster_metadata"
-        topic.partitions = [DescribeQuorumRequest.PartitionData()]
-        var request = DescribeQuorumRequest()
-        request.topics = [topic]
-        let response = try await self.admin.cluster.request(request, timeout: self.admin.timeout)
-        let voters = response.topics.first?.partitions.first?.currentVoters.map(\.replicaId) ?? []
-        return brokers.intersection(voters).sorted()
+        do throws(ClientError) {
+            return brokers.intersection(try await self.admin.describeQuorum().voters.map(\.id)).sorted()
+        } catch {
+            // The voters are only needed for advice, so a refusal must not stop a decommission.
+            guard case .refused = error.code else { throw error }
+            return []
+        }
     }
 }

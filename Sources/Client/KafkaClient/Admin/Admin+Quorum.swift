@@ -63,14 +63,20 @@ package struct DescribedQuorum: Hashable, Sendable {
 }
 
 extension Admin {
+    private static let passingQuorumErrors: Set<ErrorCode> = [.notLeaderOrFollower, .notController, .requestTimedOut]
+
     /// - Throws: `refused`, or the errors of `ClusterClient.request`.
     package func describeQuorum() async throws(ClientError) -> DescribedQuorum {
+        try await self.describeQuorum(repeatingWhile: Self.passingQuorumErrors)
+    }
+
+    func describeQuorum(repeatingWhile passing: Set<ErrorCode>) async throws(ClientError) -> DescribedQuorum {
         var topic = DescribeQuorumRequest.TopicData()
         (topic.topicName, topic.partitions) = ("__cluster_metadata", [DescribeQuorumRequest.PartitionData()])
         var request = DescribeQuorumRequest()
         request.topics = [topic]
         var response = DescribeQuorumResponse()
-        try await self.askQuorum("describing the quorum") { () async throws(ClientError) in
+        try await self.repeating("describing the quorum", while: passing) { () async throws(ClientError) in
             response = try await self.cluster.request(request, timeout: self.timeout)
             guard response.errorCode == .noError else { return (response.errorCode, response.errorMessage) }
             let partition = response.topics.first?.partitions.first
@@ -140,6 +146,6 @@ extension Admin {
     private func askQuorum(
         _ what: String, _ attempt: () async throws(ClientError) -> (ErrorCode, String?)
     ) async throws(ClientError) {
-        try await self.repeating(what, while: [.notLeaderOrFollower, .notController, .requestTimedOut], attempt)
+        try await self.repeating(what, while: Self.passingQuorumErrors, attempt)
     }
 }

@@ -84,6 +84,12 @@ package struct Admin: Sendable {
         return snapshot.topics.values.sorted { $0.name < $1.name }
     }
 
+    /// The metadata of those of the topics that exist and that the user may describe, sorted by name.
+    func visibleTopics(among names: Set<String>) async throws(ClientError) -> [TopicMetadata] {
+        guard !names.isEmpty else { return [] }
+        return try await self.snapshot(names.sorted()).topics.values.sorted { $0.name < $1.name }
+    }
+
     /// The leaders of these partitions, `none` for those without one. Partitions that do not exist are omitted.
     package func leaders(of partitions: some Sequence<TopicPartition>) async throws(ClientError) -> [TopicPartition:
         NodeID]

@@ -32,12 +32,21 @@ extension Admin {
     /// - Throws: `refused` for the first replica that the broker refuses; the others move nevertheless.
     package func begin(_ plan: DirectoryMovePlan) async throws(ClientError) {
         guard !plan.moves.isEmpty else { return }
-        let request = AlterReplicaLogDirsRequest(plan.moves.map { ($0.name, $0.target) })
-        let response = try await self.cluster.request(request, to: .broker(plan.broker), timeout: self.timeout)
-        for topic in response.results {
-            guard let refused = topic.partitions.first(where: { $0.errorCode != .noError }) else { continue }
-            let cause = Self.causeOfRefusedMove(refused.errorCode, on: plan.broker)
-            throw .refused(refused.errorCode, cause, "moving \(topic.topicName)-\(refused.partitionIndex)")
+        let refusals = try await self.moveReplicas(plan.moves.map { ($0.name, $0.target) }, on: plan.broker)
+        guard let (partition, code) = refusals.first else { return }
+        throw .refused(code, Self.causeOfRefusedMove(code, on: plan.broker), "moving \(partition)")
+    }
+
+    /// Asks a broker to move replicas to its log directories with these paths. Returns the moves that it refuses.
+    func moveReplicas(
+        _ moves: [(name: TopicPartition, path: String)], on broker: NodeID
+    ) async throws(ClientError) -> [(partition: TopicPartition, code: ErrorCode)] {
+        let request = AlterReplicaLogDirsRequest(moves)
+        let response = try await self.cluster.request(request, to: .broker(broker), timeout: self.timeout)
+        return response.results.flatMap { topic in
+            topic.partitions.filter { $0.errorCode != .noError }.map {
+                (TopicPartition(topic: topic.topicName, partition: $0.partitionIndex), $0.errorCode)
+            }
         }
     }
 
@@ -122,9 +131,20 @@ extension Admin {
     }
 
     /// Like `logDirectories(of:)`, for a broker that is known to be serving.
-    package func describeLogDirectories(of broker: NodeID) async throws(ClientError) -> BrokerDirectories {
+    ///
+    /// - Parameter partitions: only their replicas are listed; nil for all.
+    package func describeLogDirectories(
+        of broker: NodeID, partitions: [TopicPartition]? = nil
+    ) async throws(ClientError) -> BrokerDirectories {
         var request = DescribeLogDirsRequest()
-        request.topics = nil
+        request.topics = partitions.map { partitions in
+            Self.byTopic(partitions, \.topic).map { name, partitions in
+                var topic = DescribeLogDirsRequest.DescribableLogDirTopic()
+                topic.topic = name
+                topic.partitions = partitions.map(\.partition)
+                return topic
+            }
+        }
         let response = try await self.cluster.request(request, to: .broker(broker), timeout: self.timeout)
         guard response.errorCode == .noError else {
             throw .refused(response.errorCode, nil, "describing the log directories of broker \(broker)")

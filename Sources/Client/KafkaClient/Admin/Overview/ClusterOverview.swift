@@ -1,5 +1,4 @@
 package import ApusCore
-import KafkaProtocol
 
 /// The brokers, the controller and the partitions of a cluster, as one broker reports them.
 package struct ClusterOverview: Hashable, Sendable {
@@ -98,22 +97,11 @@ extension Admin {
 
     /// Only the active controller answers DescribeQuorum. The controller id in other responses is that of any broker.
     private func activeController() async -> ClusterOverview.Controller {
-        var topic = DescribeQuorumRequest.TopicData()
-        (topic.topicName, topic.partitions) = ("__cluster_metadata", [DescribeQuorumRequest.PartitionData()])
-        var request = DescribeQuorumRequest()
-        request.topics = [topic]
         do throws(ClientError) {
-            let response = try await self.askController(request) { response in
-                ([response.errorCode] + response.topics.flatMap(\.partitions).map(\.errorCode))
-                    .map { $0 == .notLeaderOrFollower ? .notController : $0 }
-            }
-            if response.errorCode == .clusterAuthorizationFailed { return .unknown }
-            guard let answer = response.topics.first?.partitions.first, answer.errorCode == .noError else {
-                return .unreachable
-            }
-            return .active(answer.leaderId)
+            return .active(
+                try await self.describeQuorum(repeatingWhile: [.notLeaderOrFollower, .notController]).leader)
         } catch {
-            return error.code == .unsupported ? .unknown : .unreachable
+            return [.unsupported, .refused(.clusterAuthorizationFailed)].contains(error.code) ? .unknown : .unreachable
         }
     }
 }

@@ -54,7 +54,7 @@ extension Admin {
             var report = ClusterSample.Report()
             report.ends = try await self.ends(of: led[node] ?? [], on: node)
             do throws(ClientError) {
-                report.disks = try await self.disks(of: node, nil)
+                report.disks = BrokerDisks(try await self.describeLogDirectories(of: node))
             } catch {
                 guard error.code == .refused(.clusterAuthorizationFailed) else { throw error }
             }

@@ -124,8 +124,8 @@ extension Admin {
     private func progress(ofAll moves: [RunningMove]) async throws(ClientError) -> ReassignmentProgress {
         let disks = try await self.allDisks()
         let copied = Set(disks.values.flatMap(\.futureReplicas.keys)).subtracting(moves.map(\.partition))
-        // A request for all topics leaves out those that the user may not describe. One that names them would fail.
-        let states = copied.isEmpty && moves.isEmpty ? [:] : try await self.partitionStates(of: nil)
+        let topics = try await self.visibleTopics(among: Set(copied.map(\.topic) + moves.map(\.partition.topic)))
+        let states = Dictionary(topics.flatMap(\.namedPartitions).map { ($0.name, $0.state) }) { $1 }
         return ReassignmentProgress(
             moves.map { $0.examined(by: disks, state: states[$0.partition]) },
             betweenDirectories: states.filter { copied.contains($0.key) })
@@ -239,16 +239,13 @@ extension Admin {
         _ entries: [ReassignmentPlan.Entry], on node: NodeID
     ) async throws(ClientError) -> [TopicPartition: ClientError] {
         let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
-        let request = AlterReplicaLogDirsRequest(entries.map { ($0.partition, $0.directories[node] ?? "") })
+        let moves = entries.map { ($0.partition, $0.directories[node] ?? "") }
         while true {
             var errors: [TopicPartition: ClientError] = [:]
-            for topic in try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).results {
-                for answer in topic.partitions where answer.errorCode != .noError {
-                    let partition = TopicPartition(topic: topic.topicName, partition: answer.partitionIndex)
-                    let words = Self.causeOfRefusedMove(answer.errorCode, on: node)
-                    errors[partition] = .explained(
-                        answer.errorCode, words, "moving \(partition) to another log directory of broker \(node)")
-                }
+            for (partition, code) in try await self.moveReplicas(moves, on: node) {
+                errors[partition] = .explained(
+                    code, Self.causeOfRefusedMove(code, on: node),
+                    "moving \(partition) to another log directory of broker \(node)")
             }
             let isEarly = errors.values.contains { $0.code == .refused(.replicaNotAvailable) }
             guard isEarly, ContinuousClock.now < deadline else { return errors }

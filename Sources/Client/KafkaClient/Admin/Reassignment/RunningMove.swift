@@ -75,6 +75,13 @@ package struct BrokerDisks: Hashable, Sendable {
     package var hasOfflineDirectory = false
 
     package init() {}
+
+    package init(_ broker: BrokerDirectories) {
+        self.replicas = broker.places(ofFutures: false).mapValues { Replica(directory: $0.path, bytes: $0.size) }
+        self.futureReplicas = broker.places(ofFutures: true).mapValues { Replica(directory: $0.path, bytes: $0.size) }
+        self.freeBytes = broker.directories.compactMap(\.usableBytes).min()
+        self.hasOfflineDirectory = broker.directories.contains(where: \.isOffline)
+    }
 }
 
 extension Admin {
@@ -95,39 +102,6 @@ extension Admin {
         }.sorted { $0.partition < $1.partition }
     }
 
-    /// The replicas of these partitions, or of all, on a broker.
-    func disks(of node: NodeID, _ partitions: [TopicPartition]?) async throws(ClientError) -> BrokerDisks {
-        var request = DescribeLogDirsRequest()
-        request.topics = partitions.map { partitions in
-            Self.byTopic(partitions, \.topic).map { name, partitions in
-                var topic = DescribeLogDirsRequest.DescribableLogDirTopic()
-                (topic.topic, topic.partitions) = (name, partitions.map(\.partition))
-                return topic
-            }
-        }
-        let response = try await self.cluster.request(request, to: .broker(node), timeout: self.timeout)
-        guard response.errorCode == .noError else {
-            throw .explained(response.errorCode, nil, "describing the log directories of broker \(node)")
-        }
-        var disks = BrokerDisks()
-        disks.freeBytes = response.results.map(\.usableBytes).filter { $0 >= 0 }.min()
-        disks.hasOfflineDirectory = response.results.contains { $0.errorCode != .noError }
-        for directory in response.results {
-            for topic in directory.topics {
-                for entry in topic.partitions {
-                    let partition = TopicPartition(topic: topic.name, partition: entry.partitionIndex)
-                    let replica = BrokerDisks.Replica(directory: directory.logDir, bytes: entry.partitionSize)
-                    if entry.isFutureKey {
-                        disks.futureReplicas[partition] = replica
-                    } else {
-                        disks.replicas[partition] = replica
-                    }
-                }
-            }
-        }
-        return disks
-    }
-
     /// The replicas of partitions on those of their brokers that run and respond.
     func disks(of replicas: [(TopicPartition, [NodeID])]) async throws(ClientError) -> [NodeID: BrokerDisks] {
         var grouped: [NodeID: [TopicPartition]] = [:]
@@ -143,7 +117,7 @@ extension Admin {
             wanted == nil || wanted?[$0] != nil
         }
         let outcomes = await self.onEach(of: running) { node async throws(ClientError) in
-            try await self.disks(of: node, wanted?[node])
+            BrokerDisks(try await self.describeLogDirectories(of: node, partitions: wanted?[node]))
         }
         return Dictionary(
             outcomes.compactMap { outcome in outcome.value.map { (outcome.subject, $0) } }, uniquingKeysWith: { $1 })
