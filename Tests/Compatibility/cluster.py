@@ -317,3 +317,7 @@ def kafka_tool(name, *arguments):
                             timeout=120 * PATIENCE, env=dict(os.environ, KAFKA_JIT="1"))
     assert result.returncode == 0, f"{name} {arguments}: {result.stdout}{result.stderr}"
     return result.stdout
+
+
+def log(cluster, node=0):
+    return (cluster.folder / str(node) / "server.log").read_text()

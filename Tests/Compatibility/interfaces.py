@@ -18,8 +18,7 @@ from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.consumer import HeartbeatRequest
 from released_data import configs
-from test_protocol_page import advertised
-from wire import Wire
+from wire import Wire, advertised
 
 LIST = pathlib.Path(__file__).resolve().parent / "interfaces.txt"
 OPTION = re.compile(r"^  (?:(-\w),|   ) (--[\w-]+)( \S)?", re.MULTILINE)

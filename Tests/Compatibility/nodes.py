@@ -97,3 +97,18 @@ class Nodes:
         A broker that was just killed may get a replica, so the topic then needs two.
         """
         create_topic(AdminClient({"bootstrap.servers": self.plain}), NewTopic(topic, 1, replicas))
+
+
+def add_broker(cluster, node=3, like=2):
+    """Starts a node that is only a broker, in the zone of the node `like`."""
+    model, folder = cluster.folder / str(like), cluster.folder / str(node)
+    text = (model / "server.properties").read_text().replace(f"{model}/", f"{folder}/")
+    for base in (cluster.port, cluster.port + 50, cluster.port + 200, cluster.port + 250):
+        text = text.replace(f"127.0.0.1:{base + like}", f"127.0.0.1:{base + node}")
+    folder.mkdir()
+    (folder / "server.properties").write_text(
+        text.replace(f",CONTROLLER://127.0.0.1:{cluster.port + 100 + like}", "") + f"process.roles=broker\nnode.id={node}\n")
+    [identifier] = [line[11:] for line in (model / "data/meta.properties").read_text().split() if line.startswith("cluster.id=")]
+    subprocess.run([cluster.program, "storage", "format", "-t", identifier, "-c", folder / "server.properties"],
+                   check=True, capture_output=True)
+    cluster.start(node)

@@ -30,7 +30,8 @@ from confluent_kafka import (
 )
 from confluent_kafka.admin import AdminClient, NewTopic, ScramCredentialInfo, ScramMechanism
 from confluent_kafka.admin import UserScramCredentialUpsertion as Upsertion
-from test_transaction_protocol import Transactional, same_partition
+from coordinator_keys import same_partition
+from transactional import Transactional
 from wire import MetadataRequest, Wire
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "ReleasedData"

@@ -2,11 +2,13 @@
 
 import json
 import subprocess
+import urllib.request
 
 from cluster import Cluster, wait_until
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule"
+AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 # All secrets of the tests. None of them may occur in logs, responses, errors or metrics.
 SECRETS = {"alice": "alice-s3cret", "admin": "admin-s3cret", "carol": "carol-s3cret", "dora": "dora, the=s3cret"}
@@ -98,3 +100,15 @@ def records(settings, topic, count):
     wait_until(poll, 20, f"{count} records of {topic}")
     consumer.close()
     return found
+
+
+def plain(user):
+    return f"\0{user}\0{SECRETS[user]}".encode()
+
+
+def logins(cluster, node, listener, kind, result):
+    with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics", timeout=10) as answer:
+        lines = answer.read().decode().splitlines()
+    wanted = {f'listener="{listener}"', f'kind="{kind}"', f'result="{result}"'}
+    return sum(float(line.split()[-1]) for line in lines
+               if line.startswith("apus_logins_total{") and all(part in line for part in wanted))

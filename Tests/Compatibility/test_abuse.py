@@ -14,8 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cluster import free_port, wait_until
-from secured import SecuredCluster
-from test_logins import Raw, plain
+from raw_connections import Raw
+from secured import SecuredCluster, plain
 
 METADATA = struct.pack(">hhih", 3, 0, 8, -1) + struct.pack(">i", 0)
 # The time for TLS and authentication together, and the size of a request before it.

@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Producer
 
 from cluster import KAFKA, ROOT, is_listening, kafka_tool, wait_until
-from test_connection_limits import answers
+from raw_connections import answers
 
 CONFIGS = ROOT / "cluster-configs" / "three-zone-secure"
 PORTS = [first + node for first in (9101, 9201, 9301) for node in range(3)]

@@ -14,8 +14,8 @@ from confluent_kafka.admin import (
     AclBinding, AclBindingFilter, AclOperation, AclPermissionType, AdminClient, NewTopic, ResourcePatternType,
     ResourceType)
 
-from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
-from test_certificates import certificate, log, settings
+from certificates import certificate, settings
+from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, log, wait_until
 from wire import MetadataRequest, Wire
 
 

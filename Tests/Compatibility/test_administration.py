@@ -14,35 +14,11 @@ import uuid
 
 import pytest
 from cluster import KAFKA, PATIENCE, free_port, kafka_tool, paused, wait_until
+from command_line import Shell
 from confluent_kafka import Consumer, TopicPartition
 from secured import SecuredCluster
 
 needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
-
-
-class Shell:
-    """Runs the commands with the options that select a cluster."""
-
-    def __init__(self, program, *options):
-        self.program, self.options = program, options
-
-    def run(self, line, *more, code=0, input=""):
-        words = [self.program, *line.split(), *map(str, more), *self.options]
-        result = subprocess.run(words, input=input, capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
-        assert code in (None, result.returncode), f"{words}: {result.returncode}: {result.stdout}{result.stderr}"
-        return result
-
-    def json(self, line, *more, **options):
-        return json.loads(self.run(line, *more, "--json", **options).stdout)
-
-    def error(self, line, *more, code=1, **options):
-        return self.run(line, *more, code=code, **options).stderr
-
-    def configs(self, entity):
-        return {config["name"]: config["value"] for config in self.json(f"configs describe {entity}")[0]["configs"]}
-
-    def partitions(self, topic, field):
-        return [partition[field] for partition in self.json(f"topics describe -t {topic}")[0]["partitions"]]
 
 
 @pytest.fixture

@@ -11,10 +11,9 @@ from kafka.protocol.admin import ListTransactionsRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from cluster import create_topic, free_port, wait_until
-from test_generations import messages
-from test_logins import Raw
-from test_processes import Node, lead_or_none
-from wire import FetchRequest, MetadataRequest, ProduceRequest, Wire, batch
+from raw_connections import Raw
+from single_node import Node
+from wire import FetchRequest, MetadataRequest, ProduceRequest, Wire, batch, lead_or_none, messages
 
 TOPIC, PARTITIONS, LONG, FOREVER = "t", 200, "x" * 32_000, 2**31 - 1
 OFFSET_COMMIT, FIND_COORDINATOR, CREATE_ACLS, DELETE_ACLS, ALTER_CONFIGS, DELETE_GROUPS = 8, 10, 30, 31, 33, 42

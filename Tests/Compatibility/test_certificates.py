@@ -14,7 +14,8 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import (
     AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType)
 
-from cluster import Cluster, create_topic, free_port, wait_until
+from certificates import certificate, settings
+from cluster import Cluster, create_topic, free_port, log, wait_until
 from wire import ApiVersionsRequest, Wire
 
 
@@ -33,27 +34,6 @@ def cluster(apus, request):
         shutil.rmtree(folder)
 
 
-def certificate(folder, name, subject):
-    """Creates a key and a certificate of the test authority in NAME.pem."""
-    def openssl(*arguments):
-        subprocess.run(["openssl", *arguments], check=True, capture_output=True, cwd=folder)
-
-    openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", f"{name}.key", "-out", f"{name}.csr", "-subj", subject)
-    openssl("x509", "-req", "-in", f"{name}.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial",
-            "-out", f"{name}.crt", "-days", "2", "-extfile", "names.txt")
-    text = (folder / f"{name}.key").read_text() + (folder / f"{name}.crt").read_text()
-    (folder / f"{name}.pem").write_text(text)
-    return text
-
-
-def settings(cluster, name=None):
-    told = {"bootstrap.servers": cluster.tls, "security.protocol": "SSL", "ssl.ca.location": cluster.authority}
-    if name:
-        told |= {"ssl.certificate.location": str(cluster.folder / f"{name}.crt"),
-                 "ssl.key.location": str(cluster.folder / f"{name}.key")}
-    return told
-
-
 def is_shown_again(cluster, node, *other_serials):
     """Whether a node that was restarted listens, and uses none of these certificates."""
     try:
@@ -70,10 +50,6 @@ def shown_certificate(cluster, node=0, field="subject"):
         with context.wrap_socket(plain) as secured:
             certificate = secured.getpeercert()
             return certificate["subject"][0][0][1] if field == "subject" else certificate[field]
-
-
-def log(cluster, node=0):
-    return (cluster.folder / str(node) / "server.log").read_text()
 
 
 def test_a_peer_that_no_rule_names_is_refused(cluster):

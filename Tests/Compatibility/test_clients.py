@@ -9,6 +9,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import create_topic
+from topics import new_topic
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 RECORDS = 300
@@ -23,13 +24,6 @@ def librdkafka_settings(cluster, security):
     if security == "plain":
         return {"bootstrap.servers": cluster.plain}
     return {"bootstrap.servers": cluster.tls, "security.protocol": "ssl", "ssl.ca.location": cluster.authority}
-
-
-def new_topic(cluster, partitions=3, **configs):
-    name = f"t-{uuid.uuid4().hex[:12]}"
-    admin = AdminClient({"bootstrap.servers": cluster.plain})
-    create_topic(admin, NewTopic(name, partitions, 3, config=configs))
-    return name
 
 
 def values(codec):

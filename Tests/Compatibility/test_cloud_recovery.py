@@ -5,9 +5,9 @@ import signal
 
 import pytest
 from cluster import wait_until
+from cold_topics import CLOUD, cold_topic, new_node, new_topic, numbered, read, write
 from stores import Moto, StoreNode
-from test_cold_reads import CLOUD, cold_topic, new_node, new_topic, numbered, read, write
-from test_semantics import send
+from topics import send
 from wire import batch
 
 NOT_ENOUGH_REPLICAS = 19

@@ -7,9 +7,10 @@ import threading
 
 import pytest
 from cluster import PATIENCE, Cluster, create_topic, free_port, paused, wait_until
+from command_line import Operator
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
-from test_scaling import Operator, add_broker
+from nodes import add_broker
 
 PARTITIONS = 12
 

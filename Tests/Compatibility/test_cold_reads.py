@@ -1,25 +1,31 @@
 """Real clients read records that are only in a directory or in S3, and `apus cloud` works on both."""
 
 import concurrent.futures
-import contextlib
 import itertools
 import json
 import threading
-import time
-import uuid
 
 import kafka
 import pytest
-from cluster import PATIENCE, create_topic, wait_until
-from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+from cluster import PATIENCE, wait_until
+from cold_topics import (
+    CACHE,
+    CLOUD,
+    TIERED,
+    cold_topic,
+    commit,
+    committed,
+    new_node,
+    new_topic,
+    numbered,
+    read,
+    reader,
+    until_end,
+    write,
+)
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, OffsetSpec
 from stores import Gate, Moto, StoreNode, s3_error
-
-# Slices have a 32nd of it.
-CACHE = 1 << 20
-TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "local.retention.ms": "1", "segment.ms": "5000"}
-# Its records stay in the write-ahead stream.
-CLOUD = {"apus.storage": "cloud", "segment.ms": str(2 ** 62), "local.retention.ms": "-1"}
 
 
 @pytest.fixture(scope="module")
@@ -32,13 +38,6 @@ def gate():
 def faulty(gate):
     yield gate
     gate.rule = lambda request: None
-
-
-def new_node(apus, folder, store, *extra):
-    if store is None:
-        store = folder / "store"
-        store.mkdir()
-    return StoreNode(apus, folder / "node", store, f"apus.cloud.cache.bytes={CACHE}", *extra, prefix=uuid.uuid4().hex).format()
 
 
 @pytest.fixture(scope="module")
@@ -56,63 +55,6 @@ def on_s3(apus, tmp_path_factory, gate):
 @pytest.fixture(params=["on_directory", "on_s3"])
 def node(request):
     return request.getfixturevalue(request.param)
-
-
-def new_topic(node, config, name=None):
-    name = name or f"t{uuid.uuid4().hex[:8]}"
-    create_topic(AdminClient({"bootstrap.servers": node.address}), NewTopic(name, 1, 1, config=config))
-    return name
-
-
-def numbered(count, size=1000, start=0):
-    return [b"%d " % number + b"x" * size for number in range(start, start + count)]
-
-
-def write(node, topic, values, keys=None, start=0):
-    """The timestamp of each record is its number plus one, so a segment is old enough to be rolled at once."""
-    producer, errors = Producer({"bootstrap.servers": node.address, "batch.size": 8000, "log_level": 0, "enable.idempotence": True}), []
-    for number, value in enumerate(values, start):
-        producer.produce(topic, value, keys and keys[number - start], timestamp=number + 1,
-                         on_delivery=lambda error, _: errors.append(error))
-    assert (producer.flush(20 * PATIENCE), set(errors)) == (0, {None})
-
-
-def cold_topic(node, values):
-    topic = new_topic(node, TIERED)
-    write(node, topic, values)
-    node.await_cold(topic, len(values))
-    return topic
-
-
-@contextlib.contextmanager
-def reader(node, *topics, offset=0, **config):
-    consumer = Consumer({"bootstrap.servers": node.address, "group.id": "reader", "enable.auto.commit": False,
-                         "enable.partition.eof": True, "fetch.wait.max.ms": 20, "auto.offset.reset": "error",
-                         "check.crcs": True, **config})
-    consumer.assign([TopicPartition(topic, 0, offset) for topic in topics])
-    try:
-        yield consumer
-    finally:
-        consumer.close()
-
-
-def until_end(consumer):
-    """The values up to the next end of a partition, and the error that came instead, if any."""
-    values, deadline = [], time.monotonic() + 30 * PATIENCE
-    while time.monotonic() < deadline:
-        if (message := consumer.poll(0.1)) is None:
-            continue
-        if message.error():
-            return values, None if message.error().code() == KafkaError._PARTITION_EOF else message.error().code()
-        values.append(message.value())
-    raise AssertionError(f"no end after {len(values)} records")
-
-
-def read(node, topic, **options):
-    with reader(node, topic, **options) as consumer:
-        values, error = until_end(consumer)
-    assert error is None
-    return values
 
 
 def test_consumers_read_cold_and_hot_records_and_batches_larger_than_a_slice(node):
@@ -304,16 +246,6 @@ def test_status_check_and_export_show_what_is_stored(node, tmp_path):
         lines = node.run("dump-log", "--json", "--records", tmp_path / f"{topic}-0" / f"{0:020}.log").stdout.splitlines()
         assert [entry["offset"] for entry in map(json.loads, lines) if entry["type"] == "record"] == list(range(50))
     assert "exists" in node.run("cloud", "export", "-c", node.config, *topics, "-o", tmp_path, status=1).stderr
-
-
-def commit(node, topic, offset):
-    with reader(node) as consumer:
-        consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
-
-
-def committed(node, topic):
-    with reader(node) as consumer:
-        return consumer.committed([TopicPartition(topic, 0)], timeout=20 * PATIENCE)[0].offset
 
 
 @pytest.mark.parametrize("kind", ["directory", pytest.param("s3", marks=pytest.mark.long)])

@@ -4,7 +4,7 @@ import socket
 
 import pytest
 from cluster import free_port
-from test_administration import Shell
+from command_line import Shell
 
 
 @pytest.mark.parametrize("command", ["cluster up", "demo", "demo-zones"])

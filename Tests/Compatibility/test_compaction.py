@@ -7,7 +7,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
 from cluster import wait_until
-from test_semantics import create, leader, offset, set_config
+from topics import create, leader, offset, set_config
 
 POLICY_VIOLATION, OFFSET_OUT_OF_RANGE = 44, 1
 

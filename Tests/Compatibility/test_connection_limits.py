@@ -4,26 +4,11 @@ import contextlib
 import socket
 import ssl
 import subprocess
-import time
 
 import pytest
 
 from cluster import KAFKA, alter_broker, kafka_tool, wait_until
-
-# ApiVersions, version 0, with a correlation id and no client id.
-REQUEST = bytes.fromhex("0000000a" "0012" "0000" "00000007" "ffff")
-
-
-def answers(port, address):
-    """Whether a broker serves a new connection from `address`, with the connection and the duration."""
-    began = time.monotonic()
-    connection = socket.create_connection(("127.0.0.1", port), timeout=20, source_address=(address, 0))
-    try:
-        connection.sendall(REQUEST)
-        served = connection.recv(1) != b""
-    except ConnectionError:
-        served = False
-    return served, connection, time.monotonic() - began
+from raw_connections import answers
 
 
 @pytest.fixture

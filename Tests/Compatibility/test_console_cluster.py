@@ -8,7 +8,7 @@ import time
 import pytest
 from browser import Console, call, chromium, expect
 from cluster import free_port, is_listening, wait_until
-from test_administration import Shell
+from command_line import Shell
 
 
 @pytest.fixture

@@ -12,8 +12,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest
 
 from cluster import KAFKA, wait_until
-from test_generations import java_hash
-from test_group_answers import UUID, compare, sides  # noqa: F401: the fixture is used by its name
+from coordinator_keys import java_hash
+from side_by_side import UUID, compare, sides  # noqa: F401
 from wire import Wire
 
 pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")

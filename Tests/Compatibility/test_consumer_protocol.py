@@ -15,11 +15,12 @@ import pytest
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from client_releases import JavaClient, needs_java_clients
 from cluster import Cluster, alter_broker, free_port, kafka_tool, wait_until
-from test_clients import new_topic
-from test_generations import JavaClient, needs_java_clients
-from test_kafka_data import ADDRESS, Node, is_serving
-from test_groups import committed, fill, needs_kafka, numbers, poll_until
+from group_members import committed, fill, numbers, poll_until
+from replaceable_node import ADDRESS, Node, is_serving
+from tools import needs_kafka
+from topics import new_topic
 
 
 @pytest.fixture(scope="module")

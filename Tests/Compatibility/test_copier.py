@@ -12,7 +12,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.metadata import FindCoordinatorRequest, MetadataRequest
 
 from cluster import KAFKA, Cluster, create_topic, free_port, wait_until
-from test_transactions import read
+from records import read
 from wire import Wire
 
 KILLS = 50

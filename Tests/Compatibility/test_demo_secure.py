@@ -11,9 +11,9 @@ import urllib.request
 import pytest
 
 from cluster import ROOT, is_listening, wait_until
+from demo_output import PORTS, commands
 
 CONFIGS = ROOT / "cluster-configs" / "three-zone-secure"
-PORTS = [9101, 9102, 9103, 9104, 9201, 9202, 9203, 9204, 9301, 9302, 9303, 9304]
 
 
 @pytest.fixture
@@ -33,14 +33,6 @@ def demo(apus, tmp_path, fixed_ports):
         if process.poll() is None:
             process.kill()
             process.wait()
-
-
-def commands(text, title):
-    """The commands printed below the line that starts with `title`."""
-    lines = text.splitlines()
-    first = next(index for index, line in enumerate(lines) if line.startswith(title)) + 1
-    end = lines.index("", first)
-    return [line.strip() for line in lines[first:end]]
 
 
 def test_the_printed_commands_work_and_ctrl_c_deletes_all_files(demo, tmp_path):

@@ -11,8 +11,9 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import create_topic, free_port, wait_until
-from test_connection_limits import answers
-from test_processes import Node, lead_or_none
+from raw_connections import answers
+from single_node import Node
+from wire import lead_or_none
 
 TOPIC, PARTITIONS, CONNECTIONS = "wide", 340, 1000
 

@@ -10,21 +10,17 @@ import subprocess
 
 import kerberos
 import pytest
+from certificates import merged
 from cluster import KAFKA, ROOT, free_port, wait_until
+from command_line import command
 from kafka.protocol.consumer import OffsetCommitRequest
-from test_logins import Raw
-from test_process_settings import secured_node, serving
-from test_processes import Node
+from raw_connections import Raw
+from single_node import Node, secured_node, serving
 from wire import Wire
 
 needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
 needs_kerberos = pytest.mark.skipif(bool(kerberos.MISSING), reason=f"not installed: {', '.join(kerberos.MISSING)}")
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-
-
-def command(node, *words, host="127.0.0.1", offset=0):
-    return subprocess.run([node.program, *words, "-b", f"{host}:{node.port + offset}"], capture_output=True, timeout=60,
-                          check=False)
 
 
 def output(node, *words):
@@ -43,38 +39,6 @@ def test_the_table_of_principal_rules_has_the_values_of_kafka():
 
 
 # MARK: PKCS12
-
-
-def encoded(tag, *parts):
-    """An element of DER."""
-    body = b"".join(parts)
-    size = len(body).to_bytes(2, "big").lstrip(b"\0") or b"\0"
-    return bytes([tag]) + (size if len(body) < 128 else bytes([0x80 + len(size)]) + size) + body
-
-
-def children(element):
-    """The elements within an element of DER, or the bytes of a string of octets."""
-    def split(data):
-        start = 2 + (data[1] & 0x7f if data[1] & 0x80 else 0)
-        end = start + (int.from_bytes(data[2:start], "big") if data[1] & 0x80 else data[1])
-        return data[start:end], data[end:]
-
-    body, found = split(element)[0], []
-    while body:
-        rest = split(body)[1]
-        found.append(body[:len(body) - len(rest)])
-        body = rest
-    return found
-
-
-def merged(*stores):
-    """A store without a MAC that has the parts of all these stores. `openssl` writes only one key and one password."""
-    parts = []
-    for store in stores:
-        version, content = children(store)[:2]
-        kind, wrapped = children(content)
-        parts += children(children(children(wrapped)[0])[0])
-    return encoded(0x30, version, encoded(0x30, kind, encoded(0xa0, encoded(4, encoded(0x30, *parts)))))
 
 
 @pytest.fixture(scope="module")

@@ -3,7 +3,6 @@ of all others.
 """
 
 import os
-import shutil
 import struct
 import uuid
 
@@ -13,41 +12,12 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka import KafkaConsumer, KafkaProducer
 from kafka import TopicPartition as PythonPartition
 
-from kafka.record.legacy_records import LegacyRecordBatchBuilder
+from client_releases import GENERATIONS, OLD_CODECS, JavaClient, needs_java_clients
+from cluster import create_topic, wait_until
+from coordinator_keys import java_hash
+from wire import FetchRequest, ProduceRequest, Wire, batch, finds_coordinators, messages
 
-from cluster import ROOT, create_topic, java, kafka_home, wait_until
-from wire import FetchRequest, ProduceRequest, Wire, batch, finds_coordinators
-
-CLIENTS = kafka_home() / "clients"
 COUNT = 60
-OLD_CODECS = ["none", "gzip", "snappy", "lz4"]
-# zstd is supported since 2.1.
-GENERATIONS = {"0.9.0.1": OLD_CODECS, "0.10.2.2": OLD_CODECS, "0.11.0.3": OLD_CODECS, "1.1.1": OLD_CODECS,
-               "2.8.2": OLD_CODECS + ["zstd"], "3.9.2": OLD_CODECS + ["zstd"], "4.4.0": OLD_CODECS + ["zstd"]}
-
-needs_java_clients = pytest.mark.skipif(
-    not CLIENTS.exists() or shutil.which("javac") is None, reason=f"Java, or the clients of old releases in {CLIENTS}, are not here")
-
-
-class JavaClient:
-    """Java programs of this folder with the client library of a release."""
-
-    def __init__(self, release, folder, programs=("Generations",), libraries=()):
-        self.folder = folder / release
-        jars = ":".join(map(str, [*sorted((CLIENTS / release).glob("*.jar")), *libraries]))
-        self.classes = f"{self.folder}/:{jars}"
-        java("javac", "", "-nowarn", "-d", self.folder, "-cp", jars,
-             *(ROOT / "Tests" / "Compatibility" / f"{name}.java" for name in programs))
-
-    def run(self, brokers, *arguments):
-        return java(self.classes, "Generations", brokers, *arguments).splitlines()
-
-
-def java_hash(text):
-    value = 0
-    for character in text:
-        value = (value * 31 + ord(character)) & 0xFFFFFFFF
-    return value - (1 << 32) if value >> 31 else value
 
 
 def expected(topic, partition):
@@ -163,14 +133,6 @@ def test_kafka_python_speaks_to_an_old_broker(cluster, release):
     consumer.close()
     for partition in partitions:
         assert read[partition] == [(i, f"value-{i}-".encode() * 50) for i in range(COUNT)]
-
-
-def messages(values, magic=0, codec=0, timestamp=1_000):
-    """Messages of format 0 or 1, or a message that contains them compressed."""
-    builder = LegacyRecordBatchBuilder(magic=magic, compression_type=codec, batch_size=1 << 24)
-    for index, value in enumerate(values):
-        builder.append(index, timestamp=timestamp + index, key=None, value=value)
-    return bytes(builder.build())
 
 
 def leader(cluster, name):

@@ -3,117 +3,17 @@
 Skipped where Kafka is absent.
 """
 
-import re
-import subprocess
-
 import pytest
-from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.admin import DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest
 from kafka.protocol.consumer import (HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, OffsetCommitRequest,
                                      OffsetDeleteRequest, OffsetFetchRequest, SyncGroupRequest)
 
-from cluster import KAFKA, free_port, wait_until
+from cluster import KAFKA
+from group_requests import commit_topics, fetch_fields, join_fields, sync_fields
+from side_by_side import compare, sides  # noqa: F401
 from wire import Wire
 
 pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
-
-UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
-SUBSCRIPTION = b"\0\0\0\0\0\1\0\1t\0\0\0\0"
-
-
-class Side:
-    """A broker and its recorded responses."""
-
-    def __init__(self, program, folder, port):
-        self.program, self.folder, self.port = program, folder, port
-        self.answers = []
-        self._run("start", str(folder / "node"), str(port), "1")
-
-    def _run(self, *arguments):
-        environment = {"PATH": "/usr/bin:/bin:/usr/local/bin", "KAFKA_HEAP_OPTS": "-Xmx384m", "KAFKA_JIT": "1",
-                       "KAFKA_PROPERTIES": "offsets.topic.num.partitions=3"}
-        if self.program != "kafka":
-            environment["BROKER"] = self.program
-        with open(self.folder / "cluster.out", "ab") as output:
-            subprocess.run([str(KAFKA.parent / "kafka-cluster"), *arguments], check=True, env=environment,
-                           stdout=output, stderr=output, stdin=subprocess.DEVNULL, timeout=120)
-
-    def stop(self):
-        self._run("stop", str(self.folder / "node"))
-
-    def prepare(self):
-        """Creates a topic `t` with two partitions and waits for the coordinators."""
-        admin = AdminClient({"bootstrap.servers": f"127.0.0.1:{self.port}"})
-        admin.create_topics([NewTopic("t", 2, 1)])["t"].result(30)
-
-        def is_ready():
-            try:
-                return admin.describe_consumer_groups(["none"])["none"].result(10) is not None
-            except Exception as error:
-                return "GROUP_ID_NOT_FOUND" in str(error)
-        wait_until(is_ready, 60, "the coordinators serve")
-
-    def ask(self, kind, version, wire=None, **fields):
-        """Sends a request and returns the response. Records it without the parts that differ between runs."""
-        if wire is None:
-            with Wire(self.port) as wire:
-                answer = wire.ask(kind, version, **fields)
-        else:
-            answer = wire.ask(kind, version, **fields)
-        self.answers.append(f"{kind.__name__} {version}: {UUID.sub('UUID', repr(answer))}")
-        return answer
-
-
-@pytest.fixture(scope="module")
-def sides(apus, tmp_path_factory):
-    sides = [Side(program, tmp_path_factory.mktemp(name), free_port()) for name, program in
-             [("kafka", "kafka"), ("apus", apus)]]
-    for side in sides:
-        side.prepare()
-    yield sides
-    for side in sides:
-        side.stop()
-
-
-def compare(sides, script):
-    for side in sides:
-        side.answers = []
-        script(side)
-    kafka, apus = (side.answers for side in sides)
-    different = [f"\nKafka {a}\nApus  {b}" for a, b in zip(kafka, apus) if a != b]
-    assert not different, "".join(different)
-    assert len(kafka) == len(apus)
-
-
-def commit_topics(name="t", partition=0, offset=5, metadata="m"):
-    topic = OffsetCommitRequest.OffsetCommitRequestTopic
-    return [topic(name=name, partitions=[topic.OffsetCommitRequestPartition(
-        partition_index=partition, committed_offset=offset, committed_metadata=metadata)])]
-
-
-def join_fields(group, member="", instance=None, protocols=("range",), session=10_000, **more):
-    protocol = JoinGroupRequest.JoinGroupRequestProtocol
-    return dict(group_id=group, session_timeout_ms=session, rebalance_timeout_ms=10_000, member_id=member,
-                group_instance_id=instance, protocol_type="consumer",
-                protocols=[protocol(name=name, metadata=SUBSCRIPTION) for name in protocols], **more)
-
-
-def sync_fields(group, member, generation, assignment=None, **more):
-    entry = SyncGroupRequest.SyncGroupRequestAssignment
-    return dict(group_id=group, generation_id=generation, member_id=member, protocol_type="consumer",
-                protocol_name="range",
-                assignments=[] if assignment is None else [entry(member_id=member, assignment=assignment)], **more)
-
-
-def fetch_fields(version, group, partitions=(0, 1), topics=("t",), **more):
-    if version < 8:
-        topic = OffsetFetchRequest.OffsetFetchRequestTopic
-        wanted = None if topics is None else [topic(name=n, partition_indexes=list(partitions)) for n in topics]
-        return dict(group_id=group, topics=wanted, **more)
-    entry = OffsetFetchRequest.OffsetFetchRequestGroup
-    topic = entry.OffsetFetchRequestTopics
-    wanted = None if topics is None else [topic(name=n, partition_indexes=list(partitions)) for n in topics]
-    return dict(groups=[entry(group_id=group, topics=wanted)], **more)
 
 
 def test_offsets(sides):

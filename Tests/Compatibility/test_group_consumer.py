@@ -8,8 +8,8 @@ import pytest
 from confluent_kafka.admin import AdminClient
 
 from cluster import KAFKA, kafka_tool, wait_until
-from test_clients import new_topic
-from test_groups import committed, fill, make_consumer, numbers, poll_until
+from group_members import committed, fill, make_consumer, numbers, poll_until
+from topics import new_topic
 
 
 class Member:

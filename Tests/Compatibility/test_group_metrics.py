@@ -11,7 +11,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster, create_topic, free_port, wait_until
-from test_groups import fill, make_consumer, poll_until
+from group_members import fill, make_consumer, poll_until
 
 LINE = re.compile(r"(\w+)(?:\{(.*)\})? (\S+)")
 

@@ -8,43 +8,15 @@ import time
 import uuid
 
 import pytest
-from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, KafkaError, Producer, TopicPartition
+from confluent_kafka import KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient
 from kafka.protocol.consumer import OffsetCommitRequest, OffsetFetchRequest
 
-from cluster import KAFKA, kafka_tool, paused, wait_until
-from test_clients import new_topic
+from cluster import kafka_tool, paused, wait_until
+from group_members import committed, fill, make_consumer, numbers, poll_until
+from tools import needs_kafka
+from topics import new_topic
 from wire import Wire
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
-
-
-def fill(cluster, topic, count, first=0):
-    producer = Producer({"bootstrap.servers": cluster.plain, "acks": "all"})
-    for index in range(first, first + count):
-        producer.produce(topic, str(index).encode(), partition=index % 3)
-    assert producer.flush(30) == 0
-
-
-def make_consumer(cluster, group, **settings):
-    return Consumer({
-        "bootstrap.servers": cluster.plain, "group.id": group, "auto.offset.reset": "earliest",
-        "enable.auto.commit": False, "session.timeout.ms": 10_000, **settings})
-
-
-def poll_until(consumers, condition, seconds, what, found=None):
-    """Polls all consumers until `condition` is true, and adds the records to `found`."""
-    def step():
-        for consumer in consumers:
-            message = consumer.poll(0.05)
-            if message is not None and message.error() is None and found is not None:
-                found.append(int(message.value()))
-        return condition()
-    wait_until(step, seconds, what)
-
-
-def numbers(consumer):
-    return sorted(partition.partition for partition in consumer.assignment())
 
 
 @pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
@@ -119,12 +91,6 @@ def test_kcat(cluster):
         ["kcat", "-b", cluster.plain, "-G", group, "-X", "auto.offset.reset=earliest", "-c", "30", "-q", topic],
         check=True, capture_output=True, timeout=60)
     assert sorted(map(int, result.stdout.split())) == list(range(30))
-
-
-def committed(cluster, group, topic):
-    admin = AdminClient({"bootstrap.servers": cluster.plain})
-    answer = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(20)
-    return {p.partition: p.offset for p in answer.topic_partitions if p.topic == topic}
 
 
 def test_a_group_goes_on_when_its_coordinator_is_killed(own_cluster):

@@ -11,12 +11,10 @@ import threading
 
 import pytest
 from cluster import free_port, is_listening, wait_until
+from oauth import HANDLER, MODULE, OAUTH, Issuer
+from raw_connections import Raw
 from secured import jaas
-from test_logins import Raw
-from test_node_tokens import MODULE, OAUTH
-from test_process_settings import secured_node, serving
-from test_processes import Node
-from test_sessions import HANDLER, Issuer
+from single_node import Node, secured_node, serving
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

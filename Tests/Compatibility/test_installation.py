@@ -10,9 +10,9 @@ import subprocess
 
 import pytest
 from cluster import ROOT, free_port, is_listening, wait_until
+from demo_output import PORTS
+from demo_output import commands as printed_commands
 from interfaces import commands
-from test_demo_secure import PORTS
-from test_demo_secure import commands as printed_commands
 
 # Not even root can create a file here.
 READ_ONLY = "/proc"

@@ -9,13 +9,13 @@ import pytest
 from cluster import Cluster, create_topic, free_port, wait_until
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
+from group_requests import join_fields, sync_fields
 from kafka import KafkaAdminClient, TopicPartition
 from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, OffsetFetchRequest, SyncGroupRequest
 from kafka.protocol.metadata import FindCoordinatorRequest
-from test_group_answers import join_fields, sync_fields
-from test_processes import Node, lead_or_none
-from test_transaction_protocol import Transactional
-from wire import MetadataRequest, ProduceRequest, Wire, batch
+from single_node import Node
+from transactional import Transactional
+from wire import MetadataRequest, ProduceRequest, Wire, batch, lead_or_none
 
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 SMALL = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",

@@ -3,52 +3,24 @@
 Skipped where Kafka is absent.
 """
 
-import subprocess
-
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from kafka.protocol.admin import ListGroupsRequest
+from kafka.protocol.consumer import (HeartbeatRequest, JoinGroupRequest, OffsetCommitRequest, OffsetFetchRequest,
+                                     SyncGroupRequest)
 from kafka.protocol.metadata import FindCoordinatorRequest
 from kafka.protocol.producer import InitProducerIdRequest
 
-from cluster import KAFKA, ROOT, free_port, wait_until
-from test_group_answers import (HeartbeatRequest, JoinGroupRequest, ListGroupsRequest, OffsetCommitRequest,
-                                OffsetFetchRequest, SyncGroupRequest, commit_topics, fetch_fields, join_fields,
-                                sync_fields)
+from cluster import KAFKA, ROOT, wait_until
+from group_requests import commit_topics, fetch_fields, join_fields, sync_fields
+from replaceable_node import ADDRESS, PORT, Node, is_serving
 from wire import Wire, finds_coordinators
 
 pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
 
-PORT = free_port()
-ADDRESS = f"127.0.0.1:{PORT}"
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 RECORDS = 400
-
-
-class Node:
-    """A combined node whose program can be replaced while it is stopped."""
-
-    def __init__(self, program, folder):
-        self.program, self.folder = program, folder
-        self.script = str(KAFKA.parent / "kafka-cluster")
-
-    def _run(self, program, *arguments):
-        environment = {"PATH": "/usr/bin:/bin:/usr/local/bin", "KAFKA_HEAP_OPTS": "-Xmx384m", "KAFKA_JIT": "1"}
-        environment["KAFKA_PROPERTIES"] = "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=2"
-        if program != "kafka":
-            environment["BROKER"] = self.program
-        with open(self.folder / "cluster.out", "ab") as output:
-            subprocess.run([self.script, *arguments], check=True, env=environment, stdout=output, stderr=output,
-                           stdin=subprocess.DEVNULL, timeout=120)
-
-    def create(self, program):
-        self._run(program, "start", str(self.folder / "node"), str(PORT), "1")
-
-    def start(self, program):
-        self._run(program, "restart", str(self.folder / "node"), "0")
-
-    def stop(self):
-        self._run("kafka", "stop", str(self.folder / "node"))
 
 
 def produce(name, start, codec, **settings):
@@ -100,10 +72,6 @@ def offset_at(name, timestamp):
     [found] = consumer.offsets_for_times([TopicPartition(name, 0, timestamp)], timeout=20)
     consumer.close()
     return found.offset
-
-
-def is_serving():
-    return bool(AdminClient({"bootstrap.servers": ADDRESS}).list_topics(timeout=5).brokers)
 
 
 @pytest.mark.parametrize("first", [pytest.param("kafka", marks=pytest.mark.long), "apus"])

@@ -7,14 +7,13 @@ import struct
 import subprocess
 import tempfile
 import time
-import urllib.request
 
 import pytest
 
 import kerberos
 from cluster import KAFKA, free_port, kafka_tool, paused, wait_until
-from secured import SecuredCluster
-from test_logins import Raw
+from raw_connections import Raw
+from secured import SecuredCluster, logins
 
 pytestmark = pytest.mark.skipif(bool(kerberos.MISSING), reason=f"not installed: {', '.join(kerberos.MISSING)}")
 
@@ -141,14 +140,6 @@ def test_invalid_tokens_close_their_connection_only(kerberized):
 
 
 # MARK: Nodes
-
-
-def logins(cluster, node, listener, kind, result):
-    with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics", timeout=10) as answer:
-        lines = answer.read().decode().splitlines()
-    wanted = {f'listener="{listener}"', f'kind="{kind}"', f'result="{result}"'}
-    return sum(float(line.split()[-1]) for line in lines
-               if line.startswith("apus_logins_total{") and all(part in line for part in wanted))
 
 
 def test_nodes_renew_their_logins(kerberized):

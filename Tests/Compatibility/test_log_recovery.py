@@ -9,7 +9,7 @@ from cluster import KAFKA, free_port, is_listening, wait_until
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
-from test_semantics import create, leader
+from topics import create, leader
 from wire import FetchRequest, ListOffsetsRequest, ProduceRequest, Wire, batch
 
 TOPIC = "table"

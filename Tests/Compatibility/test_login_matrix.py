@@ -23,9 +23,9 @@ from kafka import TopicPartition as PythonPartition
 from kafka.net.sasl.oauth import AbstractTokenProvider
 
 import kerberos
+from client_releases import GENERATIONS, JavaClient, needs_java_clients
 from cluster import create_topic, free_port, java, kafka_home, wait_until
 from secured import PLAIN, SCRAM, SECRETS, SecuredCluster, jaas
-from test_generations import GENERATIONS, JavaClient, needs_java_clients
 
 TOPIC = "matrix"
 OAUTH = "org.apache.kafka.common.security.oauthbearer"

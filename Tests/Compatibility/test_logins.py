@@ -3,7 +3,6 @@
 import pathlib
 import re
 import shutil
-import socket
 import struct
 import subprocess
 import tempfile
@@ -18,7 +17,8 @@ from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.protocol.metadata import ApiVersionsRequest, MetadataRequest
 
 from cluster import KAFKA, create_topic, free_port, kafka_tool, wait_until
-from secured import PLAIN, SECRETS, SecuredCluster, jaas, records
+from raw_connections import Raw
+from secured import PLAIN, SECRETS, SecuredCluster, jaas, plain, records
 from wire import Wire
 
 needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
@@ -109,42 +109,6 @@ def test_a_failure_is_told_in_kafkas_words_after_a_while(secured, settings, mess
 
 
 # MARK: Frames that no client library sends
-
-
-class Raw:
-    """A connection that sends and receives single frames."""
-
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=10)
-
-    def send(self, frame):
-        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
-
-    def receive(self):
-        """The next frame; None at the end of the connection."""
-        def read(count):
-            data = b""
-            while len(data) < count:
-                part = self.socket.recv(count - len(data))
-                if not part:
-                    return None
-                data += part
-            return data
-        try:
-            size = read(4)
-            return None if size is None else read(struct.unpack(">i", size)[0])
-        except ConnectionResetError:
-            return None
-
-    def handshake(self, mechanism, version):
-        name = mechanism.encode()
-        self.send(struct.pack(">hhih", 17, version, 7, 1) + b"x" + struct.pack(">h", len(name)) + name)
-        answer = self.receive()
-        return struct.unpack(">ih", answer[:6]), answer[6:]
-
-
-def plain(user):
-    return f"\0{user}\0{SECRETS[user]}".encode()
 
 
 MECHANISMS = struct.pack(">i", 3) + b"".join(

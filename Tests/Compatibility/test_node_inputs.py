@@ -9,12 +9,12 @@ import ssl
 import subprocess
 
 import pytest
+from certificates import merged
 from cluster import KAFKA, ROOT, free_port, kafka_tool, wait_until
+from command_line import command
 from kafka.protocol.admin import DescribeConfigsRequest, IncrementalAlterConfigsRequest
-from test_environment import command, merged
-from test_logins import Raw
-from test_process_settings import secured_node, serving
-from test_processes import Node
+from raw_connections import Raw
+from single_node import Node, secured_node, serving
 from wire import ApiVersionsRequest, Wire
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"

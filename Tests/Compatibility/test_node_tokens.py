@@ -12,14 +12,10 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import create_topic, free_port, wait_until
-from secured import SecuredCluster, jaas, records
-from test_certificates import log
-from test_kerberos import logins
-from test_sessions import Issuer
+from cluster import create_topic, free_port, log, wait_until
+from oauth import MODULE, OAUTH, Issuer
+from secured import SecuredCluster, jaas, logins, records
 
-OAUTH = "org.apache.kafka.common.security.oauthbearer"
-MODULE = f"{OAUTH}.OAuthBearerLoginModule"
 SECRET, SCOPE, LIFETIME = "client-s3cret", "cluster a&b", 4
 
 

@@ -7,7 +7,8 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
-from test_processes import Node, lead_or_none
+from single_node import Node
+from wire import lead_or_none
 
 
 def connections_between_brokers(cluster):

@@ -12,30 +12,12 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
-from test_logins import Raw
-from test_processes import Node, lead_or_none
-from test_sessions import HANDLER, Issuer
+from oauth import HANDLER, Issuer
+from raw_connections import Raw
+from single_node import Node, secured_node, serving
 from wire import ApiVersionsRequest, Wire
 
 needs_ss = pytest.mark.skipif(not shutil.which("ss"), reason="ss of iproute2 is not installed")
-
-
-@contextlib.contextmanager
-def serving(node):
-    node.start()
-    try:
-        wait_until(lambda: lead_or_none(node.port), 10, f"the node serves; see {node.folder}")
-        yield node
-    finally:
-        node.kill()
-
-
-def secured_node(apus, folder, protocol, lines):
-    """A node with a further listener on its port + 2."""
-    port = free_port()
-    return Node(apus, folder, port, [
-        f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},{protocol}://127.0.0.1:{port + 2}",
-        f"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{protocol}:{protocol}", *lines])
 
 
 @pytest.mark.parametrize("network, io", [(1, 5), (2, 3)])

@@ -8,7 +8,6 @@ import pathlib
 import random
 import shutil
 import signal
-import subprocess
 import tempfile
 import threading
 import time
@@ -18,7 +17,8 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
-from wire import MetadataRequest, ProduceRequest, Wire, batch
+from single_node import Node
+from wire import MetadataRequest, ProduceRequest, Wire, batch, lead_or_none
 
 KILLS = 50
 
@@ -28,35 +28,6 @@ def seed():
     number = int(os.environ.get("SEED", time.time_ns() % 1_000_000))
     print(f"SEED={number}")
     return number
-
-
-class Node:
-    """A combined node that is killed repeatedly."""
-
-    def __init__(self, program, folder, port, extra):
-        self.program, self.folder, self.port = program, folder, port
-        lines = ["process.roles=broker,controller", "node.id=1", f"controller.quorum.voters=1@127.0.0.1:{port + 1}",
-                 f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1}",
-                 "controller.listener.names=CONTROLLER", f"log.dirs={folder}/data", *extra]
-        (folder / "server.properties").write_text("\n".join(lines) + "\n")
-        identifier = subprocess.run([program, "storage", "random-uuid"], check=True, capture_output=True,
-                                    text=True).stdout.strip()
-        subprocess.run([program, "storage", "format", "-t", identifier, "-c", folder / "server.properties"],
-                       check=True, capture_output=True)
-
-    def start(self):
-        log = open(self.folder / "server.log", "ab")
-        self.process = subprocess.Popen([self.program, "server", self.folder / "server.properties"], stdout=log,
-                                        stderr=log, stdin=subprocess.DEVNULL)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-    def dump(self):
-        """Checks every segment with its indexes, and every snapshot and checkpoint file."""
-        files = [str(file) for file in sorted((self.folder / "data").glob("killed-0/*")) if file.is_file()]
-        return subprocess.run([self.program, "dump-log", "--deep", *files], capture_output=True, text=True, timeout=60)
 
 
 def everything(servers, topic):
@@ -162,14 +133,6 @@ def test_killed_while_it_appends_rolls_and_checkpoints(apus, seed, acks, request
             node.process.kill()
             node.process.wait()
     shutil.rmtree(folder)
-
-
-def lead_or_none(port):
-    try:
-        with Wire(port) as wire:
-            return wire.ask(MetadataRequest, 9, topics=[], allow_auto_topic_creation=False).brokers
-    except (OSError, EOFError):
-        return None
 
 
 @pytest.fixture(scope="module")

@@ -1,15 +1,7 @@
 """docs/protocol.md contains the same versions as the ApiVersions responses of running nodes."""
 
-from kafka.protocol.metadata import ApiVersionsRequest
-
 from cluster import ROOT
-from wire import Wire
-
-
-def advertised(port):
-    with Wire(port) as wire:
-        answer = wire.ask(ApiVersionsRequest, 3, client_software_name="wire", client_software_version="1")
-    return {api.api_key: (api.min_version, api.max_version) for api in answer.api_keys}
+from wire import advertised
 
 
 def test_the_page_lists_what_is_served(cluster):

@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient
 from kafka import KafkaAdminClient, TopicPartition
 
 from cluster import KAFKA, kafka_tool, wait_until
-from test_semantics import offset, send
+from topics import offset, send
 from wire import batch
 
 RECORDS = 300

@@ -2,28 +2,10 @@
 
 import uuid
 
-from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import create_topic, wait_until
-
-
-def produce(servers, topic, values):
-    failures = []
-    producer = Producer({"bootstrap.servers": servers, "acks": "all"})
-    for value in values:
-        producer.produce(topic, value, partition=0, on_delivery=lambda error, _: error and failures.append(str(error)))
-    assert producer.flush(30) == 0 and not failures, failures
-
-
-def consume(servers, topic, count):
-    consumer = Consumer({"bootstrap.servers": servers, "group.id": "none", "enable.auto.commit": False})
-    consumer.assign([TopicPartition(topic, 0, 0)])
-    values = []
-    wait_until(lambda: values.extend(m.value() for m in consumer.consume(count, 0.5) if not m.error())
-               or len(values) >= count, 30, f"{count} records of {topic}")
-    consumer.close()
-    return values
+from records import consume, produce
 
 
 def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(own_cluster):

@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 from cluster import PATIENCE, Cluster, create_topic, free_port, wait_until
+from cold_topics import CLOUD, TIERED, commit, committed, numbered, read, write
 from confluent_kafka.admin import AdminClient, NewTopic
-from test_cold_reads import CLOUD, TIERED, commit, committed, numbered, read, write
 
 pytestmark = pytest.mark.long
 

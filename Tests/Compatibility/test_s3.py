@@ -18,8 +18,8 @@ import botocore.config
 import crafted_objects
 import pytest
 from cluster import PATIENCE, wait_until
+from cold_topics import CLOUD, TIERED, cold_topic, new_topic, numbered, read, write
 from stores import KEY, Gate, Moto, StoreNode, call, s3_error, sealed
-from test_cold_reads import CLOUD, TIERED, cold_topic, new_topic, numbered, read, write
 
 EMPTY = 200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>", {}
 NO_IDENTITY = "has no identity"

@@ -1,14 +1,14 @@
 """The balancer and `apus brokers` on real nodes: a broker joins, dies or is removed."""
 
-import json
-import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import create_topic, free_port, wait_until
+from command_line import Operator
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from nodes import add_broker
 from secured import SecuredCluster
 
 SETTINGS = ["apus.balancer.stable.ms=200", "apus.balancer.interval.ms=500", "apus.balancer.disk.percent.max=100",
@@ -16,46 +16,6 @@ SETTINGS = ["apus.balancer.stable.ms=200", "apus.balancer.interval.ms=500", "apu
             "replica.fetch.max.bytes=100000"]
 PARTITIONS, RECORDS, SIZE = 6, 600, 10_000
 scaling = pytest.mark.parametrize("own_cluster", [SETTINGS], indirect=True, ids=[""])
-
-
-def add_broker(cluster, node=3, like=2):
-    """Starts a node that is only a broker, in the zone of the node `like`."""
-    model, folder = cluster.folder / str(like), cluster.folder / str(node)
-    text = (model / "server.properties").read_text().replace(f"{model}/", f"{folder}/")
-    for base in (cluster.port, cluster.port + 50, cluster.port + 200, cluster.port + 250):
-        text = text.replace(f"127.0.0.1:{base + like}", f"127.0.0.1:{base + node}")
-    folder.mkdir()
-    (folder / "server.properties").write_text(
-        text.replace(f",CONTROLLER://127.0.0.1:{cluster.port + 100 + like}", "") + f"process.roles=broker\nnode.id={node}\n")
-    [identifier] = [line[11:] for line in (model / "data/meta.properties").read_text().split() if line.startswith("cluster.id=")]
-    subprocess.run([cluster.program, "storage", "format", "-t", identifier, "-c", folder / "server.properties"],
-                   check=True, capture_output=True)
-    cluster.start(node)
-
-
-class Operator:
-    def __init__(self, cluster, *options):
-        self.words = [cluster.program], ["-b", f"127.0.0.1:{cluster.port + 1}", *options]
-
-    def run(self, line):
-        return subprocess.run([*self.words[0], *line.split(), *self.words[1]],
-                              check=False, capture_output=True, text=True, timeout=120)
-
-    def json(self, line):
-        done = self.run(f"{line} --json")
-        assert done.returncode == 0, done.stderr
-        return json.loads(done.stdout)
-
-    def refusal(self, line):
-        done = self.run(line)
-        assert done.returncode == 1, done.stdout + done.stderr
-        return done.stderr
-
-    def brokers(self, figure):
-        return [broker[figure] for broker in self.json("brokers list")]
-
-    def await_replicas(self, counts):
-        wait_until(lambda: self.brokers("replicas") == counts, 20, f"the brokers have {counts} replicas", pause=0.2)
 
 
 def fill(settings):

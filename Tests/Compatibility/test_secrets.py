@@ -17,9 +17,10 @@ from confluent_kafka.admin import (
     ScramMechanism, UserScramCredentialUpsertion)
 
 from cluster import create_topic, free_port, wait_until
-from secured import SECRETS, SecuredCluster
-from test_logins import Raw
-from test_tokens import AUTHORIZER, apus_tool, can_log_in, create, token_file
+from command_line import apus_tool
+from delegation_tokens import can_log_in, create, token_file
+from raw_connections import Raw
+from secured import AUTHORIZER, SECRETS, SecuredCluster
 
 STORE, KEY, TOKENS, CHANGED, LISTENER = "st0re-s3cret", "k3y-s3cret", "t0ken-s3cret", "chang3d-s3cret", "l1stener-s3cret"
 

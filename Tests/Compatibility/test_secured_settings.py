@@ -7,9 +7,9 @@ import subprocess
 import pytest
 
 from cluster import wait_until
-from secured import PLAIN, SECRETS, jaas
-from test_logins import Raw, plain
-from test_process_settings import secured_node, serving
+from raw_connections import Raw
+from secured import PLAIN, SECRETS, jaas, plain
+from single_node import secured_node, serving
 from wire import ApiVersionsRequest, Wire
 
 KAFKA = "org.apache.kafka.common"

@@ -1,16 +1,15 @@
 """Errors, offsets, epochs, versions and configurations of the protocol, tested with single requests."""
 
 import time
-import uuid
 
 import pytest
 from confluent_kafka import KafkaException, Producer
-from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic,
-                                   ResourceType)
+from confluent_kafka.admin import AdminClient, NewPartitions
 
-from cluster import create_topic, wait_until
-from wire import (DescribeTopicPartitionsRequest, FetchRequest, InitProducerIdRequest, ListOffsetsRequest, MetadataRequest, OffsetForLeaderEpochRequest,
-                  ProduceRequest, Wire, batch)
+from cluster import wait_until
+from topics import create, describe, leader, offset, send, set_config
+from wire import (DescribeTopicPartitionsRequest, FetchRequest, InitProducerIdRequest, MetadataRequest,
+                  OffsetForLeaderEpochRequest, ProduceRequest, Wire, batch)
 
 NOT_ENOUGH_REPLICAS, MESSAGE_TOO_LARGE, INVALID_RECORD = 19, 10, 87
 OUT_OF_ORDER_SEQUENCE, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER = 45, 74, 75, 6
@@ -20,54 +19,6 @@ UNKNOWN_TOPIC, OFFSET_OUT_OF_RANGE = 3, 1
 @pytest.fixture
 def admin(cluster):
     return AdminClient({"bootstrap.servers": cluster.plain})
-
-
-def create(admin, partitions=1, replicas=3, **configs):
-    name = f"s-{uuid.uuid4().hex[:12]}"
-    configs.setdefault("retention.ms", "-1")  # The records' times are long ago.
-    create_topic(admin, NewTopic(name, partitions, replicas, config=configs))
-    return name
-
-
-def describe(cluster, name, node=0, version=9):
-    topic = MetadataRequest.MetadataRequestTopic(name=name)
-    with Wire(cluster.port + node) as wire:
-        return wire.ask(MetadataRequest, version, topics=[topic], allow_auto_topic_creation=False).topics[0]
-
-
-def leader(cluster, name, partition=0):
-    """The leader, after it knows that it is leader."""
-    def find():
-        for node in cluster.processes:
-            for one in describe(cluster, name, node).partitions:
-                if (one.partition_index, one.error_code, one.leader_id) == (partition, 0, node):
-                    return one
-    return wait_until(find, 20, f"{name} has a leader")
-
-
-def send(cluster, name, data, acks=-1, version=9, node=None, timeout_ms=10_000):
-    topic = ProduceRequest.TopicProduceData
-    request = dict(transactional_id=None, acks=acks, timeout_ms=timeout_ms, topic_data=[
-        topic(name=name, partition_data=[topic.PartitionProduceData(index=0, records=data)])])
-    with Wire(cluster.port + (leader(cluster, name).leader_id if node is None else node)) as wire:
-        [answer] = wire.ask(ProduceRequest, version, **request).responses
-        return answer.partition_responses[0]
-
-
-def offset(cluster, name, timestamp, version=7, **more):
-    topic = ListOffsetsRequest.ListOffsetsTopic
-    wanted = topic.ListOffsetsPartition(partition_index=0, timestamp=timestamp, **more)
-    with Wire(cluster.port + leader(cluster, name).leader_id) as wire:
-        answer = wire.ask(ListOffsetsRequest, version, replica_id=-1, isolation_level=0,
-                          topics=[topic(name=name, partitions=[wanted])])
-    return answer.topics[0].partitions[0]
-
-
-def set_config(admin, name, **configs):
-    resource = ConfigResource(ResourceType.TOPIC, name, incremental_configs=[
-        ConfigEntry(key.replace("_", "."), value, incremental_operation=AlterConfigOpType.SET)
-        for key, value in configs.items()])
-    admin.incremental_alter_configs([resource])[resource].result(20)
 
 
 def new_producer_id(cluster):

@@ -1,13 +1,10 @@
 """Expiring sessions: tokens of an issuer (OAUTHBEARER), and re-authentication of clients and nodes (KIP-368)."""
 
-import base64
-import json
 import os
 import pathlib
 import re
 import shutil
 import struct
-import subprocess
 import tempfile
 import time
 
@@ -16,37 +13,12 @@ from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import KAFKA, create_topic, free_port, kafka_tool, wait_until
-from secured import SecuredCluster
-from test_logins import Raw, plain
+from oauth import HANDLER, Issuer
+from raw_connections import Raw
+from secured import SecuredCluster, plain
 
-HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
 # Clients renew their login after 85 to 95 % of the session. A busy machine needs what is left.
 SESSION = 8
-
-
-def encode(data):
-    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-
-
-class Issuer:
-    """Signs tokens with its own key and publishes the key set."""
-
-    def __init__(self, folder):
-        self.key, self.keys = folder / "issuer.pem", folder / "keys.json"
-        subprocess.run(["openssl", "genpkey", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048", "-out", self.key],
-                       check=True, capture_output=True)
-        out = subprocess.run(["openssl", "rsa", "-in", self.key, "-noout", "-modulus"], check=True, capture_output=True)
-        modulus = encode(bytes.fromhex(out.stdout.decode().strip().split("=")[1]))
-        self.keys.write_text(json.dumps({"keys": [{"kty": "RSA", "kid": "1", "n": modulus, "e": "AQAB"}]}))
-
-    def token(self, subject, lifetime=600, **claims):
-        now = time.time()
-        claims = {"sub": subject, "iss": "https://issuer", "aud": "kafka", "scp": "read write", "iat": now,
-                  "exp": now + lifetime} | claims
-        message = ".".join(encode(json.dumps(part).encode()) for part in ({"alg": "RS256", "kid": "1"}, claims))
-        signature = subprocess.run(["openssl", "dgst", "-sha256", "-sign", self.key], input=message.encode(), check=True,
-                                   capture_output=True).stdout
-        return f"{message}.{encode(signature)}", now + lifetime
 
 
 @pytest.fixture(scope="module")

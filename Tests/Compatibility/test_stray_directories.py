@@ -6,7 +6,7 @@ import shutil
 import pytest
 from cluster import Cluster, create_topic, free_port, wait_until
 from confluent_kafka.admin import AdminClient, NewTopic
-from test_recreated_topics import consume, produce
+from records import consume, produce
 
 
 @pytest.fixture

@@ -4,10 +4,10 @@ import contextlib
 
 import pytest
 from cluster import Cluster, create_topic, wait_until
+from command_line import Shell
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from conftest import running
-from test_administration import Shell
 from wire import InitProducerIdRequest, ProduceRequest, Wire, batch
 
 

@@ -5,10 +5,10 @@ import shutil
 
 import pytest
 from cluster import KAFKA, Cluster, free_port, kafka_tool, wait_until
+from command_line import Operator
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
-from test_scaling import Operator
-from test_semantics import create, leader, offset, send, set_config
+from topics import create, leader, offset, send, set_config
 from wire import OffsetForLeaderEpochRequest, Wire, batch
 
 EARLIEST, NEWEST, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = -2, -3, -4, -5, -6

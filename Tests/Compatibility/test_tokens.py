@@ -18,12 +18,13 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka import KafkaProducer
 
 from cluster import KAFKA, create_topic, free_port, kafka_tool, wait_until
-from secured import PLAIN, SCRAM, SECRETS, SecuredCluster, jaas, records
-from test_logins import Raw, plain
+from command_line import apus_tool
+from delegation_tokens import can_log_in, create, token_file
+from raw_connections import Raw
+from secured import AUTHORIZER, PLAIN, SCRAM, SECRETS, SecuredCluster, jaas, plain, records
 
 needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
 
-AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 SECRET_KEY = "delegation.token.secret.key=t0ken-s3cret"
 NOT_FOUND, NOT_ALLOWED, UNAUTHORIZED = 62, 64, 65
 
@@ -41,31 +42,6 @@ def cluster(apus, request):
     cluster.stop()
     if request.session.testsfailed == 0:
         shutil.rmtree(folder)
-
-
-def apus_tool(cluster, *arguments, user="admin", file=None, code=0):
-    """Runs a command of Apus as `user`, and returns its output or its error."""
-    told = ["--bootstrap-server", cluster.plain, "--command-config", file or cluster.client_file(user)]
-    out = subprocess.run([cluster.program, *arguments, *told], capture_output=True, text=True, timeout=60)
-    assert out.returncode == code, out.stdout + out.stderr
-    return out.stderr if code else out.stdout
-
-
-def create(cluster, *arguments, user="alice"):
-    return json.loads(apus_tool(cluster, "tokens", "create", "--json", *arguments, user=user))
-
-
-def token_file(cluster, token, mechanism="SCRAM-SHA-256"):
-    """A client file for Java with a token."""
-    entry = jaas(SCRAM, username=token["id"], password=token["hmac"], tokenauth="true")
-    path = cluster.folder / f"{token['id']}-{mechanism}.properties"
-    path.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.config={entry}\n")
-    return str(path)
-
-
-def can_log_in(cluster, token):
-    settings = cluster.settings(token["id"], "SCRAM-SHA-512", token["hmac"])
-    return cluster.kcat("-L", "-m", "2", settings=settings).returncode == 0
 
 
 def test_clients_of_all_kinds_use_a_token_as_user_and_password(cluster):

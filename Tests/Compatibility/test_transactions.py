@@ -5,7 +5,6 @@ compared with the committed ones.
 import json
 import subprocess
 import threading
-import time
 import uuid
 
 import confluent_kafka
@@ -13,6 +12,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
+from records import read
 
 needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
 
@@ -30,28 +30,6 @@ def make_producer(cluster, identifier, **settings):
         **{name.replace("_", "."): value for name, value in settings.items()}})
     producer.init_transactions(60)
     return producer
-
-
-def read(cluster, topic, isolation="read_committed", partitions=2):
-    """All values that a consumer reads, by partition, up to the current end."""
-    consumer = confluent_kafka.Consumer({
-        "bootstrap.servers": cluster.plain, "group.id": "unused", "isolation.level": isolation,
-        "enable.auto.commit": False, "enable.partition.eof": True})
-    consumer.assign([confluent_kafka.TopicPartition(topic, p, 0) for p in range(partitions)])
-    values, ended = {p: [] for p in range(partitions)}, set()
-    deadline = time.monotonic() + 60
-    while len(ended) < partitions:
-        assert time.monotonic() < deadline, f"{topic} has no end: {values}, {ended}"
-        message = consumer.poll(1)
-        if message is None:
-            continue
-        if message.error():
-            assert message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF, message.error()
-            ended.add(message.partition())
-        else:
-            values[message.partition()].append(message.value().decode())
-    consumer.close()
-    return values
 
 
 def test_commit_and_abort(cluster):

@@ -8,6 +8,7 @@ from kafka.protocol.consumer import FetchRequest, ListOffsetsRequest, OffsetForL
 from kafka.protocol.metadata import ApiVersionsRequest, MetadataRequest
 from kafka.protocol.producer import InitProducerIdRequest, ProduceRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
+from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
 __all__ = ["DescribeTopicPartitionsRequest", "FetchRequest", "InitProducerIdRequest", "ListOffsetsRequest", "MetadataRequest",
            "OffsetForLeaderEpochRequest", "ProduceRequest", "Wire", "batch", "finds_coordinators"]
@@ -66,3 +67,25 @@ def finds_coordinators(port):
     find_coordinator = 10
     with Wire(port) as wire:
         return find_coordinator in {api.api_key for api in wire.ask(ApiVersionsRequest, 0).api_keys}
+
+
+def messages(values, magic=0, codec=0, timestamp=1_000):
+    """Messages of format 0 or 1, or a message that contains them compressed."""
+    builder = LegacyRecordBatchBuilder(magic=magic, compression_type=codec, batch_size=1 << 24)
+    for index, value in enumerate(values):
+        builder.append(index, timestamp=timestamp + index, key=None, value=value)
+    return bytes(builder.build())
+
+
+def advertised(port):
+    with Wire(port) as wire:
+        answer = wire.ask(ApiVersionsRequest, 3, client_software_name="wire", client_software_version="1")
+    return {api.api_key: (api.min_version, api.max_version) for api in answer.api_keys}
+
+
+def lead_or_none(port):
+    try:
+        with Wire(port) as wire:
+            return wire.ask(MetadataRequest, 9, topics=[], allow_auto_topic_creation=False).brokers
+    except (OSError, EOFError):
+        return None

@@ -1,0 +1,62 @@
+"""Creates and configures topics with new names, and sends single requests to their leaders."""
+
+import uuid
+
+from cluster import create_topic, wait_until
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
+from wire import ListOffsetsRequest, MetadataRequest, ProduceRequest, Wire
+
+
+def new_topic(cluster, partitions=3, **configs):
+    name = f"t-{uuid.uuid4().hex[:12]}"
+    admin = AdminClient({"bootstrap.servers": cluster.plain})
+    create_topic(admin, NewTopic(name, partitions, 3, config=configs))
+    return name
+
+
+def create(admin, partitions=1, replicas=3, **configs):
+    name = f"s-{uuid.uuid4().hex[:12]}"
+    configs.setdefault("retention.ms", "-1")  # The records' times are long ago.
+    create_topic(admin, NewTopic(name, partitions, replicas, config=configs))
+    return name
+
+
+def set_config(admin, name, **configs):
+    resource = ConfigResource(ResourceType.TOPIC, name, incremental_configs=[
+        ConfigEntry(key.replace("_", "."), value, incremental_operation=AlterConfigOpType.SET)
+        for key, value in configs.items()])
+    admin.incremental_alter_configs([resource])[resource].result(20)
+
+
+def describe(cluster, name, node=0, version=9):
+    topic = MetadataRequest.MetadataRequestTopic(name=name)
+    with Wire(cluster.port + node) as wire:
+        return wire.ask(MetadataRequest, version, topics=[topic], allow_auto_topic_creation=False).topics[0]
+
+
+def leader(cluster, name, partition=0):
+    """The leader, after it knows that it is leader."""
+    def find():
+        for node in cluster.processes:
+            for one in describe(cluster, name, node).partitions:
+                if (one.partition_index, one.error_code, one.leader_id) == (partition, 0, node):
+                    return one
+    return wait_until(find, 20, f"{name} has a leader")
+
+
+def send(cluster, name, data, acks=-1, version=9, node=None, timeout_ms=10_000):
+    topic = ProduceRequest.TopicProduceData
+    request = dict(transactional_id=None, acks=acks, timeout_ms=timeout_ms, topic_data=[
+        topic(name=name, partition_data=[topic.PartitionProduceData(index=0, records=data)])])
+    with Wire(cluster.port + (leader(cluster, name).leader_id if node is None else node)) as wire:
+        [answer] = wire.ask(ProduceRequest, version, **request).responses
+        return answer.partition_responses[0]
+
+
+def offset(cluster, name, timestamp, version=7, **more):
+    topic = ListOffsetsRequest.ListOffsetsTopic
+    wanted = topic.ListOffsetsPartition(partition_index=0, timestamp=timestamp, **more)
+    with Wire(cluster.port + leader(cluster, name).leader_id) as wire:
+        answer = wire.ask(ListOffsetsRequest, version, replica_id=-1, isolation_level=0,
+                          topics=[topic(name=name, partitions=[wanted])])
+    return answer.topics[0].partitions[0]
