@@ -117,6 +117,16 @@ def check_wording() -> list[str]:
     return found
 
 
+def check_python_tests() -> list[str]:
+    """Imports from a file of tests, which would run its module code and tie the two files together."""
+    found = []
+    for path in tracked("*.py"):
+        for number, line in enumerate((ROOT / path).read_text(encoding="utf-8").split("\n"), 1):
+            if re.match(r"\s*(?:from|import) (?:\w+\.)*test_", line):
+                found.append(f"{path}:{number}: an import from a file of tests; move what both need to a shared module")
+    return found
+
+
 def check_merges() -> list[str]:
     """Merges that were committed with their conflicts."""
     command = ["git", "grep", "-nIE", "^(<<<<<<<|>>>>>>>) "]
@@ -131,7 +141,7 @@ def main() -> int:
         allowed = {entry for entry in entries if entry}
     swift = [path for path in tracked("*.swift") if "/Generated/" not in path]
     found = [violation for path in swift for violation in check_swift(path, allowed)]
-    found += check_allow_list(swift, allowed) + check_targets() + check_wording() + check_merges()
+    found += check_allow_list(swift, allowed) + check_targets() + check_wording() + check_python_tests() + check_merges()
     print("\n".join(found) if found else f"{len(swift)} files comply with the rules")
     return 1 if found else 0
 

@@ -167,6 +167,10 @@ class Cluster:
     def authority(self):
         return str(self.folder / "ca.pem")
 
+    def settings(self):
+        """The librdkafka settings for the listeners without TLS."""
+        return {"bootstrap.servers": self.plain}
+
     def _properties(self, node):
         return str(self.folder / str(node) / "server.properties")
 

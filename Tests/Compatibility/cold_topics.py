@@ -5,8 +5,9 @@ import time
 import uuid
 
 from cluster import PATIENCE, create_topic
-from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from records import produce
 from stores import StoreNode
 
 # Slices have a 32nd of it.
@@ -35,11 +36,9 @@ def numbered(count, size=1000, start=0):
 
 def write(node, topic, values, keys=None, start=0):
     """The timestamp of each record is its number plus one, so a segment is old enough to be rolled at once."""
-    producer, errors = Producer({"bootstrap.servers": node.address, "batch.size": 8000, "log_level": 0, "enable.idempotence": True}), []
-    for number, value in enumerate(values, start):
-        producer.produce(topic, value, keys and keys[number - start], timestamp=number + 1,
-                         on_delivery=lambda error, _: errors.append(error))
-    assert (producer.flush(20 * PATIENCE), set(errors)) == (0, {None})
+    settings = {"bootstrap.servers": node.address, "batch.size": 8000, "log_level": 0, "enable.idempotence": True}
+    produce(settings, topic, ({"value": value, "key": keys and keys[number - start], "timestamp": number + 1}
+                              for number, value in enumerate(values, start)))
 
 
 def cold_topic(node, values):

@@ -31,23 +31,11 @@ class Shell:
         return [partition[field] for partition in self.json(f"topics describe -t {topic}")[0]["partitions"]]
 
 
-class Operator:
+class Operator(Shell):
+    """The commands for brokers and the balancer, sent to node 1."""
+
     def __init__(self, cluster, *options):
-        self.words = [cluster.program], ["-b", f"127.0.0.1:{cluster.port + 1}", *options]
-
-    def run(self, line):
-        return subprocess.run([*self.words[0], *line.split(), *self.words[1]],
-                              check=False, capture_output=True, text=True, timeout=120)
-
-    def json(self, line):
-        done = self.run(f"{line} --json")
-        assert done.returncode == 0, done.stderr
-        return json.loads(done.stdout)
-
-    def refusal(self, line):
-        done = self.run(line)
-        assert done.returncode == 1, done.stdout + done.stderr
-        return done.stderr
+        super().__init__(cluster.program, "-b", f"127.0.0.1:{cluster.port + 1}", *options)
 
     def brokers(self, figure):
         return [broker[figure] for broker in self.json("brokers list")]
@@ -64,6 +52,6 @@ def command(node, *words, host="127.0.0.1", offset=0):
 def apus_tool(cluster, *arguments, user="admin", file=None, code=0):
     """Runs a command of Apus as `user`, and returns its output or its error."""
     told = ["--bootstrap-server", cluster.plain, "--command-config", file or cluster.client_file(user)]
-    out = subprocess.run([cluster.program, *arguments, *told], capture_output=True, text=True, timeout=60)
+    out = subprocess.run([cluster.program, *arguments, *told], capture_output=True, text=True, timeout=60, check=False)
     assert out.returncode == code, out.stdout + out.stderr
     return out.stderr if code else out.stdout

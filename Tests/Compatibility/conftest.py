@@ -5,8 +5,14 @@ import sys
 import tempfile
 
 import pytest
+from confluent_kafka.admin import AdminClient
+
+# A failed assertion in a shared module shows its values too.
+pytest.register_assert_rewrite(*(path.stem for path in pathlib.Path(__file__).parent.glob("*.py")
+                                 if not path.stem.startswith(("test_", "conftest"))))
 
 from cluster import ROOT, Cluster, free_port, guard, wait_until
+from side_by_side import Side
 
 # Debian's package of the Python clients' Kerberos library. From PyPI, it would have to be compiled.
 sys.path.append("/usr/lib/python3/dist-packages")
@@ -76,3 +82,20 @@ def reserved_ports():
 
 fixed_ports = pytest.fixture(reserved_ports, name="fixed_ports")
 module_ports = pytest.fixture(reserved_ports, name="module_ports", scope="module")
+
+
+@pytest.fixture(scope="module")
+def sides(apus, tmp_path_factory):
+    """One node of Kafka and one of Apus, for `side_by_side.compare`."""
+    sides = [Side(program, tmp_path_factory.mktemp(name), free_port()) for name, program in
+             [("kafka", "kafka"), ("apus", apus)]]
+    for side in sides:
+        side.prepare()
+    yield sides
+    for side in sides:
+        side.stop()
+
+
+@pytest.fixture
+def admin(cluster):
+    return AdminClient({"bootstrap.servers": cluster.plain})

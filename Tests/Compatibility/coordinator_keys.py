@@ -9,10 +9,4 @@ def java_hash(text):
 
 
 def same_partition(one, other, count=50):
-    def partition(text):
-        value = 0
-        for letter in text:
-            value = (31 * value + ord(letter)) & 0xFFFFFFFF
-        # The absolute value of a signed number.
-        return min(value, 2**32 - value) % count
-    return partition(one) == partition(other)
+    return abs(java_hash(one)) % count == abs(java_hash(other)) % count

@@ -1,15 +1,13 @@
 """Consumers in a group, and the numbered records that they read."""
 
 from cluster import wait_until
-from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer
+from confluent_kafka import Consumer, ConsumerGroupTopicPartitions
 from confluent_kafka.admin import AdminClient
+from records import produce
 
 
 def fill(cluster, topic, count, first=0):
-    producer = Producer({"bootstrap.servers": cluster.plain, "acks": "all"})
-    for index in range(first, first + count):
-        producer.produce(topic, str(index).encode(), partition=index % 3)
-    assert producer.flush(30) == 0
+    produce(cluster.settings(), topic, ({"value": str(index), "partition": index % 3} for index in range(first, first + count)))
 
 
 def make_consumer(cluster, group, **settings):

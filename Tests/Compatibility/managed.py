@@ -70,6 +70,11 @@ class Client:
         items = self.get(path, **query)["data"]
         return [item[member] for item in items] if member else items
 
+    def produce(self, topic, records):
+        """Writes records to partition 0. Each is a dictionary of the members of an entry."""
+        entries = [{"id": str(index), "partition_id": 0, **record} for index, record in enumerate(records)]
+        assert self("POST", f"{self.v3}/topics/{topic}/records:batch", {"entries": entries})["failures"] == []
+
     @property
     def v3(self):
         return "/v3/clusters/" + self.list("/v3/clusters", "cluster_id")[0]

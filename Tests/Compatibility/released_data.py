@@ -20,17 +20,11 @@ import tarfile
 import tempfile
 
 from cluster import Cluster, create_topic, wait_until
-from confluent_kafka import (
-    OFFSET_BEGINNING,
-    Consumer,
-    ConsumerGroupTopicPartitions,
-    KafkaError,
-    Producer,
-    TopicPartition,
-)
+from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, ScramCredentialInfo, ScramMechanism
 from confluent_kafka.admin import UserScramCredentialUpsertion as Upsertion
 from coordinator_keys import same_partition
+from records import read_to_end
 from transactional import Transactional
 from wire import MetadataRequest, Wire
 
@@ -92,25 +86,7 @@ def run(cluster, *arguments):
 
 def read(cluster, topic, partitions=NODES, settings=None):
     """All records of each partition. Fails with the error of the consumer, if there is one."""
-    found, ended = {partition: [] for partition in partitions}, set()
-    consumer = Consumer({"bootstrap.servers": cluster.plain, "group.id": "none", "enable.auto.commit": False,
-                         "enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 20, **(settings or {})})
-
-    def has_ended():
-        for message in consumer.consume(1000, 0.05):
-            if message.error() is None:
-                found[message.partition()].append(message)
-            elif message.error().code() == KafkaError._PARTITION_EOF:
-                ended.add(message.partition())
-            else:
-                # The consumer looks for its group, although it does not use it.
-                assert message.error().code() == KafkaError.GROUP_AUTHORIZATION_FAILED, message.error()
-        return ended == set(partitions)
-
-    with contextlib.closing(consumer):
-        consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in partitions])
-        wait_until(has_ended, 30, f"{topic} is read")
-    return found
+    return read_to_end({"bootstrap.servers": cluster.plain, **(settings or {})}, topic, partitions)
 
 
 def whole(messages):

@@ -151,7 +151,7 @@ def commit(cluster, group, offsets):
         consumer.commit(offsets=[TopicPartition(*offset) for offset in offsets], asynchronous=False)
 
 
-def produce(producer, topic, partition, offset):
+def queue_record(producer, topic, partition, offset):
     key, value, timestamp, headers = record(partition, offset)
     producer.produce(topic, value, key, partition, timestamp=timestamp, headers=headers)
 
@@ -167,7 +167,7 @@ def write_topics(cluster):
     for topics in [*STORE_TOPICS, "orders"], ["tiered-compacted"]:
         for offset in range(RECORDS):
             for topic, node in itertools.product(topics, NODES):
-                produce(producer, topic, node, offset)
+                queue_record(producer, topic, node, offset)
             if offset % 4 == 3:
                 flush(producer)
 
@@ -179,7 +179,7 @@ def write_transactions(cluster):
     for offset, end in (RECORDS, producer.abort_transaction), (RECORDS + 2, producer.commit_transaction):
         producer.begin_transaction()
         for node in NODES:
-            produce(producer, "cloud", node, offset)
+            queue_record(producer, "cloud", node, offset)
         flush(producer)
         end(60)
 

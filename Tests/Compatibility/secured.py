@@ -4,7 +4,7 @@ import json
 import subprocess
 import urllib.request
 
-from cluster import Cluster, wait_until
+from cluster import Cluster
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule"
@@ -82,24 +82,6 @@ class SecuredCluster(Cluster):
     def known_brokers(self):
         listing = self.kcat("-L", "-J", "-m", "5").stdout
         return {broker["id"] for broker in json.loads(listing)["brokers"]} if listing else set()
-
-
-def records(settings, topic, count):
-    """The records that a confluent-kafka consumer reads from partition 0."""
-    from confluent_kafka import Consumer, TopicPartition
-    consumer = Consumer(settings | {"group.id": "none", "enable.auto.commit": False})
-    consumer.assign([TopicPartition(topic, 0, 0)])
-    found = []
-
-    def poll():
-        message = consumer.poll(0.2)
-        if message and not message.error():
-            found.append(message.value())
-        return len(found) == count
-
-    wait_until(poll, 20, f"{count} records of {topic}")
-    consumer.close()
-    return found
 
 
 def plain(user):

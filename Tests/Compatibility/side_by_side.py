@@ -3,8 +3,8 @@
 import re
 import subprocess
 
-import pytest
-from cluster import KAFKA, free_port, wait_until
+from cluster import KAFKA, wait_until
+from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 from wire import Wire
 
@@ -39,30 +39,19 @@ class Side:
         def is_ready():
             try:
                 return admin.describe_consumer_groups(["none"])["none"].result(10) is not None
-            except Exception as error:
+            except (KafkaException, TimeoutError) as error:
                 return "GROUP_ID_NOT_FOUND" in str(error)
         wait_until(is_ready, 60, "the coordinators serve")
 
     def ask(self, kind, version, wire=None, **fields):
         """Sends a request and returns the response. Records it without the parts that differ between runs."""
         if wire is None:
-            with Wire(self.port) as wire:
-                answer = wire.ask(kind, version, **fields)
+            with Wire(self.port) as connection:
+                answer = connection.ask(kind, version, **fields)
         else:
             answer = wire.ask(kind, version, **fields)
         self.answers.append(f"{kind.__name__} {version}: {UUID.sub('UUID', repr(answer))}")
         return answer
-
-
-@pytest.fixture(scope="module")
-def sides(apus, tmp_path_factory):
-    sides = [Side(program, tmp_path_factory.mktemp(name), free_port()) for name, program in
-             [("kafka", "kafka"), ("apus", apus)]]
-    for side in sides:
-        side.prepare()
-    yield sides
-    for side in sides:
-        side.stop()
 
 
 def compare(sides, script):

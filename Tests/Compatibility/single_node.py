@@ -22,9 +22,9 @@ class Node:
                        check=True, capture_output=True)
 
     def start(self):
-        log = open(self.folder / "server.log", "ab")
-        self.process = subprocess.Popen([self.program, "server", self.folder / "server.properties"], stdout=log,
-                                        stderr=log, stdin=subprocess.DEVNULL)
+        with open(self.folder / "server.log", "ab") as log:
+            self.process = subprocess.Popen([self.program, "server", self.folder / "server.properties"], stdout=log,
+                                            stderr=log, stdin=subprocess.DEVNULL)
 
     def kill(self):
         self.process.kill()
@@ -33,7 +33,8 @@ class Node:
     def dump(self):
         """Checks every segment with its indexes, and every snapshot and checkpoint file."""
         files = [str(file) for file in sorted((self.folder / "data").glob("killed-0/*")) if file.is_file()]
-        return subprocess.run([self.program, "dump-log", "--deep", *files], capture_output=True, text=True, timeout=60)
+        return subprocess.run([self.program, "dump-log", "--deep", *files], capture_output=True, text=True, timeout=60,
+                              check=False)
 
 
 @contextlib.contextmanager

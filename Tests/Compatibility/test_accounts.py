@@ -9,11 +9,10 @@ from confluent_kafka import Producer
 
 from cluster import KAFKA, ROOT, is_listening, kafka_tool, wait_until
 from raw_connections import answers
+from tools import needs_kafka
 
 CONFIGS = ROOT / "cluster-configs" / "three-zone-secure"
 PORTS = [first + node for first in (9101, 9201, 9301) for node in range(3)]
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
 
 
 @needs_kafka

@@ -16,6 +16,7 @@ from confluent_kafka.admin import (
 
 from certificates import certificate, settings
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, log, wait_until
+from records import deliver
 from wire import MetadataRequest, Wire
 
 
@@ -48,15 +49,10 @@ def allowing(user, operation, topic="orders", kind=ResourceType.TOPIC):
         kind, topic, ResourcePatternType.LITERAL, f"User:CN={user}", "*", operation, AclPermissionType.ALLOW)
 
 
-def produce(cluster, user, count=3):
+def write_orders(cluster, user):
     """Produces to each partition of `orders`; returns the errors."""
-    errors = []
-    producer = Producer(settings(cluster, user) | {"acks": "all", "message.timeout.ms": 10000})
-    for partition in range(count):
-        producer.produce("orders", b"record", partition=partition,
-                         on_delivery=lambda error, _: errors.append(error and error.code()))
-    producer.flush(15)
-    return errors
+    producer = Producer(settings(cluster, user) | {"message.timeout.ms": 10000})
+    return deliver(producer, "orders", ({"value": b"record", "partition": partition} for partition in range(3)))
 
 
 def consume(cluster, user):
@@ -73,9 +69,9 @@ def test_a_client_may_do_what_acls_allow_and_nothing_else(cluster, admin):
     for result in admin.create_acls(groups).values():
         result.result(10)
     assert "orders" not in AdminClient(settings(cluster, "alice")).list_topics(timeout=10).topics
-    assert set(produce(cluster, "alice")) == {KafkaError.TOPIC_AUTHORIZATION_FAILED}
+    assert set(write_orders(cluster, "alice")) == {KafkaError.TOPIC_AUTHORIZATION_FAILED}
     admin.create_acls([allowing("alice", AclOperation.WRITE)])[allowing("alice", AclOperation.WRITE)].result(10)
-    wait_until(lambda: produce(cluster, "alice") == [None] * 3, 20, "alice may write")
+    wait_until(lambda: write_orders(cluster, "alice") == [None] * 3, 20, "alice may write")
     assert consume(cluster, "alice") == KafkaError.TOPIC_AUTHORIZATION_FAILED
     told = AdminClient(settings(cluster, "bob")).list_topics("orders", timeout=10).topics["orders"]
     assert told.error.code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
@@ -90,7 +86,7 @@ def test_a_client_may_do_what_acls_allow_and_nothing_else(cluster, admin):
 
 
 def test_denials_are_logged_with_who_what_and_why(cluster, admin):
-    produce(cluster, "alice")
+    write_orders(cluster, "alice")
     lines = [line for node in range(3) for line in log(cluster, node).splitlines() if "outcome=denied" in line]
     assert any("CN=bob" in line and "address=127.0.0.1" in line and "TOPIC:orders" in line and "operation=" in line
                and "api=" in line and "rule=" in line for line in lines), lines[:5]

@@ -13,12 +13,11 @@ import termios
 import uuid
 
 import pytest
-from cluster import KAFKA, PATIENCE, free_port, kafka_tool, paused, wait_until
+from cluster import PATIENCE, free_port, kafka_tool, paused, wait_until
 from command_line import Shell
 from confluent_kafka import Consumer, TopicPartition
 from secured import SecuredCluster
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+from tools import needs_kafka
 
 
 @pytest.fixture

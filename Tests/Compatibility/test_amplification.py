@@ -13,7 +13,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 from cluster import create_topic, free_port, wait_until
 from raw_connections import Raw
 from single_node import Node
-from wire import FetchRequest, MetadataRequest, ProduceRequest, Wire, batch, lead_or_none, messages
+from wire import FetchRequest, MetadataRequest, ProduceRequest, Wire, batch, lead_or_none, messages, produce_fields
 
 TOPIC, PARTITIONS, LONG, FOREVER = "t", 200, "x" * 32_000, 2**31 - 1
 OFFSET_COMMIT, FIND_COORDINATOR, CREATE_ACLS, DELETE_ACLS, ALTER_CONFIGS, DELETE_GROUPS = 8, 10, 30, 31, 33, 42
@@ -73,13 +73,11 @@ def await_coordinator(node):
     wait_until(lambda: ask(node, FIND_COORDINATOR, 0, text("g")) and commit(node, "g", [0])[-2:] == b"\0\0", 20, "a commit")
 
 
-def produce(node, version, batches, transactional_id=None):
+def send_batches(node, version, batches, transactional_id=None):
     """The results of one request with several batches for the same partition."""
-    topic = ProduceRequest.TopicProduceData
-    data = [topic(name=TOPIC, partition_data=[topic.PartitionProduceData(index=0, records=records) for records in batches])]
+    fields = produce_fields(TOPIC, *batches, acks=1, transactional_id=transactional_id)
     with Wire(node.port) as wire:
-        answer = wire.ask(ProduceRequest, version, transactional_id=transactional_id, acks=1, timeout_ms=10_000, topic_data=data)
-    return answer.responses[0].partition_responses
+        return wire.ask(ProduceRequest, version, **fields).responses[0].partition_responses
 
 
 def fetch(topics, session=0, epoch=0, wait=0):
@@ -116,7 +114,7 @@ def test_a_group_is_deleted_in_batches_that_its_topic_accepts(node):
 
 
 def test_old_messages_are_converted_one_partition_at_a_time(node):
-    results = produce(node, 2, [messages([bytes(1_000_000)], codec=1)] * 120)
+    results = send_batches(node, 2, [messages([bytes(1_000_000)], codec=1)] * 120)
     assert [result.base_offset for result in results] == list(range(120))
     assert stays_small(node)
 
@@ -125,13 +123,13 @@ def test_a_response_explains_a_limited_number_of_rejected_records(node):
     builder = DefaultRecordBatchBuilder(2, 1, False, -1, -1, -1, 1 << 20)
     for index in range(600):
         builder.append(index, timestamp=1 << 60, key=None, value=None, headers=[])
-    results = produce(node, 8, [bytes(builder.build())] * 20)
+    results = send_batches(node, 8, [bytes(builder.build())] * 20)
     assert [len(result.record_errors) for result in results] == [600, 400] + [0] * 18
     assert all(result.error_code for result in results)
 
 
 def test_a_request_has_one_transactional_producer(node):
-    results = produce(node, 8, [batch([b""], (producer, 0, 0), transactional=True) for producer in range(3)], "id")
+    results = send_batches(node, 8, [batch([b""], (producer, 0, 0), transactional=True) for producer in range(3)], "id")
     assert [result.error_code == INVALID_PRODUCER_ID_MAPPING for result in results] == [False, True, True]
 
 

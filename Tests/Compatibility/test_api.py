@@ -37,9 +37,7 @@ def description(api):
     return api.get("openapi.json")
 
 
-def produce(api, topic, count):
-    entries = [{"id": str(each), "partition_id": 0, "value": {"type": "STRING", "data": "x"}} for each in range(count)]
-    assert api("POST", f"{api.v3}/topics/{topic}/records:batch", {"entries": entries})["failures"] == []
+RECORD = {"value": {"type": "STRING", "data": "x"}}
 
 
 def commit(api, group, topic, offset):
@@ -103,7 +101,7 @@ def test_replicas_are_assigned_in_both_forms(api, assignment):
 def test_every_link_of_rest_v3_leads_to_its_resource(cluster, api):
     api("POST", "topics", {"name": "-", "partitions": 1})
     api("POST", "acls", {"acls": [acl("linked & co", "READ", "GROUP", "a/b")]})
-    produce(api, "%2D", 3)
+    api.produce("%2D", [RECORD] * 3)
     consumer = Consumer(cluster.settings("admin") | {"group.id": "a/b", "client.id": "reader", "enable.auto.commit": False})
     try:
         consumer.subscribe(["-"])
@@ -161,7 +159,7 @@ def test_topics_are_paged_sorted_and_searched(api):
     assert ([one["name"] for one in page["data"]], page["total"]) == (["page-a"], 3)
     assert api.list("topics", "name", search="page-", sort="partitions", order="desc") == ["page-B", "page-a", "page-c"]
     assert api.list("topics", search="page-", offset=2**31 - 1) == []
-    produce(api, "page-c", 5)
+    api.produce("page-c", [RECORD] * 5)
     wait_until(lambda: api.list("topics", "records", search="page-", sort="records", order="desc") == ["5", "0", "0"], 10, "sizes")
     [deleted] = api("POST", "topics/page-c/delete-records", {"before_offset": "2"})["data"]
     assert (deleted["start_offset_before"], deleted["start_offset"], deleted["error"]) == ("0", "2", None)
@@ -410,7 +408,7 @@ def test_the_types_of_the_console_are_those_of_the_description(description, tmp_
 
 def fuzz(api, folder, *options):
     api("POST", "topics", {"name": "fuzzed", "partitions": 1})
-    produce(api, "fuzzed", 3)
+    api.produce("fuzzed", [RECORD] * 3)
     commit(api, "fuzzed", "fuzzed", 1)
     checks = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,unsupported_method"
     environment = os.environ | {"SCHEMATHESIS_HOOKS": "api_fuzzing", "PYTHONPATH": str(pathlib.Path(__file__).parent),

@@ -11,11 +11,6 @@ def api(apus, request):
         yield Client(cluster)
 
 
-def produce(api, topic, timestamps):
-    entries = [{"id": str(index), "partition_id": 0, "timestamp": time} for index, time in enumerate(timestamps)]
-    assert api("POST", f"{api.v3}/topics/{topic}/records:batch", {"entries": entries})["failures"] == []
-
-
 def offsets(page):
     return [int(record["offset"]) for record in page["records"]]
 
@@ -69,15 +64,15 @@ def test_no_group_exists_while_the_offsets_topic_cannot_be_created(apus, request
 
 def test_a_read_from_beyond_the_end_returns_no_lower_offset(api):
     api("POST", "topics", {"name": "ahead", "partitions": 1})
-    produce(api, "ahead", [1000] * 2)
+    api.produce("ahead", [{"timestamp": 1000}] * 2)
     page = api.get("records", topic="ahead", offset=4)
-    produce(api, "ahead", [1000] * 4)
+    api.produce("ahead", [{"timestamp": 1000}] * 4)
     assert (offsets(page), offsets(api.get("records", topic="ahead", offset=4, cursor=page["cursor"]))) == ([], [4, 5])
 
 
 def test_a_time_range_with_an_end_offset_finds_older_records_after_newer_ones(api):
     api("POST", "topics", {"name": "skewed", "partitions": 1})
-    produce(api, "skewed", [1000, 9000, 2000, 3000, 9000, 4000])
+    api.produce("skewed", [{"timestamp": time} for time in (1000, 9000, 2000, 3000, 9000, 4000)])
     for order, step in [("oldest", 1), ("newest", -1)]:
         assert offsets(api.get("records", topic="skewed", order=order, until=5000)) == [0]
         assert offsets(api.get("records", topic="skewed", order=order, until=5000, until_offset=5)) == [0, 2, 3][::step]

@@ -5,16 +5,15 @@ import time
 from cluster import create_topic, wait_until
 from confluent_kafka.admin import AdminClient, NewTopic
 from stores import StoreNode
-from wire import ProduceRequest, Wire, batch
+from wire import ProduceRequest, Wire, batch, produce_fields
 
 
 def test_hundreds_of_requests_of_one_connection_wait_for_the_same_object(apus, tmp_path):
     (tmp_path / "store").mkdir()
     with StoreNode(apus, tmp_path / "node", tmp_path / "store", "apus.cloud.linger.ms=60000").format().start() as node:
         create_topic(AdminClient({"bootstrap.servers": node.address}), NewTopic("orders", 1, 1, config={"apus.storage": "cloud"}))
-        records, topic = batch([b"value"], timestamp=int(time.time() * 1000)), ProduceRequest.TopicProduceData
-        request = {"transactional_id": None, "acks": -1, "timeout_ms": 120_000, "topic_data": [
-            topic(name="orders", partition_data=[topic.PartitionProduceData(index=0, records=records)])]}
+        records = batch([b"value"], timestamp=int(time.time() * 1000))
+        request = produce_fields("orders", records, timeout_ms=120_000)
         with Wire(node.port) as wire:
             # The first object does not linger.
             wait_until(lambda: wire.ask(ProduceRequest, 12, **request).responses[0].partition_responses[0].error_code == 0,

@@ -1,48 +1,25 @@
 """Compacted topics and deleted records from the perspective of real clients."""
 
-import time
-
 import pytest
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
 from cluster import wait_until
+from records import produce, read_to_end
 from topics import create, leader, offset, set_config
 
 POLICY_VIOLATION, OFFSET_OUT_OF_RANGE = 44, 1
 
 
-@pytest.fixture
-def admin(cluster):
-    return AdminClient({"bootstrap.servers": cluster.plain})
-
-
 def read(cluster, name):
     """All records from the start to the end of partition 0, in order."""
-    consumer = Consumer({"bootstrap.servers": cluster.plain, "group.id": "none", "enable.partition.eof": True,
-                         "enable.auto.commit": False})
-    consumer.assign([TopicPartition(name, 0, OFFSET_BEGINNING)])
-    found = []
-    deadline = time.monotonic() + 20
-    try:
-        while time.monotonic() < deadline:
-            message = consumer.poll(1)
-            if message is None:
-                continue
-            if message.error():
-                return found
-            found.append((message.key(), message.value()))
-    finally:
-        consumer.close()
-    raise AssertionError(f"no end of {name}")
+    return [(message.key(), message.value()) for message in read_to_end(cluster.settings(), name)[0]]
 
 
-def produce(cluster, name, records):
+def write_batches(cluster, name, records):
     """Each record is in its own batch."""
-    producer = Producer({"bootstrap.servers": cluster.plain, "linger.ms": 0})
-    for key, value in records:
-        producer.produce(name, value, key, partition=0)
-        producer.flush()
+    produce(cluster.settings() | {"linger.ms": 0}, name,
+            ({"key": key, "value": value, "partition": 0} for key, value in records), batched=False)
 
 
 def test_a_compacted_topic_keeps_the_newest_value_of_each_key(own_cluster):
@@ -54,7 +31,7 @@ def test_a_compacted_topic_keeps_the_newest_value_of_each_key(own_cluster):
         admin.incremental_alter_configs([broker])[broker].result(20)
     name = create(admin, **{"cleanup.policy": "compact", "internal.segment.bytes": "2000"})
     records = [(b"key %d" % key, b"value %d" % turn) for turn in range(30) for key in range(5)]
-    produce(cluster, name, records + [(b"key 0", None)])
+    write_batches(cluster, name, records + [(b"key 0", None)])
     newest = {b"key %d" % key: b"value 29" for key in range(1, 5)} | {b"key 0": None}
     assert dict(read(cluster, name)) == newest
     # The active segment is not compacted.
@@ -82,7 +59,7 @@ def delete(admin, name, before):
 
 def test_records_are_deleted_on_all_replicas(cluster, admin):
     name = create(admin)
-    produce(cluster, name, [(b"k", b"%d" % number) for number in range(6)])
+    write_batches(cluster, name, [(b"k", b"%d" % number) for number in range(6)])
     assert delete(admin, name, 4) == 4
     assert offset(cluster, name, -2).offset == 4
     assert [value for _, value in read(cluster, name)] == [b"4", b"5"]
@@ -95,7 +72,7 @@ def test_records_are_deleted_on_all_replicas(cluster, admin):
 
 def test_records_of_a_compacted_topic_are_not_deleted(cluster, admin):
     name = create(admin, **{"cleanup.policy": "compact"})
-    produce(cluster, name, [(b"k", b"1"), (b"k", b"2")])
+    write_batches(cluster, name, [(b"k", b"1"), (b"k", b"2")])
     with pytest.raises(KafkaException) as refused:
         delete(admin, name, 1)
     assert refused.value.args[0].code() == POLICY_VIOLATION

@@ -13,7 +13,7 @@ from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, LeaveGro
 
 from cluster import KAFKA, wait_until
 from coordinator_keys import java_hash
-from side_by_side import UUID, compare, sides  # noqa: F401
+from side_by_side import UUID, compare
 from wire import Wire
 
 pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")

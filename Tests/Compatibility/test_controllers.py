@@ -9,13 +9,12 @@ import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, ResourceType
 from kafka.protocol.admin import DescribeClusterRequest
 
-from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
+from cluster import Cluster, create_topic, free_port, kafka_tool, wait_until
+from tools import needs_kafka
 from wire import Wire
 
 MISMATCHED_ENDPOINT_TYPE, UNSUPPORTED_ENDPOINT_TYPE = 114, 115
 BROKERS, CONTROLLERS = 1, 2
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
 
 
 def registrations(cluster):

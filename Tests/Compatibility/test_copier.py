@@ -12,7 +12,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.metadata import FindCoordinatorRequest, MetadataRequest
 
 from cluster import KAFKA, Cluster, create_topic, free_port, wait_until
-from records import read
+from records import read_texts
 from wire import Wire
 
 KILLS = 50
@@ -107,7 +107,7 @@ def test_each_record_is_copied_once_while_nodes_are_killed(apus, tmp_path):
         for copier in copiers:
             copier.join(400)
             assert not copier.is_alive() and copier.failure is None, copier.failure
-        copied = read(cluster, "target", partitions=PARTITIONS)
+        copied = read_texts(cluster, "target", partitions=PARTITIONS)
         for copier in copiers:
             expected = [f"{number}" for number in range(copier.written)]
             assert copied[copier.partition] == expected, first_difference(copied[copier.partition], expected)

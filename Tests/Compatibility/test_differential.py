@@ -17,8 +17,7 @@ from differential.known import KNOWN, judge
 from differential.planted import GROUP, PRODUCERS
 from differential.sequences import THEMES, Sequence
 from differential.side import Step, running
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+from tools import needs_kafka
 
 RUNNER = "scripts/compatibility.sh"
 STEP_COUNT = 80

@@ -19,7 +19,7 @@ import pytest
 from cluster import ROOT, create_topic, free_port, is_listening, wait_until
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.admin import DescribeLogDirsRequest
-from wire import ListOffsetsRequest, ProduceRequest, Wire, batch
+from wire import ListOffsetsRequest, Wire, batch
 
 SEGMENT = "00000000000000000000.log"
 METADATA = "a/__cluster_metadata-0"
@@ -59,11 +59,8 @@ class Node:
         return (self.folder / "server.log").read_text()
 
     def write(self, partition, values):
-        topic = ProduceRequest.TopicProduceData
-        data = topic(name="t", partition_data=[topic.PartitionProduceData(index=partition, records=batch(values))])
         with Wire(self.port) as wire:
-            answer = wire.ask(ProduceRequest, 9, transactional_id=None, acks=-1, timeout_ms=10_000, topic_data=[data])
-        return answer.responses[0].partition_responses[0].error_code == 0
+            return wire.produce("t", batch(values), partition=partition).error_code == 0
 
     def end_offset(self, partition):
         topic = ListOffsetsRequest.ListOffsetsTopic

@@ -16,9 +16,9 @@ from command_line import command
 from kafka.protocol.consumer import OffsetCommitRequest
 from raw_connections import Raw
 from single_node import Node, secured_node, serving
+from tools import needs_kafka
 from wire import Wire
 
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
 needs_kerberos = pytest.mark.skipif(bool(kerberos.MISSING), reason=f"not installed: {', '.join(kerberos.MISSING)}")
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 

@@ -4,18 +4,18 @@ of all others.
 
 import os
 import struct
-import uuid
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient
 from kafka import KafkaConsumer, KafkaProducer
 from kafka import TopicPartition as PythonPartition
 
 from client_releases import GENERATIONS, OLD_CODECS, JavaClient, needs_java_clients
-from cluster import create_topic, wait_until
+from cluster import wait_until
 from coordinator_keys import java_hash
-from wire import FetchRequest, ProduceRequest, Wire, batch, finds_coordinators, messages
+from topics import new_topic
+from wire import FetchRequest, ProduceRequest, Wire, batch, finds_coordinators, messages, produce_fields
 
 COUNT = 60
 
@@ -27,11 +27,7 @@ def expected(topic, partition):
 
 
 def create(cluster, partitions, **configs):
-    name = f"g-{uuid.uuid4().hex[:12]}"
-    configs["retention.ms"] = "-1"  # Some records' times are long ago.
-    admin = AdminClient({"bootstrap.servers": cluster.plain})
-    create_topic(admin, NewTopic(name, partitions, 3, config=configs))
-    return name
+    return new_topic(cluster, partitions, **configs, **{"retention.ms": "-1"})  # Some records' times are long ago.
 
 
 @pytest.fixture(scope="module")
@@ -146,12 +142,6 @@ def leader(cluster, name):
     return wait_until(find, 20, f"{name} has a leader")
 
 
-def produce_request(name, records):
-    topic = ProduceRequest.TopicProduceData
-    return dict(transactional_id=None, acks=-1, timeout_ms=10_000, topic_data=[
-        topic(name=name, partition_data=[topic.PartitionProduceData(index=0, records=records)])])
-
-
 def fetch(wire, version, name, offset=0, limit=1 << 20):
     topic = FetchRequest.FetchTopic
     wanted = topic.FetchPartition(partition=0, current_leader_epoch=-1, fetch_offset=offset, log_start_offset=-1,
@@ -166,7 +156,7 @@ def test_messages_that_take_long_to_convert_keep_their_place(cluster):
     name = create(cluster, 1)
     sizes = [900_000, 10, 600_000, 10, 10]
     with Wire(leader(cluster, name)) as wire:
-        requests = [wire.tell(ProduceRequest, 2, **produce_request(name, messages([os.urandom(size)], magic=1, codec=1)))
+        requests = [wire.tell(ProduceRequest, 2, **produce_fields(name, messages([os.urandom(size)], magic=1, codec=1)))
                     for size in sizes]
         answers = []
         for request in requests:
@@ -179,7 +169,7 @@ def test_no_timestamp_makes_an_old_message_transactional(cluster):
     name = create(cluster, 1)
     # Where batches have the flag for transactions, messages of format 1 have bit 28 of the timestamp.
     with Wire(leader(cluster, name)) as wire:
-        answers = [wire.ask(ProduceRequest, 2, **produce_request(name, messages([b"value"] * 9, magic=1, timestamp=timestamp)))
+        answers = [wire.ask(ProduceRequest, 2, **produce_fields(name, messages([b"value"] * 9, magic=1, timestamp=timestamp)))
                    for timestamp in (1_700_000_000_000, 1_700_000_000_000 ^ 1 << 28)]
     assert [answer.responses[0].partition_responses[0].error_code for answer in answers] == [0, 0]
 
@@ -189,7 +179,7 @@ def test_a_fetch_is_answered_in_the_format_of_its_version(cluster):
     with Wire(leader(cluster, name)) as wire:
         for version in range(10):
             data = batch([b"value"]) if version >= 3 else messages([b"value"], magic=version // 2)
-            answer = wire.ask(ProduceRequest, version, **produce_request(name, data)).responses[0].partition_responses[0]
+            answer = wire.ask(ProduceRequest, version, **produce_fields(name, data)).responses[0].partition_responses[0]
             assert (answer.error_code, answer.base_offset) == (0, version)
         for version in range(13):
             answer = fetch(wire, version, name, offset=3)
@@ -204,6 +194,6 @@ def test_readers_from_before_zstd_are_told_so(cluster):
     unsupported_compression = 76
     name = create(cluster, 1, **{"compression.type": "zstd"})
     with Wire(leader(cluster, name)) as wire:
-        wire.ask(ProduceRequest, 1, **produce_request(name, messages([b"value"] * 50)))
+        wire.ask(ProduceRequest, 1, **produce_fields(name, messages([b"value"] * 50)))
         errors = [fetch(wire, version, name).error_code for version in range(13)]
     assert errors == [unsupported_compression] * 10 + [0] * 3

@@ -10,7 +10,7 @@ from kafka.protocol.consumer import (HeartbeatRequest, JoinGroupRequest, LeaveGr
 
 from cluster import KAFKA
 from group_requests import commit_topics, fetch_fields, join_fields, sync_fields
-from side_by_side import compare, sides  # noqa: F401
+from side_by_side import compare
 from wire import Wire
 
 pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")

@@ -12,7 +12,6 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import JAVA_MACHINE, KAFKA, PATIENCE, kafka_tool_classes, wait_until
-from side_by_side import sides  # noqa: F401
 
 pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
 

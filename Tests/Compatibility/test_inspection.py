@@ -12,6 +12,7 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from managed import Client, managed_cluster
 from receivers import QUICK, SECRET, running_receivers
+from records import produce
 from standardwebhooks import Webhook
 
 OWN = ["__apus_history", "__apus_management", "__apus_probe"]
@@ -50,10 +51,7 @@ def succeed(cluster, *words, user="admin"):
 
 def fill(cluster, api, topic, count):
     api("POST", "topics", {"name": topic, "partitions": 1})
-    producer = Producer(cluster.settings("admin"))
-    for _ in range(count):
-        producer.produce(topic, b"x" * 100)
-    assert producer.flush(20 * PATIENCE) == 0
+    produce(cluster.settings("admin"), topic, [{"value": b"x" * 100}] * count)
 
 
 def commit(cluster, group, topic, offset):

@@ -14,7 +14,7 @@ from confluent_kafka import Producer
 from kafka.protocol.consumer import JoinGroupRequest, LeaveGroupRequest
 from receivers import QUICK
 from stores import StoreNode
-from wire import ProduceRequest, Wire, batch
+from wire import Wire, batch
 
 INVALID_TOPIC = 17
 FAST = [*QUICK, "apus.inspection.interval.ms=200"]
@@ -49,12 +49,8 @@ def create(node, topic, *configs):
     node.run("topics", "create", "-b", node.address, "--topic", topic, "--partitions", 1, *(word for one in configs for word in ("--config", one)))
 
 
-def produce(wire, topic, value=b"x"):
-    data = ProduceRequest.TopicProduceData
-    records = batch([value], timestamp=int(time.time() * 1000))
-    [answer] = wire.ask(ProduceRequest, 9, transactional_id=None, acks=1, timeout_ms=10_000, topic_data=[
-        data(name=topic, partition_data=[data.PartitionProduceData(index=0, records=records)])]).responses
-    return answer.partition_responses[0].error_code
+def append(wire, topic, value=b"x"):
+    return wire.produce(topic, batch([value], timestamp=int(time.time() * 1000)), acks=1).error_code
 
 
 def with_descriptors(apus, folder, count):
@@ -77,7 +73,7 @@ def test_the_client_id_of_the_inspector_gives_a_client_nothing_on_the_listener_o
         create(node, "orders")
         for client in ("__apus_inspector", "__apus_inspector-", "__apus_inspector-AAAAAAAAAAAAAAAAAAAAAQ"):
             with Wire(node.port, client) as wire:
-                assert [produce(wire, topic) for topic in ("__apus_history", "__apus_probe", "orders")] == [INVALID_TOPIC, INVALID_TOPIC, 0]
+                assert [append(wire, topic) for topic in ("__apus_history", "__apus_probe", "orders")] == [INVALID_TOPIC, INVALID_TOPIC, 0]
         assert node.metric("apus_produced_records_total") == 3
         wait_until(lambda: node.metric('apus_probes_total{result="completed"}'), 20, "the broker itself writes", pause=0.3)
         assert node.metric('apus_fetched_bytes_total{reader="consumer"}') == 0
@@ -165,7 +161,7 @@ def test_uploads_fall_behind_only_when_closed_segments_wait(apus, tmp_path):
         inspections = set()
 
         def grows(topic):
-            produce(wire, topic, bytes(1500))
+            append(wire, topic, bytes(1500))
             told = json.loads(inspect(node).stdout)
             inspections.add(told["inspected_at"])
             return [found["subject"] for found in told["data"] if found["check"] == "store"]

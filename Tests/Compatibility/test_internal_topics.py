@@ -15,7 +15,7 @@ from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, OffsetFe
 from kafka.protocol.metadata import FindCoordinatorRequest
 from single_node import Node
 from transactional import Transactional
-from wire import MetadataRequest, ProduceRequest, Wire, batch, lead_or_none
+from wire import MetadataRequest, Wire, batch, lead_or_none
 
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 SMALL = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
@@ -95,12 +95,8 @@ def sync(port, member, assignment=None):
     return ask_coordinator(port, SyncGroupRequest, 5, **fields)
 
 
-def produce(wire, topic, producer, sequence):
-    data = ProduceRequest.TopicProduceData
-    records = batch([b"x"], (producer, 0, sequence), timestamp=int(time.time() * 1000))
-    [answer] = wire.ask(ProduceRequest, 9, transactional_id=None, acks=-1, timeout_ms=10_000, topic_data=[
-        data(name=topic, partition_data=[data.PartitionProduceData(index=0, records=records)])]).responses
-    return answer.partition_responses[0]
+def send_sequence(wire, topic, producer, sequence):
+    return wire.produce(topic, batch([b"x"], (producer, 0, sequence), timestamp=int(time.time() * 1000)))
 
 
 def test_topics_are_created_while_a_broker_is_stopped(three):
@@ -108,7 +104,7 @@ def test_topics_are_created_while_a_broker_is_stopped(three):
     create_topic(admin, NewTopic("old", replica_assignment=[[2, 0, 1]], num_partitions=1,
                                  config={"message.timestamp.type": "LogAppendTime"}))
     with Wire(three.port + 2) as wire:
-        first = produce(wire, "old", 7, 0)
+        first = send_sequence(wire, "old", 7, 0)
     assert three.leave(2) == 0
     admin = admin_of(three.port)
     admin.create_topics([NewTopic("new", 3, 3)])["new"].result(30)
@@ -118,7 +114,7 @@ def test_topics_are_created_while_a_broker_is_stopped(three):
         assert (sorted(placed.replica_nodes), sorted(placed.isr_nodes)) == ([0, 1, 2], [0, 1])
     # The new leader knows the time of the old one.
     with Wire(three.port + partition(three.port, "old").leader_id) as wire:
-        retry = produce(wire, "old", 7, 0)
+        retry = send_sequence(wire, "old", 7, 0)
     assert (retry.error_code, retry.base_offset, retry.log_append_time_ms) == (0, 0, first.log_append_time_ms)
     three.start(2)
     wait_until(lambda: three.is_in_sync("new"), 20, "the broker joins the ISR")
@@ -149,10 +145,10 @@ def test_a_first_batch_that_lacked_replicas_is_not_overtaken(three):
     assert three.leave(1) == 0
     wait_until(lambda: partition(three.port, "t").isr_nodes == [0], 20, "the ISR shrinks")
     with Wire(three.port) as wire:
-        assert produce(wire, "t", 7, 0).error_code == NOT_ENOUGH_REPLICAS
+        assert send_sequence(wire, "t", 7, 0).error_code == NOT_ENOUGH_REPLICAS
         three.start(1)
         wait_until(lambda: three.is_in_sync("t"), 20, "the ISR grows")
-        assert [produce(wire, "t", 7, sequence).error_code for sequence in (1, 0, 1)] == [OUT_OF_ORDER_SEQUENCE, 0, 0]
+        assert [send_sequence(wire, "t", 7, sequence).error_code for sequence in (1, 0, 1)] == [OUT_OF_ORDER_SEQUENCE, 0, 0]
 
 
 @pytest.mark.long
@@ -237,8 +233,8 @@ def test_many_producers_are_remembered_at_a_linear_cost(single):
         create_topic(admin_of(node.port), NewTopic(topic, 1, 1))
         with Wire(node.port) as wire:
             start = ticks()
-            assert all(produce(wire, topic, producer, 0).base_offset == producer for producer in range(count))
+            assert all(send_sequence(wire, topic, producer, 0).base_offset == producer for producer in range(count))
             costs.append(ticks() - start)
-            assert produce(wire, topic, 0, 0).base_offset == 0
+            assert send_sequence(wire, topic, 0, 0).base_offset == 0
     print(f"clock ticks for 3,000 and 30,000 producers: {costs}")
     assert costs[1] <= 15 * costs[0]

@@ -14,6 +14,7 @@ from kafka.protocol.producer import InitProducerIdRequest
 
 from cluster import KAFKA, ROOT, wait_until
 from group_requests import commit_topics, fetch_fields, join_fields, sync_fields
+from records import deliver, read_to_end
 from replaceable_node import ADDRESS, PORT, Node, is_serving
 from wire import Wire, finds_coordinators
 
@@ -23,48 +24,31 @@ CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 RECORDS = 400
 
 
-def produce(name, start, codec, **settings):
-    producer = Producer({"bootstrap.servers": ADDRESS, "acks": "all", "enable.idempotence": True,
-                         "compression.type": codec, **settings})
-    if "transactional.id" in settings:
-        producer.init_transactions(30)
-    failures = []
+def write_numbers(name, start, codec, **settings):
+    """A transactional producer commits the records, and aborts 100 more."""
+    producer = Producer({"bootstrap.servers": ADDRESS, "enable.idempotence": True, "compression.type": codec, **settings})
 
     def send(numbers):
-        for number in numbers:
-            producer.produce(name, str(number).encode() * 40, key=str(number).encode(), timestamp=1_000_000 + number,
-                             on_delivery=lambda error, _: error and failures.append(error))
+        records = ({"value": str(number) * 40, "key": str(number), "timestamp": 1_000_000 + number} for number in numbers)
+        assert set(deliver(producer, name, records)) == {None}
 
     if "transactional.id" not in settings:
         send(range(start, start + RECORDS))
-        assert producer.flush(30) == 0
-    else:
-        producer.begin_transaction()
-        send(range(start, start + RECORDS))
-        producer.commit_transaction(30)
-        producer.begin_transaction()
-        send(range(10_000_000, 10_000_100))
-        assert producer.flush(30) == 0
-        producer.abort_transaction(30)
-    assert not failures
+        return
+    producer.init_transactions(30)
+    producer.begin_transaction()
+    send(range(start, start + RECORDS))
+    producer.commit_transaction(30)
+    producer.begin_transaction()
+    send(range(10_000_000, 10_000_100))
+    producer.abort_transaction(30)
 
 
-def consume(name, count):
+def check_numbers(name, count):
     """Reads `count` records with read_committed, and checks that there are no more."""
-    consumer = Consumer({"bootstrap.servers": ADDRESS, "group.id": "unused", "enable.auto.commit": False,
-                         "isolation.level": "read_committed", "enable.partition.eof": True})
-    consumer.assign([TopicPartition(name, 0, 0)])
-    keys = []
-    while True:
-        message = consumer.poll(20)
-        assert message is not None, f"{name}: no record came in time after {len(keys)}"
-        if message.error() is not None:
-            assert message.error().code() == -191, message.error()  # The end of the partition.
-            break
-        assert message.value() == message.key() * 40
-        keys.append(int(message.key()))
-    consumer.close()
-    assert keys == list(range(count)), name
+    messages = read_to_end({"bootstrap.servers": ADDRESS, "isolation.level": "read_committed"}, name, offset=0)[0]
+    assert all(message.value() == message.key() * 40 for message in messages)
+    assert [int(message.key()) for message in messages] == list(range(count)), name
 
 
 def offset_at(name, timestamp):
@@ -87,20 +71,20 @@ def test_a_data_directory_changes_hands(apus, tmp_path, first):
         for future in admin.create_topics([NewTopic(n, 1, 1, config=configs) for n in [*names, "txn"]]).values():
             future.result(30)
         for codec in CODECS:
-            produce(f"data-{codec}", 0, codec)
+            write_numbers(f"data-{codec}", 0, codec)
         if first == "kafka":
-            produce("txn", 0, "none", **{"transactional.id": "changes-hands"})
+            write_numbers("txn", 0, "none", **{"transactional.id": "changes-hands"})
         for round_number, program in enumerate([second, first], start=1):
             node.stop()
             node.start(program)
             wait_until(is_serving, 30, f"{program} serves")
             for codec in CODECS:
-                consume(f"data-{codec}", RECORDS * round_number)
+                check_numbers(f"data-{codec}", RECORDS * round_number)
                 assert offset_at(f"data-{codec}", 1_000_000 + 7) == 7
-                produce(f"data-{codec}", RECORDS * round_number, codec)
-                consume(f"data-{codec}", RECORDS * (round_number + 1))
+                write_numbers(f"data-{codec}", RECORDS * round_number, codec)
+                check_numbers(f"data-{codec}", RECORDS * (round_number + 1))
             if first == "kafka":
-                consume("txn", RECORDS)
+                check_numbers("txn", RECORDS)
     finally:
         node.stop()
 
@@ -222,7 +206,7 @@ def test_transactions_change_hands(apus, tmp_path, first):
             assert initialized("known") == (producer, epoch + round_number)
             with_next_epoch = transactional("open")
             with_next_epoch.abort_transaction(30)
-            consume("txn", 100 * round_number)
+            check_numbers("txn", 100 * round_number)
     finally:
         node.stop()
 

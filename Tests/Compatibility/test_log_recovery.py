@@ -9,8 +9,8 @@ from cluster import KAFKA, free_port, is_listening, wait_until
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
-from topics import create, leader
-from wire import FetchRequest, ListOffsetsRequest, ProduceRequest, Wire, batch
+from topics import create, leader, send
+from wire import FetchRequest, ListOffsetsRequest, Wire, batch
 
 TOPIC = "table"
 
@@ -54,11 +54,8 @@ class Node:
                                             producer_epoch=-1, base_sequence=-1, batch_size=1 << 20)
         for index, (key, timestamp) in enumerate(records):
             builder.append(index, timestamp=timestamp, key=key, value=b"v" * 100, headers=[])
-        topic = ProduceRequest.TopicProduceData
-        data = topic(name=TOPIC, partition_data=[topic.PartitionProduceData(index=0, records=bytes(builder.build()))])
         with Wire(self.port) as wire:
-            response = wire.ask(ProduceRequest, 8, acks=1, timeout_ms=5000, topic_data=[data])
-        assert response.responses[0].partition_responses[0].error_code == 0
+            assert wire.produce(TOPIC, bytes(builder.build()), version=8, acks=1, timeout_ms=5000).error_code == 0
 
     def search(self, timestamp):
         topic = ListOffsetsRequest.ListOffsetsTopic
@@ -186,11 +183,7 @@ def test_a_replica_restarts_within_a_batch(own_cluster):
     cluster.kill(late)
     try:
         wait_until(lambda: len(leader(cluster, name).isr_nodes) == 2, 30, "the killed node is out of sync")
-        topic = ProduceRequest.TopicProduceData
-        data = topic(name=name, partition_data=[topic.PartitionProduceData(index=0, records=batch([b"a"] * 5))])
-        with Wire(cluster.port + first) as wire:
-            response = wire.ask(ProduceRequest, 8, acks=-1, timeout_ms=20_000, topic_data=[data])
-        assert response.responses[0].partition_responses[0].error_code == 0
+        assert send(cluster, name, batch([b"a"] * 5), node=first, version=8, timeout_ms=20_000).error_code == 0
         [deletion] = admin.delete_records([TopicPartition(name, 0, 3)]).values()
         assert deletion.result(30).low_watermark == 3
     finally:

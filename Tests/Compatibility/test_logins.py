@@ -16,12 +16,12 @@ from confluent_kafka.admin import (
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.protocol.metadata import ApiVersionsRequest, MetadataRequest
 
-from cluster import KAFKA, create_topic, free_port, kafka_tool, wait_until
+from cluster import create_topic, free_port, kafka_tool, wait_until
 from raw_connections import Raw
-from secured import PLAIN, SECRETS, SecuredCluster, jaas, plain, records
+from records import consume
+from secured import PLAIN, SECRETS, SecuredCluster, jaas, plain
+from tools import needs_kafka
 from wire import Wire
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
 
 
 @pytest.fixture(scope="module")
@@ -66,7 +66,7 @@ def test_clients_log_in_produce_and_consume(secured, user, mechanism, tls):
     producer = KafkaProducer(**python)
     producer.send(topic, b"python").get(20)
     producer.close()
-    assert records(settings, topic, 3) == [b"confluent", b"kcat", b"python"]
+    assert consume(settings, topic, 3) == [b"confluent", b"kcat", b"python"]
     consumer = KafkaConsumer(**python, consumer_timeout_ms=20_000)
     consumer.assign([TopicPartition(topic, 0)])
     consumer.seek_to_beginning()

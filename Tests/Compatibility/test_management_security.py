@@ -137,7 +137,7 @@ def create_topic(cluster, name, user, *acl):
         wait_until(lambda node=node: call(cluster, "GET", f"/apus/v1/records?topic={name}", node=node)[0] == 200, 20, name)
 
 
-def produce(cluster, topic, text, login, **where):
+def post_record(cluster, topic, text, login, **where):
     """The error code of the record or of the request; 200 if it was stored."""
     record = {"value": {"type": "STRING", "data": text}}
     return call(cluster, "POST", f"{cluster.v3}/topics/{topic}/records", record, login, **where)[1]["error_code"]
@@ -239,8 +239,8 @@ def test_an_expired_bearer_token_ends_its_session_and_stream(cluster):
 def test_another_broker_applies_the_users_acls_address_and_audit(cluster):
     tool(cluster, "acls", "add", "--allow-principal", "User:carol", "--operation", "describe", "--topic", "elsewhere")
     create_topic(cluster, "elsewhere", "carol", "--allow-host", "127.0.0.2")
-    assert produce(cluster, "elsewhere", "a", basic("carol"), source="127.0.0.2") == 200
-    assert produce(cluster, "elsewhere", "b", basic("carol"), source="127.0.0.3") in (403, 40301)
+    assert post_record(cluster, "elsewhere", "a", basic("carol"), source="127.0.0.2") == 200
+    assert post_record(cluster, "elsewhere", "b", basic("carol"), source="127.0.0.3") in (403, 40301)
     [line] = [line for line in log(cluster, 1).splitlines() if "api=Produce" in line and "elsewhere" in line]
     assert "principal=User:carol address=127.0.0.3" in line
     status, body, _ = call(cluster, "GET", "/apus/v1/records?topic=elsewhere", login=basic("carol"), source="127.0.0.2")
@@ -248,7 +248,7 @@ def test_another_broker_applies_the_users_acls_address_and_audit(cluster):
     assert call(cluster, "GET", "/apus/v1/records?topic=elsewhere", login=basic("carol"), source="127.0.0.3")[0] == 403
     # Broker 1 has its own list, which the node with the HTTP connection does not know.
     tool(cluster, "configs", "set", "--broker", "1", "apus.account.carol.deny.addresses=127.0.0.2")
-    wait_until(lambda: produce(cluster, "elsewhere", "c", basic("carol"), source="127.0.0.2") != 200, 20, "the list applies")
+    wait_until(lambda: post_record(cluster, "elsewhere", "c", basic("carol"), source="127.0.0.2") != 200, 20, "the list applies")
 
 
 def test_address_lists_refuse_users_and_close_their_streams(cluster):
@@ -268,12 +268,12 @@ def test_a_quota_delays_only_its_user(cluster):
     login = bearer("busy", 600)
     quota = {"user": "busy", "values": {"producer_byte_rate": 10_000}}
     assert call(cluster, "PATCH", "/apus/v1/quotas", quota, node=1)[0] == 204
-    assert produce(cluster, "throttled", "x" * 200_000, login) == 200
+    assert post_record(cluster, "throttled", "x" * 200_000, login) == 200
     waiting = connect(cluster)
     waiting.request("POST", f"{cluster.v3}/topics/throttled/records", "{}",
                     {"Authorization": login, "Content-Type": "application/json"})
     started = time.monotonic()
-    assert produce(cluster, "throttled", "other", ADMIN) == 200
+    assert post_record(cluster, "throttled", "other", ADMIN) == 200
     other = time.monotonic() - started
     assert json.loads(waiting.getresponse().read())["error_code"] == 200
     assert other < 5 < time.monotonic() - started

@@ -14,7 +14,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import create_topic, free_port, log, wait_until
 from oauth import MODULE, OAUTH, Issuer
-from secured import SecuredCluster, jaas, logins, records
+from records import consume
+from secured import SecuredCluster, jaas, logins
 
 SECRET, SCOPE, LIFETIME = "client-s3cret", "cluster a&b", 4
 
@@ -87,7 +88,7 @@ def check_replication(cluster):
     producer = Producer(settings | {"acks": "all"})
     producer.produce("replicated", b"record")
     assert producer.flush(30) == 0
-    assert records(settings, "replicated", 1) == [b"record"]
+    assert consume(settings, "replicated", 1) == [b"record"]
 
 
 def test_nodes_log_in_with_signed_tokens_and_renew_them(signed, monkeypatch):

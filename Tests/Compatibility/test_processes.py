@@ -18,7 +18,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
 from single_node import Node
-from wire import MetadataRequest, ProduceRequest, Wire, batch, lead_or_none
+from wire import MetadataRequest, Wire, batch, lead_or_none
 
 KILLS = 50
 
@@ -70,12 +70,7 @@ class Appender(threading.Thread):
                     number = self.next
                     self.next += 1
                     value = b"%08d" % number + b"x" * self.size
-                    data = ProduceRequest.TopicProduceData
-                    [answer] = wire.ask(
-                        ProduceRequest, 9, transactional_id=None, acks=self.acks, timeout_ms=5000, topic_data=[
-                            data(name=self.topic, partition_data=[
-                                data.PartitionProduceData(index=0, records=batch([value]))])]).responses
-                    part = answer.partition_responses[0]
+                    part = produce_at(wire, self.topic, value, self.acks)
                     if part.error_code != 0:
                         return
                     self.acknowledged[number] = part.base_offset
@@ -158,11 +153,7 @@ def describe(cluster, node, topic):
 
 
 def produce_at(wire, topic, value, acks=-1, timeout_ms=5000):
-    data = ProduceRequest.TopicProduceData
-    [answer] = wire.ask(ProduceRequest, 9, transactional_id=None, acks=acks, timeout_ms=timeout_ms, topic_data=[
-        data(name=topic, partition_data=[
-            data.PartitionProduceData(index=0, records=batch([value]))])]).responses
-    return answer.partition_responses[0]
+    return wire.produce(topic, batch([value]), acks=acks, timeout_ms=timeout_ms)
 
 
 def stream(cluster, topic):

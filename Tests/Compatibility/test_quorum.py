@@ -7,12 +7,11 @@ import signal
 import subprocess
 
 import pytest
-from cluster import KAFKA, PATIENCE, is_listening, kafka_tool, wait_until
+from cluster import PATIENCE, is_listening, kafka_tool, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from nodes import CLUSTER_ID, Nodes
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+from tools import needs_kafka
 
 
 @pytest.fixture

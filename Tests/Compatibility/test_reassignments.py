@@ -5,12 +5,12 @@ import time
 import uuid
 
 import pytest
-from confluent_kafka import Consumer, Producer
 from confluent_kafka import TopicPartition as Place
 from confluent_kafka.admin import AdminClient
 from kafka import KafkaAdminClient, TopicPartition
 
 from cluster import KAFKA, kafka_tool, wait_until
+from records import consume, produce
 from topics import offset, send
 from wire import batch
 
@@ -45,35 +45,24 @@ def folders(cluster, topic):
     return {node for node in range(3) if list((cluster.folder / str(node) / "data").glob(f"{topic}-[01]"))}
 
 
-def produce(cluster, topic, partition, first):
-    """Writes records and waits for their acknowledgements."""
-    failed = []
-    producer = Producer({"bootstrap.servers": cluster.plain, "acks": "all", "enable.idempotence": True, "linger.ms": 1})
-    for number in range(first, first + RECORDS):
-        producer.produce(topic, str(number).encode(), partition=partition,
-                         on_delivery=lambda error, _: error and failed.append(str(error)))
-    assert producer.flush(60) == 0 and not failed
+def write_numbers(cluster, topic, partition, first):
+    produce(cluster.settings() | {"enable.idempotence": True, "linger.ms": 1}, topic,
+            ({"value": str(number), "partition": partition} for number in range(first, first + RECORDS)))
 
 
 def read(cluster, topic, partition, count):
-    consumer = Consumer({"bootstrap.servers": cluster.plain, "group.id": f"reader-{uuid.uuid4()}"})
-    consumer.assign([Place(topic, partition, 0)])
-    values = []
-    wait_until(lambda: values.extend(int(message.value()) for message in consumer.consume(1000, 0.1)) or
-               len(values) >= count, 20, f"{count} records are read")
-    consumer.close()
-    return values
+    return [int(value) for value in consume(cluster.settings(), topic, count, partition)]
 
 
 def test_replicas_move_to_another_broker_while_clients_write(cluster, admin, topic):
-    produce(cluster, topic, 0, 0)
+    write_numbers(cluster, topic, 0, 0)
     moved = {TopicPartition(topic, 0): [2, 1], TopicPartition(topic, 1): [2]}
     assert admin.alter_partition_reassignments(moved) == dict.fromkeys(moved)
-    produce(cluster, topic, 0, RECORDS)
+    write_numbers(cluster, topic, 0, RECORDS)
     wait_until(lambda: placement(admin, topic) == {0: ([2, 1], [1, 2]), 1: ([2], [2])}, 20, "the replicas moved")
     assert admin.list_partition_reassignments([TopicPartition(topic, 0)]) == {}
     wait_until(lambda: folders(cluster, topic) == {1, 2}, 20, "broker 0 deletes its replicas")
-    produce(cluster, topic, 0, 2 * RECORDS)
+    write_numbers(cluster, topic, 0, 2 * RECORDS)
     assert read(cluster, topic, 0, 3 * RECORDS) == list(range(3 * RECORDS))
 
 
@@ -101,7 +90,7 @@ def test_a_reassignment_that_cannot_be_done_is_rejected(admin, topic):
 
 
 def test_log_directories_show_the_size_of_each_replica(cluster, admin, topic):
-    produce(cluster, topic, 0, 0)
+    write_numbers(cluster, topic, 0, 0)
 
     def sizes():
         found = {}

@@ -35,7 +35,7 @@ def create(side, **configs):
     side.await_metadata()
 
 
-def produce(side, partition=0, producer=(-1, -1, -1), name=None, count=1, version=12):
+def append(side, partition=0, producer=(-1, -1, -1), name=None, count=1, version=12):
     """Returns the error code and the base offset."""
     data = {"Index": partition, "Records": (*producer, bool(name), (40,) * count)}
     topics = [{"Name": "~a", "PartitionData": [data]}]
@@ -75,20 +75,20 @@ def begin_transaction(side):
 @pytest.mark.parametrize("limits", [{"MaxBytes": SIZE + 100}, {"limit": 100}])
 def test_a_partition_never_gets_the_front_of_its_first_batch(side, limits, isolation):
     for partition in (0, 1):
-        produce(side, partition)
+        append(side, partition)
     response = side.ask(**fetch({0: 0, 1: 0}, IsolationLevel=isolation, **limits))
     assert received(response) == {0: ([0], 0), 1: ([], 0)}
 
 
 def test_a_response_may_end_within_a_later_batch(side):
     for _ in range(2):
-        produce(side)
+        append(side)
     assert received(side.ask(**fetch({0: 0}, limit=SIZE + 100))) == {0: ([0], 100)}
 
 
 def test_each_partition_of_a_session_gets_its_turn(side):
     for partition in (0, 0, 1, 1, 2, 2):
-        produce(side, partition)
+        append(side, partition)
     offsets, session, served = {0: 0, 1: 0, 2: 0}, 0, []
     for epoch in range(4):
         changed = {served[-1]: offsets[served[-1]]} if served else offsets
@@ -102,7 +102,7 @@ def test_each_partition_of_a_session_gets_its_turn(side):
 
 
 def test_only_records_and_unknown_partitions_have_a_list_of_aborted_transactions(side):
-    produce(side)
+    append(side)
     response = side.ask(**fetch({0: 0, 1: 5, 7: 0}, IsolationLevel=1))
     assert {index: one["AbortedTransactions"] for index, one in partitions(response).items()} == {0: [], 1: None, 7: []}
 
@@ -112,18 +112,18 @@ def test_only_records_and_unknown_partitions_have_a_list_of_aborted_transactions
 
 def test_a_fetch_does_not_wait_at_the_end_of_a_segment(side):
     for _ in range(4):
-        produce(side)
+        append(side)
     assert received(side.ask(**fetch({0: 2}, MinBytes=100_000))) == {0: ([2], 0)}
 
 
 def test_a_fetch_does_not_wait_for_more_than_its_maximum(side):
-    produce(side)
+    append(side)
     assert received(side.ask(**fetch({0: 0}, MinBytes=100_000, MaxBytes=100))) == {0: ([0], 0)}
 
 
 def test_records_that_do_not_fit_count_for_the_minimum(side):
     for partition in (0, 1):
-        produce(side, partition)
+        append(side, partition)
     assert received(side.ask(**fetch({0: 0, 1: 0}, limit=100, MinBytes=200))) == {0: ([0], 0), 1: ([], 0)}
 
 
@@ -134,7 +134,7 @@ def received_after(side, fields, *partitions):
     # A later fetch with a short wait gives the first one the time to begin.
     side.ask(**fetch({2: 0}, MaxWaitMs=200))
     for partition in partitions:
-        produce(side, partition)
+        append(side, partition)
     return received(side.receive(step, connection, 60))
 
 
@@ -153,7 +153,7 @@ def test_an_unknown_partition_ends_the_wait_only_if_it_is_alone(side):
 
 
 def test_a_fetch_within_an_open_transaction_does_not_wait(side):
-    produce(side, producer=(*begin_transaction(side), 0), name="~x")
+    append(side, producer=(*begin_transaction(side), 0), name="~x")
     assert received(side.ask(**fetch({0: 1}, IsolationLevel=1))) == {0: ([], 0)}
 
 
@@ -162,15 +162,15 @@ def test_a_fetch_within_an_open_transaction_does_not_wait(side):
 
 def test_sequence_numbers_begin_again_after_the_largest(side):
     results = [
-        produce(side, producer=("unknown", 32767, sequence), count=2) for sequence in (INT_MAX, INT_MAX, 0, 1)
+        append(side, producer=("unknown", 32767, sequence), count=2) for sequence in (INT_MAX, INT_MAX, 0, 1)
     ]
     assert results == [(0, 0), (0, 0), (OUT_OF_ORDER, -1), (0, 2)]
 
 
 def test_the_partition_refuses_an_old_epoch_before_the_coordinator_is_asked(side):
     producer, epoch = begin_transaction(side)
-    produce(side, producer=(producer, epoch + 1, 0))
-    assert produce(side, producer=(producer, epoch, 0), name="~x", version=11) == (INVALID_PRODUCER_EPOCH, -1)
+    append(side, producer=(producer, epoch + 1, 0))
+    assert append(side, producer=(producer, epoch, 0), name="~x", version=11) == (INVALID_PRODUCER_EPOCH, -1)
 
 
 def test_a_timeout_in_the_last_epoch_gives_a_new_producer_id(node):
@@ -180,7 +180,7 @@ def test_a_timeout_in_the_last_epoch_gives_a_new_producer_id(node):
 
     def time_out(producer, epoch):
         # On a busy machine the timeout can even overtake the append.
-        produce(node, producer=(producer, epoch, 0), name="~short")
+        append(node, producer=(producer, epoch, 0), name="~short")
         node.await_timeout("~short")
 
     node.begin(planted_prefix([node], count=1))
@@ -191,17 +191,17 @@ def test_a_timeout_in_the_last_epoch_gives_a_new_producer_id(node):
     producer = ended["ProducerId"]
     assert (ended["ErrorCode"], ended["ProducerEpoch"], producer == state["ProducerId"]) == (0, 0, False)
     time_out(producer, 0)
-    assert produce(node, 1, (producer, 0, 0), "~short") == (INVALID_PRODUCER_EPOCH, -1)
+    assert append(node, 1, (producer, 0, 0), "~short") == (INVALID_PRODUCER_EPOCH, -1)
     assert end(producer, 0, True)["ErrorCode"] == INVALID_TXN_STATE
 
 
 def test_a_segment_ends_before_its_relative_offsets_do(side):
-    produce(side)
+    append(side)
     folder = side.folder / "data" / f"{side.prefix}a-0"
     with side.stopped():
         append_to_log(folder, built([(None, b"v")]), offset=INT_MAX - 2)
     wait_until(lambda: partitions(side.ask(**fetch({0: 0})))[0]["ErrorCode"] == 0, 20, "the partition has a leader")
-    assert [produce(side, count=count) for count in (1, 2)] == [(0, INT_MAX - 1), (0, INT_MAX)]
+    assert [append(side, count=count) for count in (1, 2)] == [(0, INT_MAX - 1), (0, INT_MAX)]
     assert sorted(int(file.stem) for file in folder.glob("*.log")) == [0, INT_MAX]
     found = [received(side.ask(**fetch({0: offset})))[0][0] for offset in (1, INT_MAX + 1)]
     assert found == [[INT_MAX - 2, INT_MAX - 1], [INT_MAX]]

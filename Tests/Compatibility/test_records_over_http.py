@@ -27,6 +27,7 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 from kafka.partitioner.default import murmur2
+from records import produce
 from secured import PLAIN, SECRETS, SecuredCluster, jaas
 
 MANAGEMENT = 150
@@ -118,14 +119,6 @@ def post(cluster, name, *records):
     status, *results = call(cluster, "POST", records_path(cluster, name), "".join(map(json.dumps, records)))
     assert status == 200, results
     return results
-
-
-def produce(cluster, name, records, **settings):
-    """Writes with librdkafka. Each record is a dictionary of the arguments of `produce`."""
-    producer, errors = Producer(cluster.client | settings), []
-    for record in records:
-        producer.produce(name, **record, on_delivery=lambda error, _: error and errors.append(error))
-    assert (producer.flush(120), errors) == (0, [])
 
 
 def pages(cluster, name, **query):
@@ -233,7 +226,7 @@ def test_a_batch_has_a_result_for_each_entry_and_invalid_requests_name_their_fie
 def test_pages_in_both_orders_and_searches_have_each_record_once(cluster, compression):
     name, count = topic(cluster, 3), 600
     written = [f"value-{index:03}-" + "x" * (index % 7 * 100) for index in range(count)]
-    produce(cluster, name, [
+    produce(cluster.client, name, [
         {"value": value, "key": f"Key{index}", "partition": index * index % 3, "timestamp": 1000 + index,
          "headers": [("trace", f"t{index}.")]} for index, value in enumerate(written)
     ], **{"compression.type": compression, "batch.num.messages": 17})
@@ -366,7 +359,7 @@ def test_a_user_sees_and_changes_only_what_its_acls_allow(cluster):
 def test_a_search_reports_how_far_it_came_and_a_batch_cannot_expand_without_limit(cluster):
     name = topic(cluster, config={"max.message.bytes": "100000000"})
     large = {"compression.type": "zstd", "message.max.bytes": 100_000_000}
-    produce(cluster, name, [{"value": bytes(1 << 20)}] * 150 + [{"value": "needle"}], **large, **{"batch.size": 4 << 20})
+    produce(cluster.client | large | {"batch.size": 4 << 20}, name, [{"value": bytes(1 << 20)}] * 150 + [{"value": "needle"}])
     for order in ("oldest", "newest"):
         found = list(pages(cluster, name, text="needle", order=order))
         assert len(found) >= 3
@@ -374,7 +367,7 @@ def test_a_search_reports_how_far_it_came_and_a_batch_cannot_expand_without_limi
         assert [record["offset"] for page in found for record in page["records"]] == ["150"]
         positions = [int(page["partitions"][0]["position"]) for page in found]
         assert positions == sorted(set(positions), reverse=order == "newest")
-    produce(cluster, name, [{"value": bytes(70 << 20)}], **large)
+    produce(cluster.client | large, name, [{"value": bytes(70 << 20)}])
     status, error = call(cluster, "GET", "/apus/v1/records", topic=name, offset=151)
     assert (status, "expands" in error["message"]) == (422, True)
 
@@ -382,7 +375,7 @@ def test_a_search_reports_how_far_it_came_and_a_batch_cannot_expand_without_limi
 @pytest.mark.long
 def test_reads_end_on_the_gaps_of_compaction(cluster):
     name = topic(cluster, config={"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"})
-    produce(cluster, name, [{"key": "first", "value": "first"}] + [{"key": "same", "value": "old"}] * 20_000)
+    produce(cluster.client, name, [{"key": "first", "value": "first"}] + [{"key": "same", "value": "old"}] * 20_000)
 
     def is_compacted():
         post(cluster, name, {"key": text("same"), "value": text("new")})
@@ -461,7 +454,7 @@ def test_a_new_topic_works_at_once_and_a_killed_leader_loses_and_repeats_nothing
 def test_a_quota_delays_reads_and_loses_no_record(own_cluster):
     cluster = own_cluster
     name = topic(cluster)
-    produce(cluster, name, [{"value": "x" * 10_000}] * 130, **{"batch.num.messages": 1})
+    produce(cluster.client | {"batch.num.messages": 1}, name, [{"value": "x" * 10_000}] * 130)
     quota = {"user": "ANONYMOUS", "values": {"consumer_byte_rate": 100_000}}
     assert call(cluster, "PATCH", "/apus/v1/quotas", quota) == (204,)
     wait_until(lambda: get(cluster, "records", topic=name, limit=10)["stopped"] == "time", 20, "a read is throttled")

@@ -13,7 +13,7 @@ def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(ow
     admin, name = AdminClient({"bootstrap.servers": cluster.plain}), f"again-{uuid.uuid4().hex[:8]}"
     for generation in range(2):
         create_topic(admin, NewTopic(name, 1, 3))
-        produce(cluster.plain, name, [f"{generation}-{number}".encode() for number in range(10)])
+        produce(cluster.settings(), name, [f"{generation}-{number}".encode() for number in range(10)])
         if generation == 0:
             admin.delete_topics([name])[name].result(20)
             wait_until(lambda: not list(cluster.folder.glob(f"*/data/{name}-0*")), 90, "the folders are gone")
@@ -21,10 +21,10 @@ def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(ow
     for node in nodes:
         cluster.kill(node)
     cluster.start(*nodes)
-    assert consume(cluster.plain, name, 10) == [f"1-{number}".encode() for number in range(10)]
+    assert consume(cluster.settings(), name, 10) == [f"1-{number}".encode() for number in range(10)]
     # It must not be confused with the topic that this process found at its start.
     admin.delete_topics([name])[name].result(20)
     wait_until(lambda: not list(cluster.folder.glob(f"*/data/{name}-0*")), 90, "the folders are gone")
     create_topic(admin, NewTopic(name, 1, 3))
-    produce(cluster.plain, name, [b"third"])
-    assert consume(cluster.plain, name, 1) == [b"third"]
+    produce(cluster.settings(), name, [b"third"])
+    assert consume(cluster.settings(), name, 1) == [b"third"]

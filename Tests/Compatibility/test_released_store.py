@@ -9,7 +9,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 from receivers import SECRET, running_receivers
 from released_data import ARCHIVES, DATA, NODES, flush, offsets, read, record, reopened, run, unpack, whole
-from released_store import COMMITTED, OPENED, RECORDS, STORE_TOPICS, ShiftedCluster, opened, produce, shown
+from released_store import COMMITTED, OPENED, RECORDS, STORE_TOPICS, ShiftedCluster, opened, queue_record, shown
 
 # The offsets of the committed records of each partition, and the next offset.
 EXPECTED = {
@@ -62,7 +62,7 @@ def assert_is_whole_and_continues(cluster, topic):
     repeated = RECORDS if topic == "tiered-compacted" else 0
     producer = Producer({"bootstrap.servers": cluster.plain, "enable.idempotence": True})
     for node in NODES:
-        produce(producer, topic, node, end - repeated)
+        queue_record(producer, topic, node, end - repeated)
     flush(producer)
     assert {node: whole(found) for node, found in read(cluster, topic).items()} == {
         node: [(offset, *record(node, offset - repeated)) for offset in [*stored, end]] for node in NODES}

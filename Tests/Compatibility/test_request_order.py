@@ -15,7 +15,7 @@ from kafka.protocol.producer import (
     InitProducerIdRequest,
     TxnOffsetCommitRequest,
 )
-from wire import ListOffsetsRequest, MetadataRequest, ProduceRequest, Wire, batch
+from wire import ListOffsetsRequest, MetadataRequest, ProduceRequest, Wire, batch, produce_fields
 
 UNKNOWN_TOPIC = 3
 
@@ -41,10 +41,8 @@ def led_by_node_0(cluster):
     return topic
 
 
-def produce(topic, records, transactional_id=None):
-    kind = ProduceRequest.TopicProduceData
-    data = kind(name=topic, partition_data=[kind.PartitionProduceData(index=0, records=records)])
-    return ProduceRequest, 12, {"transactional_id": transactional_id, "acks": -1, "timeout_ms": 60_000, "topic_data": [data]}
+def produce_request(topic, records, transactional_id=None):
+    return ProduceRequest, 12, produce_fields(topic, records, timeout_ms=60_000, transactional_id=transactional_id)
 
 
 def end_offset(topic):
@@ -92,7 +90,7 @@ def test_a_broker_shows_the_change_that_it_has_answered(cluster):
 def test_the_end_offset_has_the_record_before_it(cluster):
     topic = led_by_node_0(cluster)
     with Wire(cluster.port) as wire:
-        responses = list(pipelined(wire, *[produce(topic, batch([b"a"])), end_offset(topic)] * 20))
+        responses = list(pipelined(wire, *[produce_request(topic, batch([b"a"])), end_offset(topic)] * 20))
     assert [one.topics[0].partitions[0].offset for one in responses[1::2]] == list(range(1, 21))
 
 
@@ -104,8 +102,8 @@ def test_a_commit_has_the_first_record_of_a_partition_before_it(cluster):
             who = producer(wire, key_on(0, wire, 1))
             records = batch([b"a"], (who["producer_id"], who["producer_epoch"], 0), transactional=True)
             *written, ended = pipelined(
-                wire, produce(first, records, who["transactional_id"]),
-                produce(second, records, who["transactional_id"]), (EndTxnRequest, 5, dict(who, committed=True)))
+                wire, produce_request(first, records, who["transactional_id"]),
+                produce_request(second, records, who["transactional_id"]), (EndTxnRequest, 5, dict(who, committed=True)))
             assert [one.responses[0].partition_responses[0].error_code for one in written] == [0, 0]
             assert ended.error_code == 0
 
@@ -146,7 +144,7 @@ def test_a_quota_counts_pipelined_records_when_they_arrive(cluster):
     with Wire(cluster.port) as other, Wire(cluster.port, client) as wire:
         limit(remove=False)
         began = time.monotonic()
-        responses = pipelined(wire, *[produce(topic, batch([bytes(900)]))] * 60)
+        responses = pipelined(wire, *[produce_request(topic, batch([bytes(900)]))] * 60)
         assert any(one.throttle_time_ms > 0 for one in responses)
         [stored] = pipelined(other, end_offset(topic))
         # The quota allows a burst of 11 s, and the request that exceeds it.

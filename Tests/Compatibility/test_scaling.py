@@ -6,9 +6,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from cluster import create_topic, free_port, wait_until
 from command_line import Operator
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from nodes import add_broker
+from records import produce
 from secured import SecuredCluster
 
 SETTINGS = ["apus.balancer.stable.ms=200", "apus.balancer.interval.ms=500", "apus.balancer.disk.percent.max=100",
@@ -20,10 +21,8 @@ scaling = pytest.mark.parametrize("own_cluster", [SETTINGS], indirect=True, ids=
 
 def fill(settings):
     create_topic(AdminClient(settings), NewTopic("orders", PARTITIONS, 3))
-    producer = Producer({**settings, "enable.idempotence": True})
-    for number in range(RECORDS):
-        producer.produce("orders", b"%*d" % (SIZE, number), partition=number % PARTITIONS)
-    assert producer.flush(60) == 0
+    produce(settings | {"enable.idempotence": True}, "orders",
+            ({"value": b"%*d" % (SIZE, number), "partition": number % PARTITIONS} for number in range(RECORDS)))
 
 
 def read(consumer):
@@ -38,19 +37,19 @@ def read(consumer):
 def test_a_broker_is_filled_and_removed(own_cluster):
     settings, operator = {"bootstrap.servers": own_cluster.plain}, Operator(own_cluster)
     fill(settings)
-    assert "too few brokers" in operator.refusal("brokers decommission 2")
+    assert "too few brokers" in operator.error("brokers decommission 2")
     add_broker(own_cluster)
     plan = wait_until(lambda: operator.json("balancer plan")["moves"], 20, "the plan has the new broker")
     assert [(move["from"], move["to"], move["reason"]) for move in plan] == [(2, 3, "topic-replicas")] * 3
     assert operator.brokers("replicas") == [6, 6, 6, 0]
-    assert "fewer zones" in operator.refusal("brokers decommission 0")
+    assert "fewer zones" in operator.error("brokers decommission 0")
 
     operator.json("balancer set --mode membership")
     operator.await_replicas([6, 6, 3, 3])
     wait_until(lambda: operator.json("balancer status --sample 0")["idle"], 20, "the leaders have moved")
     assert sorted(operator.brokers("leaders")) == [1, 1, 2, 2]
     assert operator.run("balancer plan").stdout == "Nothing to move: the cluster is balanced.\n"
-    assert "still has 3 replica(s), of orders" in operator.refusal("brokers unregister 3")
+    assert "still has 3 replica(s), of orders" in operator.error("brokers unregister 3")
 
     operator.json("balancer set --mode off --rate 1")
     with ThreadPoolExecutor(1) as pool:
@@ -65,7 +64,7 @@ def test_a_broker_is_filled_and_removed(own_cluster):
     assert operator.brokers("state") == ["active", "active", "active", "decommissioned"]
     create_topic(AdminClient(settings), NewTopic("later", 2, 3))
     assert operator.brokers("replicas") == [8, 8, 8, 0]
-    assert "still running" in operator.refusal("brokers unregister 3")
+    assert "still running" in operator.error("brokers unregister 3")
     assert own_cluster.leave(3) == 0
     wait_until(lambda: operator.brokers("fenced")[3], 20, "broker 3 is fenced")
     assert operator.json("brokers unregister 3") == {"broker": 3, "unregistered": True}
@@ -103,7 +102,7 @@ def test_a_decommission_names_its_dead_target_and_takes_another(own_cluster):
     ("balancer set --rate 0", "apus.balancer.bytes.per.second"),
     ("balancer set", "nothing to set")])
 def test_wrong_input_is_refused(cluster, line, message):
-    assert message in Operator(cluster).refusal(line)
+    assert message in Operator(cluster).error(line)
 
 
 @pytest.mark.long
@@ -114,7 +113,7 @@ def test_a_slow_decommission_can_be_watched_and_undone(own_cluster):
     add_broker(own_cluster)
     operator.json("balancer set --rate 1")
     done = operator.run("brokers decommission 2 --no-wait")
-    assert done.returncode == 0 and "node 2 is also a voter" in done.stderr
+    assert "node 2 is also a voter" in done.stderr
     wait_until(lambda: operator.brokers("leaders")[2] == 0, 20, "the leaders move first")
     wait_until(lambda: len(operator.json("balancer status --sample 0")["running"]) >= 2, 20, "moves wait for their turn")
     assert operator.brokers("state")[2] == "decommissioning"
@@ -141,7 +140,7 @@ def test_a_secured_cluster_rebuilds_a_dead_broker(apus, tmp_path):
         metrics = urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 251}/metrics").read().decode().splitlines()
         assert {"apus_balancer_active 1", "apus_balancer_moves_started_total 3"} <= set(metrics)
         guest = Operator(cluster, "--command-config", cluster.client_file("alice"))
-        assert "AUTHORIZATION_FAILED" in guest.refusal("brokers unregister 0")
+        assert "AUTHORIZATION_FAILED" in guest.error("brokers unregister 0")
     finally:
         cluster.stop()
 

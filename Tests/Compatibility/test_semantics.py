@@ -9,16 +9,11 @@ from confluent_kafka.admin import AdminClient, NewPartitions
 from cluster import wait_until
 from topics import create, describe, leader, offset, send, set_config
 from wire import (DescribeTopicPartitionsRequest, FetchRequest, InitProducerIdRequest, MetadataRequest,
-                  OffsetForLeaderEpochRequest, ProduceRequest, Wire, batch)
+                  OffsetForLeaderEpochRequest, ProduceRequest, Wire, batch, produce_fields)
 
 NOT_ENOUGH_REPLICAS, MESSAGE_TOO_LARGE, INVALID_RECORD = 19, 10, 87
 OUT_OF_ORDER_SEQUENCE, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER = 45, 74, 75, 6
 UNKNOWN_TOPIC, OFFSET_OUT_OF_RANGE = 3, 1
-
-
-@pytest.fixture
-def admin(cluster):
-    return AdminClient({"bootstrap.servers": cluster.plain})
 
 
 def new_producer_id(cluster):
@@ -41,15 +36,13 @@ def test_metadata_in_every_version(cluster, admin):
 @pytest.mark.parametrize("acks", [1, -1])
 def test_produce_is_answered_with_the_offset(cluster, admin, acks):
     name = create(admin)
-    assert [send(cluster, name, batch([b"a", b"b"]), acks).base_offset for _ in range(3)] == [0, 2, 4]
+    assert [send(cluster, name, batch([b"a", b"b"]), acks=acks).base_offset for _ in range(3)] == [0, 2, 4]
 
 
 def test_produce_without_acknowledgement_is_not_answered_but_kept(cluster, admin):
     name = create(admin)
-    topic = ProduceRequest.TopicProduceData
     with Wire(cluster.port + leader(cluster, name).leader_id) as wire:
-        wire.tell(ProduceRequest, 9, transactional_id=None, acks=0, timeout_ms=1000, topic_data=[
-            topic(name=name, partition_data=[topic.PartitionProduceData(index=0, records=batch([b"a"]))])])
+        wire.tell(ProduceRequest, 9, **produce_fields(name, batch([b"a"]), acks=0))
         assert wire.ask(MetadataRequest, 9, topics=[], allow_auto_topic_creation=False).brokers
     wait_until(lambda: offset(cluster, name, -1).offset == 1, 10, "the record is there")
 

@@ -22,7 +22,7 @@ def cluster(apus, tmp_path):
 def test_unexplained_folders_are_put_aside_and_only_those_of_deleted_topics_are_removed(cluster):
     admin, name = AdminClient({"bootstrap.servers": cluster.plain}), "known"
     create_topic(admin, NewTopic(name, 1, 3))
-    produce(cluster.plain, name, [b"old"])
+    produce(cluster.settings(), name, [b"old"])
     assert cluster.leave(2) == 0
     data = cluster.folder / "2" / "data"
     for stranger in ("foreign", "nameless"):
@@ -34,7 +34,7 @@ def test_unexplained_folders_are_put_aside_and_only_those_of_deleted_topics_are_
     admin.create_topics([NewTopic(name, 1, replica_assignment=[[0, 1, 2]])])[name].result(20)
     cluster.start(2)
     wait_until(lambda: cluster.is_in_sync(name), 20, "the new topic is replicated")
-    produce(cluster.plain, name, [b"new"])
+    produce(cluster.settings(), name, [b"new"])
     assert b"new" in (data / f"{name}-0" / "00000000000000000000.log").read_bytes()
     log = (cluster.folder / "2" / "server.log").read_text()
     assert sum("renamed stray" in line and name in line for line in log.splitlines()) == 1
@@ -42,4 +42,4 @@ def test_unexplained_folders_are_put_aside_and_only_those_of_deleted_topics_are_
     for stranger in ("foreign", "nameless"):
         [folder] = data.glob(f"{stranger}-0*")
         assert folder.name.endswith("-stray") and b"old" in (folder / "00000000000000000000.log").read_bytes()
-    assert consume(cluster.plain, name, 1) == [b"new"]
+    assert consume(cluster.settings(), name, 1) == [b"new"]

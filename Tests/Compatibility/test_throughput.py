@@ -8,7 +8,7 @@ from command_line import Shell
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from conftest import running
-from wire import InitProducerIdRequest, ProduceRequest, Wire, batch
+from wire import InitProducerIdRequest, Wire, batch
 
 
 @pytest.fixture(scope="module")
@@ -89,13 +89,11 @@ def test_a_repeated_batch_counts_once(metered, shell):
         return answer.error_code == 0 and answer
 
     new_topic(metered, "repeated")
-    topic = ProduceRequest.TopicProduceData
     with Wire(metered.port) as wire:
         producer = wait_until(new_producer, 20, "a producer id").producer_id
         first, last = batch([b"x"], (producer, 0, 0)), batch([bytes(1000)], (producer, 0, 1))
         for records, offset in ((first, 0), (first, 0), (last, 1)):
-            data = [topic(name="repeated", partition_data=[topic.PartitionProduceData(index=0, records=records)])]
-            [answer] = wire.ask(ProduceRequest, 7, acks=-1, timeout_ms=30_000, topic_data=data).responses[0].partition_responses
+            answer = wire.produce("repeated", records, version=7, timeout_ms=30_000)
             assert (answer.error_code, answer.base_offset) == (0, offset)
     wait_until(lambda: counted() >= len(last), 30, "the ledger has the last batch", pause=0.2)
     assert counted() == len(first) + len(last)

@@ -6,8 +6,9 @@ import shutil
 import pytest
 from cluster import KAFKA, Cluster, free_port, kafka_tool, wait_until
 from command_line import Operator
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
+from records import read_to_end
 from topics import create, leader, offset, send, set_config
 from wire import OffsetForLeaderEpochRequest, Wire, batch
 
@@ -67,20 +68,8 @@ def await_offset(cluster, name, timestamp, expected):
 
 def read(cluster, name, **configs):
     """The keys and values of the committed records."""
-    consumer = Consumer({"bootstrap.servers": cluster.plain, "group.id": "none", "enable.partition.eof": True,
-                         "enable.auto.commit": False, "fetch.wait.max.ms": 50, "auto.offset.reset": "error", **configs})
-    consumer.assign([TopicPartition(name, 0, OFFSET_BEGINNING)])
-    found = []
-
-    def poll():
-        message = consumer.poll(0.1)
-        if message is not None and not message.error():
-            found.append((message.key(), message.value()))
-        return message is not None and message.error() and message.error().code() == KafkaError._PARTITION_EOF
-
-    wait_until(poll, 20, f"{name} is read", pause=0)
-    consumer.close()
-    return found
+    settings = cluster.settings() | {"auto.offset.reset": "error"} | configs
+    return [(message.key(), message.value()) for message in read_to_end(settings, name, ignores_errors=True)[0]]
 
 
 def values(cluster, name, **configs):
@@ -334,7 +323,7 @@ def test_a_broker_without_a_store_gets_no_tiered_replica_and_names_those_that_it
     admin = admin_of(cluster)
     admin.delete_topics([name])[name].result(20)
     create(admin, replicas=2, **TIERED)
-    assert "other brokers lack apus.cloud.store" in Operator(cluster).refusal("brokers decommission 0")
+    assert "other brokers lack apus.cloud.store" in Operator(cluster).error("brokers decommission 0")
 
 
 @pytest.mark.long

@@ -21,9 +21,9 @@ from cluster import KAFKA, create_topic, free_port, kafka_tool, wait_until
 from command_line import apus_tool
 from delegation_tokens import can_log_in, create, token_file
 from raw_connections import Raw
-from secured import AUTHORIZER, PLAIN, SCRAM, SECRETS, SecuredCluster, jaas, plain, records
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+from records import consume
+from secured import AUTHORIZER, PLAIN, SCRAM, SECRETS, SecuredCluster, jaas, plain
+from tools import needs_kafka
 
 SECRET_KEY = "delegation.token.secret.key=t0ken-s3cret"
 NOT_FOUND, NOT_ALLOWED, UNAUTHORIZED = 62, 64, 65
@@ -57,7 +57,7 @@ def test_clients_of_all_kinds_use_a_token_as_user_and_password(cluster):
                              sasl_plain_password=token["hmac"])
     producer.send("tokens", b"python").get(20)
     producer.close()
-    assert records(settings, "tokens", 2) == [b"confluent", b"python"]
+    assert consume(settings, "tokens", 2) == [b"confluent", b"python"]
     # The rights are those of the owner.
     admin = AdminClient(settings)
     with pytest.raises(KafkaException, match="TOPIC_AUTHORIZATION_FAILED"):

@@ -11,6 +11,7 @@ from kafka.protocol.producer import AddPartitionsToTxnRequest
 
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
 from coordinator_keys import same_partition
+from topics import new_topic
 from transactional import (CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING,
                            INVALID_TXN_STATE, NONE, OPERATION_NOT_ATTEMPTED, OUT_OF_ORDER_SEQUENCE, PASSING,
                            PRODUCER_FENCED, UNKNOWN_TOPIC, Transactional)
@@ -20,16 +21,9 @@ TRANSACTION_ABORTABLE, INVALID_TIMEOUT, INVALID_REQUEST, ID_NOT_FOUND = 120, 50,
 INVALID_REGULAR_EXPRESSION = 128
 
 
-def make_topic(cluster, **configs):
-    name = f"tp-{uuid.uuid4().hex[:8]}"
-    admin = AdminClient({"bootstrap.servers": cluster.plain})
-    create_topic(admin, NewTopic(name, 1, 3, config={k.replace("_", "."): v for k, v in configs.items()}))
-    return name
-
-
 @pytest.fixture
 def client(cluster):
-    return Transactional(cluster, make_topic(cluster))
+    return Transactional(cluster, new_topic(cluster, 1))
 
 
 def test_initializing(client):
@@ -178,7 +172,7 @@ def test_kafkas_tool_finds_and_aborts_hanging_transactions(apus, tmp_path):
         apus, tmp_path / "cluster", free_port(), extra=["transaction.partition.verification.enable=false"])
     cluster.start()
     try:
-        client = Transactional(cluster, make_topic(cluster))
+        client = Transactional(cluster, new_topic(cluster, 1))
         client.initialize()
         # Older producers add their partitions, but this one does not.
         assert client.produce(b"a", version=11) == NONE
@@ -214,7 +208,7 @@ def test_offset_commits_by_version(client):
 
 
 def test_deleted_topic_does_not_block_the_end(cluster, client):
-    other = Transactional(cluster, make_topic(cluster))
+    other = Transactional(cluster, new_topic(cluster, 1))
     client.initialize()
     assert client.produce(b"a") == NONE
     other.identifier, other.id, other.epoch = client.identifier, client.id, client.epoch

@@ -5,23 +5,14 @@ compared with the committed ones.
 import json
 import subprocess
 import threading
-import uuid
 
 import confluent_kafka
 import pytest
-from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
-from records import read
-
-needs_kafka = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
-
-
-def make_topic(cluster, partitions=2):
-    name = f"txn-{uuid.uuid4().hex[:8]}"
-    admin = AdminClient({"bootstrap.servers": cluster.plain})
-    create_topic(admin, NewTopic(name, partitions, 3))
-    return name
+from cluster import Cluster, free_port, kafka_tool, wait_until
+from records import read_texts
+from tools import needs_kafka
+from topics import new_topic
 
 
 def make_producer(cluster, identifier, **settings):
@@ -33,7 +24,7 @@ def make_producer(cluster, identifier, **settings):
 
 
 def test_commit_and_abort(cluster):
-    topic = make_topic(cluster)
+    topic = new_topic(cluster, 2)
     producer = make_producer(cluster, f"{topic}-a")
     for round, commits in enumerate([True, False, True, False]):
         producer.begin_transaction()
@@ -44,12 +35,12 @@ def test_commit_and_abort(cluster):
             producer.commit_transaction(60)
         else:
             producer.abort_transaction(60)
-    wait_until(lambda: read(cluster, topic) == {0: ["0", "2"], 1: ["0", "2"]}, 20, "what was committed is seen")
-    assert read(cluster, topic, "read_uncommitted") == {0: ["0", "1", "2", "3"], 1: ["0", "1", "2", "3"]}
+    wait_until(lambda: read_texts(cluster, topic) == {0: ["0", "2"], 1: ["0", "2"]}, 20, "what was committed is seen")
+    assert read_texts(cluster, topic, "read_uncommitted") == {0: ["0", "1", "2", "3"], 1: ["0", "1", "2", "3"]}
 
 
 def test_open_transaction_hides_what_follows(cluster):
-    topic = make_topic(cluster, 1)
+    topic = new_topic(cluster, 1)
     first, second = (make_producer(cluster, f"{topic}-{i}") for i in range(2))
     first.begin_transaction()
     first.produce(topic, "first")
@@ -57,13 +48,13 @@ def test_open_transaction_hides_what_follows(cluster):
     second.begin_transaction()
     second.produce(topic, "second")
     second.commit_transaction(60)
-    assert read(cluster, topic, partitions=1) == {0: []}
+    assert read_texts(cluster, topic, partitions=1) == {0: []}
     first.commit_transaction(60)
-    wait_until(lambda: read(cluster, topic, partitions=1) == {0: ["first", "second"]}, 20, "both are seen")
+    wait_until(lambda: read_texts(cluster, topic, partitions=1) == {0: ["first", "second"]}, 20, "both are seen")
 
 
 def test_new_producer_fences_the_old(cluster):
-    topic = make_topic(cluster)
+    topic = new_topic(cluster, 2)
     old = make_producer(cluster, f"{topic}-a")
     old.begin_transaction()
     old.produce(topic, "lost", partition=0)
@@ -76,7 +67,7 @@ def test_new_producer_fences_the_old(cluster):
     new.begin_transaction()
     new.produce(topic, "kept", partition=0)
     new.commit_transaction(60)
-    wait_until(lambda: read(cluster, topic) == {0: ["kept"], 1: []}, 20, "only the new producer's is seen")
+    wait_until(lambda: read_texts(cluster, topic) == {0: ["kept"], 1: []}, 20, "only the new producer's is seen")
 
 
 def committed(cluster, group, topic):
@@ -88,7 +79,7 @@ def committed(cluster, group, topic):
 
 @pytest.mark.parametrize("commits", [True, False])
 def test_offsets_count_with_their_transaction(cluster, commits):
-    source, target = make_topic(cluster, 1), make_topic(cluster, 1)
+    source, target = new_topic(cluster, 1), new_topic(cluster, 1)
     plain = confluent_kafka.Producer({"bootstrap.servers": cluster.plain})
     for number in range(3):
         plain.produce(source, f"{number}")
@@ -106,13 +97,13 @@ def test_offsets_count_with_their_transaction(cluster, commits):
     consumer.close()
     # The markers may not be written yet. The client waits for a stable offset.
     assert committed(cluster, source, source) == (3 if commits else confluent_kafka.OFFSET_INVALID)
-    wait_until(lambda: read(cluster, target, partitions=1) == {0: ["0", "1", "2"] if commits else []}, 20, "the copy")
+    wait_until(lambda: read_texts(cluster, target, partitions=1) == {0: ["0", "1", "2"] if commits else []}, 20, "the copy")
 
 
 @needs_kafka
 def test_message_copier(cluster):
     """Kafka's own exactly-once workload, which copies a topic in transactions together with the offsets."""
-    source, target = make_topic(cluster, 1), make_topic(cluster, 1)
+    source, target = new_topic(cluster, 1), new_topic(cluster, 1)
     plain = confluent_kafka.Producer({"bootstrap.servers": cluster.plain})
     for number in range(500):
         plain.produce(source, f"{number}")
@@ -123,24 +114,24 @@ def test_message_copier(cluster):
         "--transaction-size", "50", "--max-messages", "500", "--enable-random-aborts", "--group-mode")
     assert '"consumed":500' in out or '"totalProcessed":500' in out, out
     expected = {0: [f"{number}" for number in range(500)]}
-    wait_until(lambda: read(cluster, target, partitions=1) == expected, 20, "each message is copied once")
+    wait_until(lambda: read_texts(cluster, target, partitions=1) == expected, 20, "each message is copied once")
 
 
 @needs_kafka
 def test_java_producer(cluster):
     """A Java client of Kafka 4.3 uses transaction version 2, in which the leaders add the partitions."""
-    topic = make_topic(cluster)
+    topic = new_topic(cluster, 2)
     out = kafka_tool(
         "producer-perf-test", "--topic", topic, "--num-records", "3000", "--record-size", "50", "--throughput", "3000",
         "--transactional-id", f"{topic}-j", "--transaction-duration-ms", "100",
         "--producer-props", f"bootstrap.servers={cluster.plain}")
     assert "3000 records sent" in out
-    wait_until(lambda: sum(map(len, read(cluster, topic).values())) == 3000, 20, "all records are committed")
+    wait_until(lambda: sum(map(len, read_texts(cluster, topic).values())) == 3000, 20, "all records are committed")
 
 
 @needs_kafka
 def test_transactions_tool(cluster):
-    topic = make_topic(cluster, 1)
+    topic = new_topic(cluster, 1)
     identifier = f"{topic}-a"
     base = ("--bootstrap-server", cluster.plain)
     producer = make_producer(cluster, identifier)
@@ -211,7 +202,7 @@ def test_exactly_once_while_brokers_die(apus, tmp_path):
     cluster = Cluster(apus, tmp_path / "cluster", free_port(), extra=["transaction.state.log.num.partitions=5"])
     cluster.start()
     try:
-        topic = make_topic(cluster)
+        topic = new_topic(cluster, 2)
         writers = [Writer(cluster, topic, name) for name in "abc"]
         for writer in writers:
             writer.start()
@@ -237,7 +228,7 @@ def test_exactly_once_while_brokers_die(apus, tmp_path):
         expected = sorted(value for writer in writers for value in writer.committed)
 
         def is_exact():
-            seen = read(cluster, topic)
+            seen = read_texts(cluster, topic)
             return all(sorted(seen[partition]) == expected for partition in range(2))
 
         wait_until(is_exact, 30, "every committed value is seen once in each partition, and no other")
@@ -252,7 +243,7 @@ def test_our_command(cluster):
         assert result.returncode == 0, result.stderr
         return result.stdout
 
-    topic = make_topic(cluster, 1)
+    topic = new_topic(cluster, 1)
     identifier = f"{topic}-a"
     producer = make_producer(cluster, identifier)
     producer.begin_transaction()
@@ -268,4 +259,4 @@ def test_our_command(cluster):
     [known] = json.loads(apus("describe", "--topic", topic, "--json"))
     assert known["transactionStart"] is None
     producer.abort_transaction(30)
-    assert read(cluster, topic, partitions=1) == {0: []}
+    assert read_texts(cluster, topic, partitions=1) == {0: []}

@@ -17,6 +17,7 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType)
 
 from cluster import KAFKA, ROOT, Cluster, create_topic, free_port, kafka_tool, wait_until
+from records import produce
 
 
 @pytest.fixture(scope="module")
@@ -87,13 +88,9 @@ def fetched(cluster):
     return found
 
 
-def produce(cluster, topic, count, size=1000, partitions=6):
-    producer = Producer({"bootstrap.servers": cluster.plain, "acks": "all"})
-    errors = []
-    for index in range(count):
-        producer.produce(topic, index.to_bytes(4, "big") * (size // 4), partition=index % partitions,
-                         on_delivery=lambda error, _: error and errors.append(error))
-    assert producer.flush(30) == 0 and not errors
+def fill(cluster, topic, count, size=1000, partitions=6):
+    produce(cluster.settings(), topic,
+            ({"value": index.to_bytes(4, "big") * (size // 4), "partition": index % partitions} for index in range(count)))
 
 
 # Fetching from the own zone.
@@ -128,7 +125,7 @@ def read_with_apus(cluster, topic, rack):
                          ids=["librdkafka", "kcat", "apus"])
 def test_a_consumer_reads_in_its_zone_and_nothing_crosses(zoned, admin, read):
     topic = create(admin)
-    produce(zoned, topic, 600)
+    fill(zoned, topic, 600)
     # The followers must have all records before a consumer is sent to them.
     wait_until(lambda: in_sync(admin, topic), 10, "all replicas are in sync")
     before = fetched(zoned)
@@ -162,7 +159,7 @@ def test_a_consumer_in_another_zone_reads_a_record_soon_although_no_other_follow
 def test_bytes_are_counted_by_zone_also_for_followers_and_readers_from_elsewhere(zoned, admin):
     topic = create(admin, apus_leader_zones="zone-0")
     before = fetched(zoned)
-    produce(zoned, topic, 600)
+    fill(zoned, topic, 600)
     wait_until(lambda: min((fetched(zoned) - before)["follower", "zone-0", f"zone-{zone}"] for zone in (1, 2)) >= 600_000,
                10, "both followers have fetched from zone-0")
     read_with_librdkafka(zoned, topic, "made-up")

@@ -4,7 +4,7 @@ import uuid
 
 from cluster import create_topic, wait_until
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
-from wire import ListOffsetsRequest, MetadataRequest, ProduceRequest, Wire
+from wire import ListOffsetsRequest, MetadataRequest, Wire
 
 
 def new_topic(cluster, partitions=3, **configs):
@@ -15,9 +15,9 @@ def new_topic(cluster, partitions=3, **configs):
 
 
 def create(admin, partitions=1, replicas=3, **configs):
+    """A topic that keeps records whose timestamps are long ago, like those of `wire.batch`."""
     name = f"s-{uuid.uuid4().hex[:12]}"
-    configs.setdefault("retention.ms", "-1")  # The records' times are long ago.
-    create_topic(admin, NewTopic(name, partitions, replicas, config=configs))
+    create_topic(admin, NewTopic(name, partitions, replicas, config={"retention.ms": "-1", **configs}))
     return name
 
 
@@ -44,13 +44,10 @@ def leader(cluster, name, partition=0):
     return wait_until(find, 20, f"{name} has a leader")
 
 
-def send(cluster, name, data, acks=-1, version=9, node=None, timeout_ms=10_000):
-    topic = ProduceRequest.TopicProduceData
-    request = dict(transactional_id=None, acks=acks, timeout_ms=timeout_ms, topic_data=[
-        topic(name=name, partition_data=[topic.PartitionProduceData(index=0, records=data)])])
+def send(cluster, name, data, node=None, **options):
+    """Sends a batch to the leader or to `node`, with the options of `Wire.produce`."""
     with Wire(cluster.port + (leader(cluster, name).leader_id if node is None else node)) as wire:
-        [answer] = wire.ask(ProduceRequest, version, **request).responses
-        return answer.partition_responses[0]
+        return wire.produce(name, data, **options)
 
 
 def offset(cluster, name, timestamp, version=7, **more):

@@ -14,7 +14,7 @@ from kafka.protocol.producer import (
     TxnOffsetCommitRequest,
     WriteTxnMarkersRequest,
 )
-from wire import FetchRequest, ListOffsetsRequest, Wire, batch
+from wire import FetchRequest, ListOffsetsRequest, Wire, batch, produce_fields
 
 NONE, UNKNOWN_TOPIC, OUT_OF_ORDER_SEQUENCE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 0, 3, 45, 47, 48
 INVALID_PRODUCER_ID_MAPPING, CONCURRENT_TRANSACTIONS, OPERATION_NOT_ATTEMPTED, PRODUCER_FENCED = 49, 51, 55, 90
@@ -93,10 +93,10 @@ class Transactional:
         topic = TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic
         partition = topic.TxnOffsetCommitRequestPartition(
             partition_index=0, committed_offset=offset, committed_leader_epoch=-1, committed_metadata="")
-        fields = dict(
-            transactional_id=self.identifier, group_id=self.identifier, producer_id=self.id, producer_epoch=self.epoch,
-            generation_id=-1, member_id="", group_instance_id=None,
-            topics=[topic(name=self.topic, partitions=[partition])])
+        fields = {
+            "transactional_id": self.identifier, "group_id": self.identifier, "producer_id": self.id,
+            "producer_epoch": self.epoch, "generation_id": -1, "member_id": "", "group_instance_id": None,
+            "topics": [topic(name=self.topic, partitions=[partition])]}
         found = []
 
         def ask():
@@ -108,13 +108,10 @@ class Transactional:
 
     def produce(self, value, sequence=0, version=12, transactional=True, partition=0,
                 passing=PASSING | {UNKNOWN_TOPIC}):
-        topic = ProduceRequest.TopicProduceData
         data = batch([value], (self.id, self.epoch, sequence), transactional=transactional,
                      timestamp=int(time.time() * 1000))
-        fields = dict(
-            transactional_id=self.identifier if transactional else None, acks=-1, timeout_ms=10_000,
-            topic_data=[topic(name=self.topic, partition_data=[
-                topic.PartitionProduceData(index=partition, records=data)])])
+        fields = produce_fields(self.topic, data, partition=partition,
+                                transactional_id=self.identifier if transactional else None)
         found = []
 
         def ask():
@@ -126,12 +123,8 @@ class Transactional:
 
     def produce_once(self, leader, value):
         """Sends the first batch of a transaction over a connection to the leader."""
-        topic = ProduceRequest.TopicProduceData
         data = batch([value], (self.id, self.epoch, 0), transactional=True, timestamp=int(time.time() * 1000))
-        [answer] = leader.ask(
-            ProduceRequest, 12, transactional_id=self.identifier, acks=-1, timeout_ms=10_000, topic_data=[
-                topic(name=self.topic, partition_data=[topic.PartitionProduceData(index=0, records=data)])]).responses
-        return answer.partition_responses[0].error_code
+        return leader.produce(self.topic, data, version=12, transactional_id=self.identifier).error_code
 
     def mark(self, epoch, commits=False, version=2, transaction_version=2, coordinator_epoch=0):
         marker = WriteTxnMarkersRequest.WritableTxnMarker

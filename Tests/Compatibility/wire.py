@@ -51,6 +51,19 @@ class Wire:
         size, = struct.unpack(">i", self._read(4))
         return request.header.get_response_class().decode(self._read(size), header=True)
 
+    def produce(self, topic, records, version=9, **options):
+        """Sends a batch with the options of `produce_fields`, and returns the response for its partition."""
+        [answer] = self.ask(ProduceRequest, version, **produce_fields(topic, records, **options)).responses
+        return answer.partition_responses[0]
+
+
+def produce_fields(topic, *batches, partition=0, acks=-1, timeout_ms=10_000, transactional_id=None):
+    """The fields of a Produce request with one entry for each batch, all for the same partition."""
+    kind = ProduceRequest.TopicProduceData
+    entries = [kind.PartitionProduceData(index=partition, records=records) for records in batches]
+    return {"transactional_id": transactional_id, "acks": acks, "timeout_ms": timeout_ms,
+            "topic_data": [kind(name=topic, partition_data=entries)]}
+
 
 def batch(values, producer=(-1, -1, -1), timestamp=1_000, transactional=False):
     """A record batch with magic 2. `producer` contains id, epoch and first sequence number."""
