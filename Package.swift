@@ -93,8 +93,8 @@ let targets: [Target] =
             target("RegularExpressions", ["CRegularExpression"]),
             target("JavaPatterns", ["CPCRE2"]),
             target("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem"]),
-            target(
-                "S3Store", ["ApusCore", "ByteSlices", "CCurl", "COpenSSL", "EventLoop", "ObjectStore"]),
+            target("WebClient", ["ApusCore", "ByteSlices", "CCurl", "EventLoop"]),
+            target("S3Store", ["ApusCore", "ByteSlices", "COpenSSL", "EventLoop", "ObjectStore", "WebClient"]),
         ])
     + room(
         "Formats",
@@ -417,7 +417,8 @@ let targets: [Target] =
             tests("RegularExpressions"),
             tests("FileSystem", ["ByteSlices", "SimulatedStorage"]),
             tests("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem", "SimulatedStorage"]),
-            tests("S3Store", ["ApusCore", "ByteSlices"]),
+            tests("WebClient", ["ApusCore", "ByteSlices", "COpenSSL", "EventLoop"]),
+            tests("S3Store", ["ApusCore", "ByteSlices", "WebClient"]),
         ])
     + room(
         "Formats",

@@ -3,6 +3,7 @@ import ByteSlices
 import EventLoop
 package import ObjectStore
 import Synchronization
+import WebClient
 
 extension ObjectStore {
     /// Opens the store in a bucket. It sends no request.

@@ -2,6 +2,7 @@ import ApusCore
 import Foundation
 import S3Store
 import Testing
+import WebClient
 
 /// No test here opens a connection.
 @Suite("Credentials as people write them")

@@ -3,6 +3,7 @@ import ByteSlices
 import S3Store
 import Synchronization
 import Testing
+import WebClient
 
 /// No test here opens a connection.
 @Suite("Requests to S3, and credentials")
@@ -68,9 +69,9 @@ struct S3StoreTests {
         settings.authoritiesPath = "/own.pem"
         let bucket = try S3Bucket(settings, environment: [:])
         let paths = ["https://127.0.0.1:1/", "https://127.0.0.1:2/"].map {
-            bucket.trustingEndpoint(WebRequest(url: $0)).authoritiesPath
+            bucket.trustingEndpoint(WebRequest(url: $0)).authorities
         }
-        #expect(paths == ["/own.pem", nil])
+        #expect(paths == [.file("/own.pem"), .system])
     }
 
     @Test("a source that is set up wrongly is an error, and nothing is asked")

@@ -1,6 +1,7 @@
 import ApusCore
 import ByteSlices
 import EventLoop
+package import WebClient
 
 /// Why there are no credentials. It never contains a secret.
 package struct CredentialError: Error, Equatable, Sendable {
@@ -84,7 +85,7 @@ package struct CredentialChain: Sendable {
         var request = WebRequest("POST", url: url)
         request.headers = ["content-type": "application/x-www-form-urlencoded"]
         request.body = [ByteSlice(Array(form.utf8))]
-        request.proxy = address.proxy(in: self.environment)
+        request.proxy = WebProxy(for: address, environment: self.environment)
         let document = XMLText(try self.response(to: request, from: "STS", timeout: .seconds(10)))
         return try Self.temporary(from: "STS", token: "SessionToken") { document[$0] }
     }
@@ -168,13 +169,13 @@ package struct CredentialChain: Sendable {
     ) throws(CredentialError) -> WebResponse {
         var request = request
         request.timeout = timeout
-        request.authoritiesPath = self.environment["AWS_CA_BUNDLE"]
+        request.authorities = self.environment["AWS_CA_BUNDLE"].map { .file($0) } ?? .system
         switch self.fetch(request) {
         case .success(let response) where response.status == 200: return response
         case .success(let response):
             let code = XMLText(response).errorCode.map { " \($0)" } ?? ""
             throw CredentialError("\(source) has responded with \(response.status)\(code)")
-        case .failure(let error): throw CredentialError("\(source) cannot be reached: \(error.reason)")
+        case .failure(let error): throw CredentialError("\(source) cannot be reached: \(error.reasonWithRemedy)")
         }
     }
 

@@ -1,5 +1,6 @@
 package import ApusCore
 package import ByteSlices
+package import WebClient
 
 /// What an operator has configured. What is nil comes from the environment, as in AWS's libraries.
 package struct S3Settings: Sendable {
@@ -54,8 +55,8 @@ package struct S3Bucket: Sendable {
     private let endpoint: String
     /// The path of the bucket: empty or `/bucket`.
     private let path: String
-    private let proxy: (url: String, exempt: String)
-    private let authoritiesPath: String?
+    private let proxy: WebProxy
+    private let authorities: WebRequest.Authorities
 
     /// - Parameter environment: without empty values.
     package init(_ settings: S3Settings, environment: [String: String]) throws(S3SettingsError) {
@@ -66,8 +67,8 @@ package struct S3Bucket: Sendable {
         self.region = isR2 ? settings.region ?? "auto" : try Self.region(settings, environment: environment)
         let domain = self.region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
         self.tokenService = "https://sts.\(self.region).\(domain)/"
-        guard var address = WebAddress(endpoint ?? "https://s3.\(self.region).\(domain)"), address.path.count <= 1
-        else {
+        let url = endpoint ?? "https://s3.\(self.region).\(domain)"
+        guard url.isVisibleASCII, var address = WebAddress(url), address.isOnlyOrigin else {
             throw S3SettingsError(description: "the endpoint must be http://host:port or https://host:port")
         }
         self.endpoint = address.origin
@@ -78,8 +79,8 @@ package struct S3Bucket: Sendable {
         if isInHostName { address.host = "\(settings.bucket).\(address.host)" }
         self.address = address
         self.path = isInHostName ? "" : "/\(settings.bucket)"
-        self.proxy = address.proxy(in: environment)
-        self.authoritiesPath = settings.authoritiesPath ?? environment["AWS_CA_BUNDLE"]
+        self.proxy = WebProxy(for: address, environment: environment)
+        self.authorities = (settings.authoritiesPath ?? environment["AWS_CA_BUNDLE"]).map { .file($0) } ?? .system
     }
 
     private static func region(_ settings: S3Settings, environment: [String: String]) throws(S3SettingsError) -> String
@@ -107,7 +108,7 @@ package struct S3Bucket: Sendable {
     /// A request for credentials, with the authorities of the bucket if it goes to the same server, as with MinIO.
     package func trustingEndpoint(_ request: WebRequest) -> WebRequest {
         var request = request
-        if WebAddress(request.url)?.origin == self.endpoint { request.authoritiesPath = self.authoritiesPath }
+        if WebAddress(request.url)?.origin == self.endpoint { request.authorities = self.authorities }
         return request
     }
 
@@ -132,7 +133,7 @@ package struct S3Bucket: Sendable {
         result.body = request.body
         result.responseBytesMax = request.responseBytesMax
         result.proxy = self.proxy
-        result.authoritiesPath = self.authoritiesPath
+        result.authorities = self.authorities
         return result
     }
 }

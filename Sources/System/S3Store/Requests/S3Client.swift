@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 import ObjectStore
 import Synchronization
+import WebClient
 
 /// Sends requests to a bucket: signs them, repeats them a few times, renews credentials and follows the server's clock.
 final class S3Client: Sendable {
@@ -96,7 +97,8 @@ final class S3Client: Sendable {
             guard failure.kind == .credentials else { throw failure }
             throw S3Failure(.credentials, "\(failure.reason) from \(credentials.source)")
         case .failure(let error):
-            throw S3Failure(error.isLasting ? .refused : .temporary, "\(self.bucket.address.origin): \(error.reason)")
+            let reason = "\(self.bucket.address.origin): \(error.reasonWithRemedy)"
+            throw S3Failure(error.isLasting ? .refused : .temporary, reason)
         }
     }
 

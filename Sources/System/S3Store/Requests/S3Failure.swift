@@ -1,5 +1,6 @@
 import ApusCore
 import ObjectStore
+import WebClient
 
 /// Why one attempt of a request has failed, and what may help.
 struct S3Failure: Error {

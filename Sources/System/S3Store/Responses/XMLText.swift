@@ -1,5 +1,6 @@
 import ByteSlices
 import Glibc
+import WebClient
 
 /// Reads the flat documents of S3 and STS, in which no element contains another of its name.
 struct XMLText {

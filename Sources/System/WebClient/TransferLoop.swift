@@ -1,12 +1,12 @@
-import ApusCore
+package import ApusCore
 import CCurl
-import EventLoop
+package import EventLoop
 import Glibc
 import Synchronization
 
-/// A thread that runs HTTP transfers on libcurl's multi interface, with connections of its own.
-final class TransferLoop: Sendable {
-    typealias Outcome = Result<WebResponse, TransferError>
+/// A thread that runs many requests at once, and keeps their connections open for later ones.
+package final class TransferLoop: Sendable {
+    package typealias Outcome = Result<WebResponse, TransferError>
 
     struct Job {
         let start: Instant
@@ -25,15 +25,19 @@ final class TransferLoop: Sendable {
 
     /// Far more than callers have in flight.
     private static let waitingCountMax = 65_536
-    private static let beginning = apus_http_begin()
 
     private let connectionsMax: Int
     private let inbox = Mutex(Inbox())
     private let progress = Atomic<Int64>(0)
 
-    init(name: String, connectionsMax: Int, isBackground: Bool) throws(SystemError) {
+    /// Starts the thread, which runs until `stop`.
+    ///
+    /// - Parameters:
+    ///   - connectionsMax: so many requests run at once, and so many idle connections stay open.
+    ///   - isBackground: whether the thread gives way to all others.
+    package init(name: String, connectionsMax: Int, isBackground: Bool) throws(SystemError) {
         self.connectionsMax = connectionsMax
-        guard Self.beginning == 0, let multi = curl_multi_init() else {
+        guard Transfer.isLibraryReady, let multi = curl_multi_init() else {
             throw SystemError(number: ENOMEM, operation: "cannot initialize libcurl")
         }
         apus_curl_keep_connections(multi, connectionsMax)
@@ -45,19 +49,19 @@ final class TransferLoop: Sendable {
     }
 
     /// When the server has last shown that it works.
-    var lastProgress: Instant { Instant(nanoseconds: self.progress.load(ordering: .relaxed)) }
+    package var lastProgress: Instant { Instant(nanoseconds: self.progress.load(ordering: .relaxed)) }
 
     /// Sends a request when a connection is free, and again as `HedgePolicy` says, so it must be safe to repeat. Both
     /// closures run on the loop's thread, unless too many requests wait.
     ///
     /// - Parameter request: called just before each try, so that a signature is fresh and hashing delays no caller.
-    func send(
+    package func send(
         after delay: Interval = .zero, _ request: @escaping @Sendable () -> WebRequest,
         completion: @escaping @Sendable (Outcome) -> Void
     ) {
         let job = Job(start: MonotonicClock.now() + delay, request: request, completion: completion)
         let refusal = self.inbox.withLock { inbox -> String? in
-            guard inbox.multi != nil else { return "the store was closed" }
+            guard inbox.multi != nil else { return "the client was stopped" }
             guard inbox.jobs.count < Self.waitingCountMax else { return "too many requests are waiting" }
             inbox.jobs.insert(job, at: inbox.jobs.lastIndex { $0.start <= job.start }.map { $0 + 1 } ?? 0)
             inbox.wake()
@@ -67,7 +71,7 @@ final class TransferLoop: Sendable {
     }
 
     /// Ends all transfers without their completions, and the thread. It does not wait for that.
-    func stop() {
+    package func stop() {
         self.inbox.withLock { inbox in
             inbox.wake()
             inbox = Inbox()

@@ -1,6 +1,6 @@
 import ApusCore
-import S3Store
 import Testing
+import WebClient
 
 struct HedgePolicyTests {
     @Test("a small request gets a second try after 2 seconds and a third after 4 more, and a large one waits longer")

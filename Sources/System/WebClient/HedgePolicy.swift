@@ -1,9 +1,9 @@
 package import ApusCore
 
 /// Decides when a silent request gets a further try on a new connection. The earlier tries go on, and the first response
-/// counts, so a store that is merely slow loses no work.
+/// counts, so a server that is merely slow loses no work.
 ///
-/// Two rules keep further tries from overloading such a store. The patience grows with the usual silence before a response.
+/// Two rules keep further tries from overloading such a server. The patience grows with the usual silence before a response.
 /// And beyond a small reserve, one request in ten may get a try that does not help.
 package struct HedgePolicy: Equatable, Sendable {
     /// Amazon advises to repeat a small request after 2 seconds, and again after 4 more.
