@@ -193,7 +193,7 @@ let targets: [Target] =
             target(
                 "Logins",
                 [
-                    "ApusCore", "Authorization", "CCurl", "ClusterMetadata", "Configuration", "Controller",
+                    "ApusCore", "Authorization", "WebClient", "ClusterMetadata", "Configuration", "Controller",
                     "EventLoop", "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL",
                     "Serving", "Telemetry",
                 ]),
@@ -283,7 +283,7 @@ let targets: [Target] =
             target(
                 "Inspector",
                 [
-                    "Alerts", "ApusCore", "Authorization", "Broker", "BrokerReports", "CCurl", "ClusterMetadata",
+                    "Alerts", "ApusCore", "Authorization", "Broker", "BrokerReports", "WebClient", "ClusterMetadata",
                     "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",

@@ -1,12 +1,13 @@
 import ApusCore
-import CCurl
 import Configuration
 import EventLoop
 import Glibc
 import KafkaPrimitives
 import Networking
+import SASL
 import Serving
 import Telemetry
+import WebClient
 
 /// An allowed URL of an identity provider, from which a node reads key sets or tokens.
 struct IssuerEndpoint: Sendable {
@@ -15,11 +16,15 @@ struct IssuerEndpoint: Sendable {
         let text: String
         let user: String
         let password: String
+
+        /// The header of basic authentication (RFC 7617).
+        var authorization: String {
+            "Basic " + String(decoding: Base64.encode(Array("\(self.user):\(self.password)".utf8)), as: UTF8.self)
+        }
     }
 
     let url: String
-    /// The trusted certificates for HTTPS as PEM text; empty for those of the system.
-    private let authorities: String
+    private let authorities: WebRequest.Authorities
     /// They select the proxy.
     private let javaOptions: String
 
@@ -29,7 +34,6 @@ struct IssuerEndpoint: Sendable {
     private static let timeout = Interval.seconds(10)
     /// The limit of Java.
     private static let redirectsMax = 20
-    private static let beginning = apus_http_begin()
 
     /// - Parameters:
     ///   - key: the config that contains the URL.
@@ -53,25 +57,25 @@ struct IssuerEndpoint: Sendable {
         self.javaOptions = javaOptions
         do {
             self.authorities =
-                try tls.trust == .system ? Self.authorities(of: javaOptions, log: log) : tls.trust.pemText()
+                try tls.trust == .system ? Self.authorities(of: javaOptions, log: log) : .text(tls.trust.pemText())
         } catch {
             throw owner.error("the trust store for \(url): \(error)")
         }
     }
 
     /// The certificates of Java's default trust store, if an option names one.
-    private static func authorities(of javaOptions: String, log: Logger) -> String {
+    private static func authorities(of javaOptions: String, log: Logger) -> WebRequest.Authorities {
         let property = "javax.net.ssl.trustStore"
-        guard let path = JavaOption.value(of: property, in: javaOptions) else { return "" }
+        guard let path = JavaOption.value(of: property, in: javaOptions) else { return .system }
         let password = JavaOption.value(of: "\(property)Password", in: javaOptions) ?? ""
         do {
-            return try TLSConfiguration.Trust.pkcs12File(path: path, password: password).pemText()
+            return .text(try TLSConfiguration.Trust.pkcs12File(path: path, password: password).pemText())
         } catch {
             // The option may be meant for other programs.
             log.warn(
                 "cannot use the trust store of Java's options; the system's authorities are trusted",
                 ["error": LogValue(error.reason)])
-            return ""
+            return .system
         }
     }
 
@@ -80,7 +84,6 @@ struct IssuerEndpoint: Sendable {
     /// Reads the document. Blocks on the disk or the network.
     func read(posting form: Form? = nil) throws(StartError) -> [UInt8] {
         if self.isFile { return try Self.read(file: "/\(self.url.dropFirst("file:".count).drop { $0 == "/" })") }
-        guard Self.beginning == 0 else { throw StartError(.system, "cannot initialize the HTTP library") }
         do throws(StartError) {
             return try self.follow(form)
         } catch {
@@ -91,51 +94,64 @@ struct IssuerEndpoint: Sendable {
     /// Follows redirects. The credentials go only to the server of `url`, and HTTPS never continues as HTTP.
     private func follow(_ form: Form?) throws(StartError) -> [UInt8] {
         let deadline = MonotonicClock.now() + Self.timeout
-        let home = try Origin(self.url)
-        var (url, origin, form) = (self.url, home, form)
+        // As in curl, a URL without a scheme is one of HTTP.
+        var url = self.url.contains("://") ? self.url : "http://\(self.url)"
+        var form = form
+        let home = try Self.address(of: url)
+        var address = home
         for _ in 0...Self.redirectsMax {
-            let response = try self.request(url, at: origin, form, sendsCredentials: origin == home, until: deadline)
-            if (200..<300).contains(response.status) { return response.body }
-            guard let location = response.location else {
-                throw StartError(.listener, "the response has the status \(response.status)")
+            var request = self.request(url, posting: form, timeout: deadline - MonotonicClock.now())
+            if address.origin == home.origin { request.headers["authorization"] = form?.authorization }
+            let response = try self.send(request, to: address)
+            if (200..<300).contains(response.status) { return response.body.array }
+            guard (300..<400).contains(response.status), let location = response.headers["location"], !location.isEmpty
+            else { throw StartError(.listener, "the response has the status \(response.status)") }
+            url = WebAddress.url(ofLocation: location, from: url) ?? location
+            let next = try Self.address(of: url)
+            guard next.isSecure || !address.isSecure else {
+                throw StartError(.listener, "it redirects from https to http")
             }
-            let next = try Origin(location)
-            guard next.scheme == "https" || next.scheme == origin.scheme else {
-                throw StartError(.listener, "it redirects from \(origin.scheme) to \(next.scheme)")
-            }
+            address = next
             // The other redirects continue with GET (RFC 9110, section 15.4).
             if response.status != 307, response.status != 308 { form = nil }
-            (url, origin) = (location, next)
         }
         throw StartError(.listener, "it redirects more than \(Self.redirectsMax) times")
     }
 
-    private func request(
-        _ url: String, at origin: Origin, _ form: Form?, sendsCredentials: Bool, until deadline: Instant
-    ) throws(StartError) -> (status: Int, location: String?, body: [UInt8]) {
-        let proxy: String? =
-            switch ProxyChoice(scheme: origin.scheme, host: origin.host, javaOptions: self.javaOptions) {
-            case .unspecified: nil
-            case .direct: ""
-            case .proxy(let proxy): proxy
-            }
-        let (user, password) = sendsCredentials ? (form?.user, form?.password) : (nil, nil)
-        let milliseconds = max(1, Int((deadline - MonotonicClock.now()).milliseconds))
-        var failure: String?
-        var document = apus_http_document()
-        let body = [UInt8](unsafeUninitializedCapacity: Self.bytesMax) { room, count in
-            (document.bytes, document.capacity) = (room.baseAddress, room.count)
-            failure = apus_http_fetch(
-                url, self.authorities, proxy, form?.text ?? "", user, password, milliseconds, &document
-            )
-            .map { String(cString: $0) }
-            count = document.count
+    private func request(_ url: String, posting form: Form?, timeout: Interval) -> WebRequest {
+        var request = WebRequest(url: url)
+        request.timeout = timeout
+        request.responseBytesMax = Self.bytesMax
+        request.authorities = self.authorities
+        guard let form else { return request }
+        request.method = "POST"
+        request.headers = ["accept": "application/json", "content-type": "application/x-www-form-urlencoded"]
+        request.body = [ByteSlice(Array(form.text.utf8))]
+        return request
+    }
+
+    /// Java's options take precedence over the proxy of the environment.
+    private func send(_ request: WebRequest, to address: WebAddress) throws(StartError) -> WebResponse {
+        var request = request
+        // Only Java's proxy is named in an error, because that of the environment may contain a password.
+        var detail = ""
+        switch ProxyChoice(scheme: address.scheme, host: address.host, javaOptions: self.javaOptions) {
+        case .unspecified: request.proxy = WebProxy(for: address)
+        case .direct: request.proxy = .direct
+        case .proxy(let url):
+            request.proxy = WebProxy(url: url)
+            detail = " (proxy \(url))"
         }
-        defer { free(document.location) }
-        if let failure {
-            throw StartError(.listener, failure + (proxy.flatMap { $0.isEmpty ? nil : " (proxy \($0))" } ?? ""))
+        do {
+            return try request.sendAndWait()
+        } catch {
+            throw StartError(.listener, error.reason + detail)
         }
-        return (document.status, document.location.map { String(cString: $0) }, body)
+    }
+
+    private static func address(of url: String) throws(StartError) -> WebAddress {
+        guard let address = WebAddress(url) else { throw StartError(.listener, "\(url) is not a valid URL") }
+        return address
     }
 
     private static func read(file path: String) throws(StartError) -> [UInt8] {
@@ -144,20 +160,5 @@ struct IssuerEndpoint: Sendable {
         } catch {
             throw StartError(.listener, error.number == ENOENT ? "\(path) is missing" : "\(error)")
         }
-    }
-}
-
-/// The server of a URL.
-private struct Origin: Equatable {
-    let scheme: String
-    let host: String
-    let port: String
-
-    init(_ url: String) throws(StartError) {
-        let text = apus_http_origin(url)
-        defer { free(text) }
-        let parts = text.map { String(cString: $0).lowercased().split(separator: " ").map(String.init) } ?? []
-        guard parts.count == 3 else { throw StartError(.listener, "\(url) is not a valid URL") }
-        (self.scheme, self.host, self.port) = (parts[0], parts[1], parts[2])
     }
 }

@@ -1,11 +1,10 @@
 package import Alerts
 package import ApusCore
-import CCurl
 import ClusterMetadata
 package import Configuration
-import Glibc
 package import Inspection
 import SASL
+import WebClient
 
 /// A receiver with its URL and its secret. Neither may appear in a log, an error or a response.
 package struct Destination: Hashable, Sendable {
@@ -33,15 +32,11 @@ package struct Destination: Hashable, Sendable {
     package var origin: String? { Self.origin(of: self.configuration.url) }
 
     private static func origin(of url: String) -> String? {
-        let isPlain = url.utf8.allSatisfy {
-            (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "\\") && $0 != UInt8(ascii: "#")
+        // A proxy may read a backslash differently, and a fragment would swallow what `request` appends.
+        guard url.isVisibleASCII, !url.contains("\\"), !url.contains("#"), let address = WebAddress(url) else {
+            return nil
         }
-        guard isPlain, ["http://", "https://"].contains(where: url.lowercased().hasPrefix),
-            let text = apus_http_origin(url)
-        else { return nil }
-        defer { free(text) }
-        let parts = String(cString: text).lowercased().split(separator: " ")
-        return parts.count == 3 ? "\(parts[0])://\(parts[1]):\(parts[2])" : nil
+        return "\(address.scheme)://\(address.host):\(address.port)"
     }
 
     /// Refuses a receiver to which nothing can be sent.
@@ -75,7 +70,7 @@ package struct Destination: Hashable, Sendable {
     /// The URL and the headers of a request, with its signature.
     ///
     /// Sources: Standard Webhooks 1.0; DingTalk's security settings of custom robots.
-    package func request(id: String, body: [UInt8], at time: Timestamp) -> (url: String, headers: [String]) {
+    package func request(id: String, body: [UInt8], at time: Timestamp) -> (url: String, headers: [String: String]) {
         func signature(key: [UInt8], _ message: [UInt8]) -> String {
             String(decoding: Base64.encode(ScramFunction.sha256.authenticationCode(key: key, message)), as: UTF8.self)
         }
@@ -84,20 +79,20 @@ package struct Destination: Hashable, Sendable {
         case .webhook:
             let seconds = time.rawValue / 1000
             let signed = signature(key: self.signingKey ?? [], Array("\(id).\(seconds).".utf8) + body)
-            return (url, ["webhook-id: \(id)", "webhook-timestamp: \(seconds)", "webhook-signature: v1,\(signed)"])
+            return (url, ["webhook-id": id, "webhook-timestamp": "\(seconds)", "webhook-signature": "v1,\(signed)"])
         case .alertmanager:
             let (base, path) = (url.prefix { $0 != "?" }, "/api/v2/alerts")
             return (
                 base.hasSuffix(path) ? url : base.dropLast(base.hasSuffix("/") ? 1 : 0) + path + url[base.endIndex...],
-                []
+                [:]
             )
         case .slack:
-            return (url, [])
+            return (url, [:])
         case .dingtalk:
-            guard let secret = self.configuration.secret else { return (url, []) }
+            guard let secret = self.configuration.secret else { return (url, [:]) }
             let signed = signature(key: Array(secret.utf8), Array("\(time)\n\(secret)".utf8))
             let encoded = signed.percentEncoded(keeping: "")
-            return ("\(url)\(url.contains("?") ? "&" : "?")timestamp=\(time)&sign=\(encoded)", [])
+            return ("\(url)\(url.contains("?") ? "&" : "?")timestamp=\(time)&sign=\(encoded)", [:])
         }
     }
 }

@@ -1,10 +1,10 @@
 package import Alerts
 import ApusCore
-import CCurl
-import Configuration
 import EventLoop
 import Glibc
 import Inspection
+import KafkaPrimitives
+import WebClient
 
 /// Sends notifications by HTTP. Each attempt has a thread of its own, so that a receiver which hangs delays no other.
 package struct WebPost: Sendable {
@@ -14,11 +14,6 @@ package struct WebPost: Sendable {
     private static let timeout = Interval.seconds(10)
     /// Only DingTalk's answer is read, and it is short.
     private static let responseBytesMax = 64 << 10
-    private static let beginning = apus_http_begin()
-
-    private final class Response {
-        var body: [UInt8] = []
-    }
 
     package init(allowedURLs: [String], clusterID: String) {
         self.allowedURLs = allowedURLs
@@ -42,53 +37,24 @@ package struct WebPost: Sendable {
     }
 
     private func post(_ notification: Notification, to destination: Destination) -> PostOutcome {
-        guard Self.beginning == 0, let transfer = curl_easy_init() else {
-            return .failed(reason: "libcurl cannot be initialized")
+        let format = destination.receiver.format
+        let now = NodeClock.system.wall
+        let body = Array(notification.body(format, clusterID: self.clusterID, at: now).text.utf8)
+        let (url, headers) = destination.request(id: notification.id, body: body, at: now)
+        var request = WebRequest("POST", url: url)
+        request.headers = headers
+        request.headers["content-type"] = "application/json"
+        request.body = [ByteSlice(body)]
+        request.timeout = Self.timeout
+        request.responseBytesMax = Self.responseBytesMax
+        request.cutsLongResponse = true
+        request.proxy = WebAddress(url).map { WebProxy(for: $0) } ?? .direct
+        do {
+            let response = try request.sendAndWait()
+            return PostOutcome(
+                format, status: response.status, body: response.body.array, retryAfter: response.retryAfterSeconds)
+        } catch {
+            return .failed(reason: error.reason)
         }
-        let (format, now, response) = (destination.receiver.format, NodeClock.system.wall, Response())
-        let body = notification.body(format, clusterID: self.clusterID, at: now).text
-        let request = destination.request(id: notification.id, body: Array(body.utf8), at: now)
-        var headers: UnsafeMutablePointer<curl_slist>?
-        for line in request.headers + ["Content-Type: application/json", "Expect:"] {
-            headers = curl_slist_append(headers, line) ?? headers
-        }
-        defer {
-            curl_easy_cleanup(transfer)
-            curl_slist_free_all(headers)
-        }
-        let texts = [
-            (CURLOPT_URL, request.url), (CURLOPT_PROTOCOLS_STR, "http,https"), (CURLOPT_COPYPOSTFIELDS, body),
-            (CURLOPT_USERAGENT, "apus/\(ApusVersion.current)"),
-        ]
-        for (option, text) in texts where apus_curl_set_text(transfer, option, text) != CURLE_OK {
-            return .failed(reason: "libcurl refuses an option of the request")
-        }
-        // A proxy that the environment names cannot reach this host's loopback interface.
-        if ["://127.0.0.1:", "://localhost:", "://[::1]:"].contains(where: { destination.origin?.contains($0) == true })
-        {
-            apus_curl_set_text(transfer, CURLOPT_PROXY, "")
-        }
-        for (option, number) in [
-            (CURLOPT_NOSIGNAL, 1), (CURLOPT_FOLLOWLOCATION, 0), (CURLOPT_TIMEOUT_MS, Int(Self.timeout.milliseconds)),
-        ] {
-            apus_curl_set_number(transfer, option, number)
-        }
-        apus_curl_set_pointer(transfer, CURLOPT_HTTPHEADER, headers)
-        apus_curl_set_pointer(transfer, CURLOPT_WRITEDATA, Unmanaged.passUnretained(response).toOpaque())
-        apus_curl_set_stream(transfer, CURLOPT_WRITEFUNCTION) { bytes, _, count, context in
-            guard let context else { return 0 }
-            let response = Unmanaged<Response>.fromOpaque(context).takeUnretainedValue()
-            guard response.body.count + count <= WebPost.responseBytesMax else { return 0 }
-            response.body += UnsafeRawBufferPointer(start: bytes, count: count)
-            return count
-        }
-        let code = withExtendedLifetime(response) { curl_easy_perform(transfer) }
-        // The status of a response that is too long still counts.
-        guard code == CURLE_OK || code == CURLE_WRITE_ERROR else {
-            return .failed(reason: String(cString: curl_easy_strerror(code)))
-        }
-        return PostOutcome(
-            format, status: apus_curl_status(transfer), body: response.body, retryAfter: apus_curl_retry_after(transfer)
-        )
     }
 }
