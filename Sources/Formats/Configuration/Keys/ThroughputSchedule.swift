@@ -132,9 +132,7 @@ package struct ThroughputSchedule: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// `02:30`
-    package var start: String {
-        [self.startMinute / 60, self.startMinute % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
-    }
+    package var start: String { UTCTime.hourAndMinute(Int64(self.startMinute) * 60) }
 
     package var description: String {
         let values = [

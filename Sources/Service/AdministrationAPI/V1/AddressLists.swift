@@ -79,7 +79,7 @@ extension AddressLists.Scope {
         }
         guard key.hasPrefix(Self.accountPrefix) else { return (.all, allows) }
         let name = words.dropFirst(2).dropLast(2).joined(separator: ".")
-        return (.account(String(percentEncoded: name.utf8, isQuery: false) ?? name), allows)
+        return (.account(String(partlyPercentEncoded: name.utf8)), allows)
     }
 
     var account: String? { if case .account(let name) = self { name } else { nil } }

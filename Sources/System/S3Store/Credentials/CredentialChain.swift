@@ -156,9 +156,7 @@ package struct CredentialChain: Sendable {
         guard let keyID = field("AccessKeyId"), let secret = field("SecretAccessKey") else {
             throw CredentialError("the response of \(source) has no credentials")
         }
-        let expiry = field("Expiration").flatMap(InternetTime.timestamp(ofISO8601:)).map {
-            Timestamp($0.rawValue / 1000 * 1000)
-        }
+        let expiry = field("Expiration").flatMap(InternetTime.timestamp(ofISO8601:))
         var found = Credentials(keyID: keyID, secret: secret, token: field(token), expiry: expiry)
         found.source = source
         return found
