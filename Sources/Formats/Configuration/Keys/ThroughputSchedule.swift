@@ -1,5 +1,5 @@
 package import ApusCore
-package import TimeZones
+import TimeZones
 
 /// A time at which the reserved throughput is higher: one entry of `apus.throughput.schedules`.
 ///
