@@ -179,8 +179,27 @@ let targets: [Target] =
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
-                    "StateMachine", "Replication", "Transactions", "RequestChannels", "ObjectStore", "Lag",
-                    "StoredObjects", "Tiering", "WriteAhead",
+                    "StateMachine", "Replication", "Transactions", "RequestChannels", "Lag", "StoredObjects", "Tiering",
+                    "WriteAhead",
+                ]),
+            target(
+                "RemoteTier",
+                [
+                    "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol",
+                    "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering",
+                ]),
+            target(
+                "WriteAheadLog",
+                [
+                    "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "KafkaPrimitives",
+                    "KafkaProtocol", "LogStorage", "ObjectStore", "RemoteTier", "Replicas", "RequestChannels",
+                    "StoredObjects", "Telemetry", "Tiering", "WriteAhead",
+                ]),
+            target(
+                "ColdReads",
+                [
+                    "ApusCore", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaRecords", "LogStorage",
+                    "ObjectStore", "Replicas", "Replication", "StoredObjects", "Telemetry", "Tiering",
                 ]),
             target(
                 "Serving",
@@ -219,7 +238,8 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
-                    "RequestChannels", "Serving", "Metering", "Throughput",
+                    "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
+                    "WriteAheadLog",
                 ]),
             target(
                 "Balancer",
@@ -238,7 +258,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Coordinators", "EventLoop",
                     "Groups", "KafkaPrimitives", "KafkaStoredMessages", "LogStorage", "ObjectStore", "Replicas",
-                    "Serving", "StateMachine", "StoredObjects", "Telemetry",
+                    "Serving", "StateMachine", "StoredObjects", "Telemetry", "ColdReads", "RemoteTier",
                 ]),
             target(
                 "NodeAssembly",
@@ -247,6 +267,7 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
+                    "RemoteTier",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -507,6 +528,7 @@ let targets: [Target] =
                     "ApusCore", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaRecords", "LogStorage",
                     "Replication", "SimulatedStorage", "Telemetry", "ClusterMetadata", "KafkaStoredMessages",
                 ]),
+            tests("ColdReads", ["KafkaPrimitives"]),
             tests(
                 "Broker",
                 [

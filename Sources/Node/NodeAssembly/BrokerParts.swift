@@ -8,6 +8,7 @@ import LogStorage
 import Logins
 import Networking
 import Quotas
+import RemoteTier
 import Replicas
 import Reporting
 import Serving
@@ -47,9 +48,8 @@ package struct BrokerParts: Sendable {
         let threads = RequestThreads(storage: storageWork, computing: platform.computing, clock: platform.clock)
         let replication = ReplicaServices(
             configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
-            delayedRequests: loops, storageWork: storageWork, objectStore: platform.objectStore,
-            log: logs.logger("replica"), clock: platform.clock,
-            clusterID: node.clusterID, seed: random.next())
+            delayedRequests: loops, storageWork: storageWork, log: logs.logger("replica"), clock: platform.clock,
+            seed: random.next())
         let producerIDs = ProducerIDBlocks(
             controller: channel, brokerID: configuration.nodeID, brokerEpoch: replication.brokerEpoch)
         // A second connection to the controller, for the requests of clients.
@@ -65,8 +65,8 @@ package struct BrokerParts: Sendable {
         self.calls = NodeCalls(
             localID: configuration.nodeID, metadata: metadata, brokers: access, controllers: controllers)
         self.services = BrokerServices(
-            replication: replication, clusterID: node.clusterID, metadata: metadata, loops: loops, threads: threads,
-            topicCreation: topicCreation)
+            replication: replication, objectStore: platform.objectStore, clusterID: node.clusterID, metadata: metadata,
+            loops: loops, threads: threads, topicCreation: topicCreation)
         self.coordinators = BrokerCoordinators(
             CoordinatorServices(
                 configuration: configuration, metadata: metadata, loops: loops, storageWork: storageWork,
@@ -84,7 +84,7 @@ package struct BrokerParts: Sendable {
             services: self.services, coordinators: self.coordinators, platform: platform, calls: self.calls
         ) { [listeners] in listeners.requestMetrics }
         self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
-        self.storeMonitor = StoreMonitor(replication, metrics: node.metrics, log: replication.log)
+        self.storeMonitor = StoreMonitor(self.services.tier, coldReads: self.services.coldReads, metrics: node.metrics)
         self.components =
             [
                 ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
@@ -100,16 +100,16 @@ package struct BrokerParts: Sendable {
                 BalancerDriver(
                     configuration: configuration, loop: platform.largeRequests, access: access,
                     log: logs.logger("balancer"), metrics: node.metrics),
-            ] + Self.ofStore(self.storeMonitor, replication, self.coordinators, self.reporter) + [self.listeners]
+            ] + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter) + [self.listeners]
     }
 
     /// The components for the object store; none without one.
     private static func ofStore(
-        _ monitor: StoreMonitor?, _ services: ReplicaServices, _ coordinators: BrokerCoordinators,
+        _ monitor: StoreMonitor?, _ tier: RemoteTier?, _ coordinators: BrokerCoordinators,
         _ reporter: BrokerReporter
     ) -> [any NodeComponent] {
-        guard let monitor else { return [] }
+        guard let monitor, let tier else { return [] }
         reporter.add { monitor.figures }
-        return [monitor] + (BackupWriter(services, groups: coordinators.groups).map { [$0] } ?? [])
+        return [monitor] + (BackupWriter(tier, groups: coordinators.groups).map { [$0] } ?? [])
     }
 }

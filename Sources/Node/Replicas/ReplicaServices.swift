@@ -1,7 +1,6 @@
 import ApusCore
 package import Configuration
 package import EventLoop
-package import ObjectStore
 package import Replication
 package import Synchronization
 package import Telemetry
@@ -22,12 +21,6 @@ package final class ReplicaServices: Sendable {
     package let replicas = ReplicaRegistry()
     package let controller: ControllerChannel
     package let storageWork: StorageWork
-    /// The store of tiered and cloud topics; nil without `apus.cloud.store`.
-    package let objectStore: ObjectStore?
-    /// The work with that store.
-    package let tier: RemoteTier?
-    /// Reads from that store for consumers.
-    package let coldReads: ColdReads?
     package let log: Logger
     package let clock: NodeClock
     /// Creates seeds for components with their own random number generator.
@@ -56,13 +49,11 @@ package final class ReplicaServices: Sendable {
 
     package init(
         configuration: BrokerConfiguration, controller: ControllerChannel, dataLoops: [EventLoop],
-        delayedRequests: any DelayedRequests, storageWork: StorageWork, objectStore: ObjectStore?, log: Logger,
-        clock: NodeClock, clusterID: String, seed: UInt64
+        delayedRequests: any DelayedRequests, storageWork: StorageWork, log: Logger, clock: NodeClock, seed: UInt64
     ) {
         self.configuration = configuration
         self.controller = controller
         self.storageWork = storageWork
-        self.objectStore = objectStore
         self.log = log
         self.clock = clock
         self.seeds = SeedSource(seed: seed)
@@ -78,24 +69,10 @@ package final class ReplicaServices: Sendable {
             proposals: ISRProposalSender(
                 controller: controller, localID: configuration.nodeID, brokerEpoch: self.brokerEpoch),
             failures: storageWork.failures)
-        let parts = RemoteTier.Parts(
-            configuration: configuration, registry: self.replicas, controller: controller, storageWork: storageWork,
-            recordDeletions: self.recordDeletions, compaction: self.compaction, seeds: self.seeds, log: log)
-        self.tier = objectStore.map {
-            RemoteTier(store: $0, loop: dataLoops[dataLoops.count - 1], clusterID: clusterID, parts: parts)
-        }
-        if let store = objectStore, let tier = self.tier, let cloud = configuration.cloud {
-            let dependencies = ColdCache.Dependencies(store: store, loop: tier.loop, storageWork: storageWork, log: log)
-            self.coldReads = ColdReads(cloud, dependencies: dependencies) { tier.refresh($0, completion: $1) }
-        } else {
-            self.coldReads = nil
-        }
     }
 
     /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
-        self.tier?.abandon()
-        self.coldReads?.abandon()
         self.recordDeletions.abandon()
         self.effects.proposals.abandon()
     }

@@ -7,7 +7,8 @@ package import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
 import ObjectStore
-package import Replicas
+package import RemoteTier
+import Replicas
 import Serving
 import StateMachine
 import StoredObjects
@@ -39,9 +40,10 @@ package final class BackupWriter: NodeComponent {
     private let scope = CancellationScope()
     private let state = Mutex(State())
 
-    /// Nil for a broker without a store or without backups.
-    package init?(_ services: ReplicaServices, groups: CoordinatorShards<GroupCoordinator>) {
-        guard let tier = services.tier, let interval = services.configuration.cloud?.backupInterval else { return nil }
+    /// Nil for a broker without backups.
+    package init?(_ tier: RemoteTier, groups: CoordinatorShards<GroupCoordinator>) {
+        let services = tier.services
+        guard let interval = services.configuration.cloud?.backupInterval else { return nil }
         self.tier = tier
         self.groups = groups
         self.interval = interval

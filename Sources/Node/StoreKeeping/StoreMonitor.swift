@@ -1,9 +1,11 @@
 import ApusCore
 package import BrokerReports
+package import ColdReads
 import EventLoop
 import LogStorage
 import ObjectStore
-package import Replicas
+package import RemoteTier
+import Replicas
 import Serving
 import Synchronization
 package import Telemetry
@@ -24,6 +26,7 @@ package final class StoreMonitor: NodeComponent {
 
     private let store: ObjectStore
     private let tier: RemoteTier
+    private let coldReads: ColdReads?
     private let services: ReplicaServices
     private let log: Logger
     private let totals = RecentValue<[LogConfiguration.Storage: Totals]>(age: .seconds(1))
@@ -31,12 +34,13 @@ package final class StoreMonitor: NodeComponent {
     private let scope = CancellationScope()
 
     /// Nil for a broker without a store.
-    package init?(_ services: ReplicaServices, metrics: MetricRegistry, log: Logger) {
-        guard let store = services.objectStore, let tier = services.tier else { return nil }
-        self.store = store
+    package init?(_ tier: RemoteTier?, coldReads: ColdReads?, metrics: MetricRegistry) {
+        guard let tier else { return nil }
+        self.store = tier.store
         self.tier = tier
-        self.services = services
-        self.log = log
+        self.coldReads = coldReads
+        self.services = tier.services
+        self.log = tier.services.log
         self.registerRequests(metrics)
         self.registerReplicas(metrics)
     }
@@ -102,7 +106,7 @@ package final class StoreMonitor: NodeComponent {
         }
         metrics.gauge("apus_cloud_cache_bytes", "Memory for reads from the store, with downloads and unsent responses.")
         {
-            Double(self.services.coldReads?.byteCount ?? 0)
+            Double(self.coldReads?.byteCount ?? 0)
         }
     }
 

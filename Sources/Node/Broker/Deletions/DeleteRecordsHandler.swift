@@ -3,6 +3,7 @@ import Authorization
 import ClusterMetadata
 import KafkaProtocol
 import Networking
+import RemoteTier
 import Replicas
 import Replication
 import Serving
@@ -34,7 +35,7 @@ struct DeleteRecordsHandler: Sendable {
                     waiting.add(name.partition, ofTopic: index, nil, DeletionReply(error: error))
                 case .here(let partition):
                     let reply = partition.deleteRecords(before: offset)
-                    self.services.replication.tier?.logStartAdvanced(of: partition.id)
+                    self.services.tier?.logStartAdvanced(of: partition.id)
                     waiting.add(name.partition, ofTopic: index, partition, reply)
                 }
             }

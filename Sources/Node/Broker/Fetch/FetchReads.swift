@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import ColdReads
 import Configuration
 import EventLoop
 import KafkaPrimitives
@@ -141,7 +142,7 @@ struct FetchReads {
                 isolation: self.reader.isolation, mayReadFollower: self.reader.version >= 11)
             if !self.reader.knowsZstd, replica.storesZstd { return .refusal(.unsupportedCompressionType) }
             guard let magic = self.reader.legacyMagic else {
-                return self.services.replication.fetch(fetch, from: replica, budget: budget, pass: &cold)
+                return self.services.fetch(fetch, from: replica, budget: budget, pass: &cold)
             }
             return self.legacyReply(fetch, replica, magic: magic, budget: budget, cold: &cold)
         }
@@ -174,22 +175,22 @@ struct FetchReads {
         let isHard = self.reader.hasHardLimits
         var budget = budget
         if isHard { budget.minOneBatch = budget.bytesMax > 0 }
-        let replication = self.services.replication
-        var reply = replication.fetch(fetch, from: replica, budget: budget, pass: &cold)
+        let services = self.services
+        var reply = services.fetch(fetch, from: replica, budget: budget, pass: &cold)
         guard reply.byteCount > 0 else { return reply }
         let reader = LegacyRecordsWriter.Reader(
             magic: magic, firstOffset: fetch.fetchOffset, bytesMax: budget.bytesMax,
             largeMessage: isHard ? .cut : budget.minOneBatch ? .whole : .leftOut)
         let conversion = RecordConversion(fetch: fetch, reader: reader) { fetch, budget in
             var pass = ColdPass()
-            return replication.fetch(fetch, from: replica, budget: budget, pass: &pass)
+            return services.fetch(fetch, from: replica, budget: budget, pass: &pass)
         }
         reply.records = .pending(.conversion(conversion, storedBytes: reply.byteCount))
         return reply
     }
 }
 
-extension ReplicaServices {
+extension BrokerServices {
     /// Reads for a consumer from the local log, or from the object store if there is one.
     fileprivate func fetch(_ fetch: ConsumerFetch, from replica: Partition, budget: FetchBudget, pass: inout ColdPass)
         -> FetchReply

@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import ColdReads
 import Configuration
 import EventLoop
 import KafkaPrimitives

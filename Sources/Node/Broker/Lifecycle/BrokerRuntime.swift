@@ -1,17 +1,20 @@
 package import ApusCore
 package import ClusterMetadata
+import ColdReads
 import Configuration
 import Controller
 import EventLoop
 import KafkaProtocol
 import LogStorage
 import Networking
+import RemoteTier
 package import Replicas
 import Replication
 package import RequestChannels
 package import Serving
 package import Synchronization
 package import Telemetry
+import WriteAheadLog
 
 /// The broker role of a node: registers with the controller, opens the logs of its replicas, publishes the metadata
 /// behind them, and shuts down.
@@ -68,15 +71,18 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.ended = ended
         self.incarnationID = incarnationID
         self.fetchers = FetcherPool(
-            services: services.replication, network: access.network, listener: access.listener, tls: access.tls,
-            login: access.login
-        )
+            services: services.replication, tier: services.tier, network: access.network, listener: access.listener,
+            tls: access.tls, login: access.login)
         self.assigner = ReplicaAssigner(
-            loop: platform.storage, services: services.replication, store: store, fetchers: self.fetchers,
-            observers: observers, seed: seed)
+            loop: platform.storage, services: services.replication, tier: services.tier, store: store,
+            fetchers: self.fetchers, observers: observers, seed: seed)
         self.housekeeping = Housekeeping(loop: platform.storage, services: services.replication, store: store)
-        self.cloudPartitions = CloudPartitions(services.replication, store: store, incarnationID: incarnationID) {
-            FormerOwnerInquiry.connected(to: calls, tier: $0)
+        if let tier = services.tier, let cloud = configuration.cloud {
+            self.cloudPartitions = CloudPartitions(
+                tier: tier, configuration: cloud, store: store, incarnationID: incarnationID,
+                inquiry: .connected(to: calls, tier: tier))
+        } else {
+            self.cloudPartitions = nil
         }
         self.lifecycle = BrokerLifecycle(
             timing: BrokerLifecycle.Timing(
@@ -107,7 +113,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     /// may now belong to other topics.
     package func committed(_ publication: MetadataPublication, controller: NodeID) {
         self.control.assertInEventLoop()
-        self.services.replication.tier?.noteDeletions(in: publication.delta)
+        self.services.tier?.noteDeletions(in: publication.delta)
         guard self.isCaughtUp else {
             self.replayed = Replayed(image: publication.image, controller: controller)
             self.services.metadata.publish(
@@ -337,7 +343,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     /// no log recovery.
     package func stop(completion: @escaping @Sendable () -> Void) {
         self.fetchers.stop()
-        self.services.replication.tier?.stop()
+        self.services.tier?.stop()
         self.storage.execute {
             self.housekeeping.stop()
             self.assigner.mover.stop()
@@ -374,6 +380,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     package func abandon() {
         self.services.loops.abandon()
         for admissions in self.services.admissions { admissions.abandon() }
+        self.services.tier?.abandon()
+        self.services.coldReads?.abandon()
         self.services.replication.abandon()
         self.channel = nil
     }

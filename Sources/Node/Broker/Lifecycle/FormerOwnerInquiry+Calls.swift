@@ -1,7 +1,8 @@
 import ApusCore
 import KafkaPrimitives
-import Replicas
+import RemoteTier
 import Serving
+import WriteAheadLog
 
 extension FormerOwnerInquiry {
     /// It has no payload. The reply is a `FormerOwners.Report`.

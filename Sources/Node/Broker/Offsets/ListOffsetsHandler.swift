@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
 import ClusterMetadata
+import ColdReads
 import Configuration
 import EventLoop
 import KafkaProtocol
@@ -75,7 +76,7 @@ struct ListOffsetsHandler: Sendable {
             }
             return answer
         }
-        guard !searches.isEmpty, let coldReads = self.services.replication.coldReads else {
+        guard !searches.isEmpty, let coldReads = self.services.coldReads else {
             return request.respond(response)
         }
         self.complete(response, to: request, message, by: searches, in: coldReads)

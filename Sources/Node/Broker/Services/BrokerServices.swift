@@ -1,7 +1,10 @@
 package import ApusCore
 import ClusterMetadata
+package import ColdReads
 package import Configuration
 package import EventLoop
+package import ObjectStore
+package import RemoteTier
 package import Replicas
 import Replication
 package import Serving
@@ -17,6 +20,10 @@ package final class BrokerServices: Sendable {
     package let replicas: ReplicaRegistry
     package let storageWork: StorageWork
     package let clock: NodeClock
+    /// The work with the object store; nil without `apus.cloud.store`.
+    package let tier: RemoteTier?
+    /// Reads from that store for consumers.
+    package let coldReads: ColdReads?
     /// Traffic counters for the metrics.
     package let traffic = BrokerTraffic()
     package let throughput = ThroughputGate()
@@ -28,8 +35,8 @@ package final class BrokerServices: Sendable {
     private let local: LocalReplicas
 
     package init(
-        replication: ReplicaServices, clusterID: String, metadata: PublishedMetadata, loops: ServingLoops,
-        threads: RequestThreads, topicCreation: AutoTopicCreation
+        replication: ReplicaServices, objectStore: ObjectStore?, clusterID: String, metadata: PublishedMetadata,
+        loops: ServingLoops, threads: RequestThreads, topicCreation: AutoTopicCreation
     ) {
         self.replication = replication
         self.configuration = replication.configuration
@@ -39,6 +46,17 @@ package final class BrokerServices: Sendable {
         self.replicas = replication.replicas
         self.storageWork = replication.storageWork
         self.clock = replication.clock
+        let tier = objectStore.map { store in
+            RemoteTier(
+                store: store, loop: loops.loops[loops.loops.count - 1].loop, clusterID: clusterID, services: replication
+            )
+        }
+        self.tier = tier
+        if let tier, let cloud = replication.configuration.cloud {
+            self.coldReads = ColdReads(cloud, store: tier.store, loop: tier.loop, services: replication, tier: tier)
+        } else {
+            self.coldReads = nil
+        }
         self.usage = UsageMeter(loopCount: loops.all.count)
         self.threads = threads
         self.topicCreation = topicCreation

@@ -1,15 +1,15 @@
-import ApusCore
+package import ApusCore
 import Configuration
 import EventLoop
 import KafkaProtocol
 import Networking
 import RequestChannels
-import Telemetry
+package import Telemetry
 
 /// Reports the log directories of this broker's replicas to the controller: AssignReplicasToDirs (73) 0.
 ///
 /// Runs on the controller channel's loop. Thread-safe.
-final class DirectoryAssignmentSender: Sendable {
+package final class DirectoryAssignmentSender: Sendable {
     private let controller: ControllerChannel
     private let services: ReplicaServices
     private let log: Logger
@@ -18,18 +18,20 @@ final class DirectoryAssignmentSender: Sendable {
 
     private static let timeout = Interval.seconds(10)
 
-    init(services: ReplicaServices, log: Logger) {
+    package init(services: ReplicaServices, log: Logger) {
         self.services = services
         self.controller = services.controller
         self.log = log
     }
 
-    func place(_ assignments: [DirectoryAssignments.Assignment]) {
+    /// Reports these directories until the controller has them, or their partitions are settled.
+    package func place(_ assignments: [DirectoryAssignments.Assignment]) {
         guard !assignments.isEmpty else { return }
         self.controller.loop.execute { self.perform(self.assignments.place(assignments)) }
     }
 
-    func settle(_ partitions: [TopicIDPartition]) {
+    /// Ends the reports of these partitions.
+    package func settle(_ partitions: [TopicIDPartition]) {
         guard !partitions.isEmpty else { return }
         self.controller.loop.execute {
             for partition in partitions { self.assignments.settle(partition) }

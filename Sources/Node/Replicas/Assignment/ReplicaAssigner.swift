@@ -14,6 +14,8 @@ import Telemetry
 package final class ReplicaAssigner: Sendable {
     private let loop: EventLoop
     private let services: ReplicaServices
+    /// Nil without an object store.
+    private let tier: (any ReplicaTier)?
     private let store: LogStore
     private let fetchers: FetcherPool
     private let topics: TopicPolicies
@@ -32,12 +34,13 @@ package final class ReplicaAssigner: Sendable {
     private var localID: NodeID { self.services.configuration.nodeID }
 
     package init(
-        loop: EventLoop, services: ReplicaServices, store: LogStore, fetchers: FetcherPool,
+        loop: EventLoop, services: ReplicaServices, tier: (any ReplicaTier)?, store: LogStore, fetchers: FetcherPool,
         observers: [String: any LeadershipObserver], seed: UInt64
     ) {
         self.observers = observers
         self.loop = loop
         self.services = services
+        self.tier = tier
         self.store = store
         self.fetchers = fetchers
         self.topics = TopicPolicies(configuration: services.configuration, producerTally: services.producerTally)
@@ -68,7 +71,7 @@ package final class ReplicaAssigner: Sendable {
         self.applyBrokers(delta.changedBrokers.sorted(), round)
         self.mover.applied(image)
         self.tellPlacements(round)
-        self.services.tier?.replicasUpdated(publication)
+        self.tier?.replicasUpdated(publication)
         if !self.retired.isEmpty {
             // The replica of an existing topic may return, even to another log directory. Its old log must not.
             self.store.synchronize(self.retired.filter { image.topic(id: $0.topicID) != nil })
@@ -205,7 +208,7 @@ package final class ReplicaAssigner: Sendable {
             id, name: name, directoryID: state.directory(of: self.localID), localID: self.localID, policy: policy,
             standing: ReplicaStanding(of: self.localID, in: state), time: time, seed: seed,
             effectHandler: self.services.effects)
-        if policy.log.storage != .local, self.services.tier == nil {
+        if policy.log.storage != .local, self.tier == nil {
             self.services.log.error(
                 "a replica of a tiered or cloud topic cannot work without an object store",
                 ["partition": LogValue(name), "remedy": "set apus.cloud.store and restart this broker"])
@@ -290,7 +293,6 @@ package final class ReplicaAssigner: Sendable {
         let layers = self.topics.layers(image)
         let settings = DynamicBrokerConfiguration(layers)
         self.services.dynamic.withLock { $0 = settings }
-        self.services.coldReads?.cache.limit(bytesPerSecond: settings.remoteFetchRate)
         self.services.cleaning.withLock { $0 = LogCleanerConfiguration(layers) }
         self.services.leaderThrottle.setLimit(settings.leaderThrottledRate)
         self.services.followerThrottle.setLimit(settings.followerThrottledRate)

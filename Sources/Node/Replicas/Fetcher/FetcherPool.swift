@@ -36,20 +36,24 @@ package final class FetcherPool: Sendable {
 
     private let state: Mutex<State>
     private let services: ReplicaServices
+    private let tier: (any ReplicaTier)?
     private let network: Network
     private let listener: String
     private let tls: TLSContextSource?
     private let login: ClientLogin?
 
     /// - Parameters:
+    ///   - tier: nil without an object store.
     ///   - listener: `inter.broker.listener.name`.
     ///   - tls: the TLS configuration, if the listener uses TLS.
     ///   - login: the credentials, if the listener uses SASL.
     package init(
-        services: ReplicaServices, network: Network, listener: String, tls: TLSContextSource?, login: ClientLogin?
+        services: ReplicaServices, tier: (any ReplicaTier)?, network: Network, listener: String, tls: TLSContextSource?,
+        login: ClientLogin?
     ) {
         self.state = Mutex(State(fetcherCount: services.dynamic.withLock { $0.fetcherCount }))
         self.services = services
+        self.tier = tier
         self.network = network
         self.listener = listener
         self.tls = tls
@@ -133,7 +137,7 @@ package final class FetcherPool: Sendable {
             let place = seat.leader.place(among: loops.count) + seat.index
             let fetcher = ReplicaFetcher(
                 leader: seat.leader, index: seat.index, endpoint: configuration, loop: loops[place % loops.count],
-                network: self.network, services: self.services)
+                network: self.network, services: self.services, tier: self.tier)
             state.fetchers[seat] = Fetcher(fetcher: fetcher, endpoint: endpoint)
             return fetcher
         }

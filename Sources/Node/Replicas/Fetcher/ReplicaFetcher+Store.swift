@@ -14,7 +14,7 @@ extension ReplicaFetcher {
 
     /// Lets a replica skip the records that the object store has. If that fails, it fetches from its log end offset again.
     func restartFromStore(_ partition: Partition) {
-        guard let tier = self.services.tier, let epoch = self.state.partition(partition.id)?.position.leaderEpoch else {
+        guard let tier = self.tier, let epoch = self.state.partition(partition.id)?.position.leaderEpoch else {
             return
         }
         self.empty.remove(partition.id)
@@ -53,7 +53,7 @@ extension ReplicaFetcher {
     /// A disk from before tiering was switched off relies on a store that is empty by now. In sync, such a replica could become
     /// the last one. So it copies the whole log of the leader instead, if that is complete and no election counts on its own.
     func holdIfIncomplete(_ partition: Partition, standing: ReplicaStanding) {
-        let mayStartAnew = self.services.tier != nil && standing != .eligible
+        let mayStartAnew = self.tier != nil && standing != .eligible
         let isHeld = partition.withState { state in
             if !mayStartAnew || state.policy.log.storage != .local || !state.log.hasRemoteRecords {
                 state.mayHaveFetched = true
@@ -89,7 +89,7 @@ extension ReplicaFetcher {
         let ownStart = partition.tierFigures.localStartOffset
         let timestamps = (ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal)
         self.queryOffsets(timestamps, of: partition, leaderEpoch: leaderEpoch) { start, localStart in
-            guard localStart == start, start < ownStart, let tier = self.services.tier else {
+            guard localStart == start, start < ownStart, let tier = self.tier else {
                 return self.endCheck(of: partition, leaderEpoch: leaderEpoch)
             }
             tier.findEnd(of: partition.id) { storedEnd in

@@ -19,6 +19,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
 
     let loop: EventLoop
     let services: ReplicaServices
+    /// Nil without an object store.
+    let tier: (any ReplicaTier)?
     let log: Logger
     private var channel: RequestChannel?
     var state: FollowerFetchState
@@ -45,10 +47,11 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     /// - Parameter index: distinguishes the fetchers for one leader.
     init(
         leader: NodeID, index: Int, endpoint: OutgoingConfiguration, loop: EventLoop, network: Network,
-        services: ReplicaServices
+        services: ReplicaServices, tier: (any ReplicaTier)?
     ) {
         self.loop = loop
         self.services = services
+        self.tier = tier
         self.log = services.log
         let replication = services.configuration.replication
         self.state = FollowerFetchState(

@@ -1,15 +1,17 @@
-import ApusCore
+package import ApusCore
 
 /// Limits a byte rate by returning how long to pause after each transfer.
-struct ByteRateLimit: Hashable, Sendable {
+package struct ByteRateLimit: Hashable, Sendable {
     /// When the bytes transferred so far comply with the limit.
     private var free = Instant(nanoseconds: 0)
 
     /// The maximum pause, because the limit may be raised meanwhile.
     private static let restMaxSeconds = 60.0
 
+    package init() {}
+
     /// - Returns: the pause; zero if the rate is below the limit.
-    mutating func rest(after bytes: Int, perSecond: Double, now: Instant) -> Interval {
+    package mutating func rest(after bytes: Int, perSecond: Double, now: Instant) -> Interval {
         let seconds = Double(bytes) / max(1, perSecond)
         self.free = max(self.free, now) + Interval(nanoseconds: Int64(min(seconds, Self.restMaxSeconds) * 1e9))
         let rest = self.free - now

@@ -25,7 +25,8 @@ package final class CompactionStatus: Sendable {
 
     package var values: Values { self.content.withLock { $0 } }
 
-    func change(_ body: (inout Values) -> Void) {
+    /// Calls `body` with the lock held.
+    package func change(_ body: (inout Values) -> Void) {
         self.content.withLock { body(&$0) }
     }
 }

@@ -1,22 +1,22 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
-import LogStorage
+package import LogStorage
 import Synchronization
 import Telemetry
 
 /// The log of a cloud partition that this broker has served and closed. It is a stray directory with a `StoreMark`, and stays
 /// until the store is known to have its acknowledged records.
-struct ClosedCache: Sendable {
-    let id: TopicIDPartition
+package struct ClosedCache: Sendable {
+    package let id: TopicIDPartition
     /// The index of its log directory.
     let index: Int
-    let directory: LogDirectory
-    let folder: PartitionFolder
-    let mark: StoreMark
+    package let directory: LogDirectory
+    package let folder: PartitionFolder
+    package let mark: StoreMark
 
-    var path: String { self.directory.path(of: self.folder) }
+    package var path: String { self.directory.path(of: self.folder) }
 
-    enum Disposition: Equatable {
+    package enum Disposition: Equatable {
         /// The store has all of its acknowledged records, or the topic was deleted.
         case delete
         /// The store has those that are known. It stays for `apus.log.stray.delete.delay.ms`.
@@ -28,10 +28,10 @@ struct ClosedCache: Sendable {
 
 extension LogStore {
     /// The partitions with closed caches, ascending.
-    var partitionsWithClosedCaches: [TopicIDPartition] { self.closedCaches.withLock { $0.keys.sorted() } }
+    package var partitionsWithClosedCaches: [TopicIDPartition] { self.closedCaches.withLock { $0.keys.sorted() } }
 
     /// The oldest comes first.
-    func closedCaches(of id: TopicIDPartition) -> [ClosedCache] {
+    package func closedCaches(of id: TopicIDPartition) -> [ClosedCache] {
         self.closedCaches.withLock { $0[id] ?? [] }.sorted { ($0.mark.epoch, $0.path) < ($1.mark.epoch, $1.path) }
     }
 
@@ -89,7 +89,7 @@ extension LogStore {
     }
 
     /// Whether the directory of a closed cache still exists. One that an operator has removed is forgotten. Blocks on the disk.
-    func hasDirectory(of cache: ClosedCache) -> Bool {
+    package func hasDirectory(of cache: ClosedCache) -> Bool {
         do throws(LogError) {
             if try cache.directory.content(of: cache.folder) != nil { return true }
         } catch {
@@ -101,7 +101,7 @@ extension LogStore {
     }
 
     /// Ends the watch over a closed cache. Blocks on the disk. After a crash or an error, the next start finds it again.
-    func settle(_ cache: ClosedCache, _ disposition: ClosedCache.Disposition, id: KafkaUUID) {
+    package func settle(_ cache: ClosedCache, _ disposition: ClosedCache.Disposition, id: KafkaUUID) {
         guard self.forget(cache) else { return }
         do throws(LogError) {
             switch disposition {

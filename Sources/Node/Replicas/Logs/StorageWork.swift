@@ -26,7 +26,7 @@ package final class StorageWork: Sendable {
     }
 
     /// Executes `work` on one of the threads. Returns false without executing it if the queue is full.
-    func offer(_ work: @escaping @Sendable () -> Void) -> Bool { self.pool.submit(work) }
+    package func offer(_ work: @escaping @Sendable () -> Void) -> Bool { self.pool.submit(work) }
 
     /// Calls `work` for each item of each group and waits for all of them. Each group uses up to the given number of
     /// threads. Must not be called on a loop that serves clients.

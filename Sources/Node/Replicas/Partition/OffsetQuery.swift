@@ -37,6 +37,8 @@ package struct OffsetQuery: Sendable {
 /// The error of a ListOffsets request for one partition.
 package struct OffsetQueryError: Error, Equatable {
     package let code: ErrorCode
+
+    package init(code: ErrorCode) { self.code = code }
 }
 
 /// The result of a query: available immediately or after reading files.

@@ -2,7 +2,7 @@ package import ApusCore
 import KafkaPrimitives
 package import LogStorage
 package import Replication
-import StoredObjects
+package import StoredObjects
 
 /// The result of a fetch from one partition.
 package struct FetchReply: Sendable {
@@ -14,7 +14,7 @@ package struct FetchReply: Sendable {
     /// The part of the read that accesses files. It is executed after the lock is released.
     fileprivate var deferred: DeferredRead?
     /// Set if the records are only in the object store. Unless `ColdReads` reads them, the reply is an error.
-    var cold: ColdRead?
+    package var cold: ColdRead?
     /// The diverging epoch, if the reader's log differs from this one (KIP-595).
     package var divergence: EpochEndOffset?
     /// The aborted transactions that begin before the end of the records, by last offset; nil if the reader also gets
@@ -72,14 +72,14 @@ package struct FetchReply: Sendable {
 }
 
 /// A consumer's read below the local start of a log, as planned under the partition's lock.
-struct ColdRead: Sendable {
+package struct ColdRead: Sendable {
     /// Nil if the replica does not know where all records below its local start are.
-    let manifest: Manifest?
-    let offset: Offset
+    package let manifest: Manifest?
+    package let offset: Offset
     /// The consumer sees no record from here on.
-    let endOffset: Offset
+    package let endOffset: Offset
     /// The aborted transactions that begin in the store and end in the local log; nil if the consumer gets all records.
-    let abortedLocally: [AbortedTransaction]?
+    package let abortedLocally: [AbortedTransaction]?
 }
 
 /// The size limits for one partition.
@@ -130,6 +130,11 @@ extension Partition {
             }
             return reply
         }.completed()
+    }
+
+    /// What a search in the object store needs. The manifest is nil unless it has all records below the local start.
+    package var coldLog: (manifest: Manifest?, logStartOffset: Offset, hasRemoteRecords: Bool) {
+        self.withState { ($0.coldManifest, $0.log.logStartOffset, $0.log.hasRemoteRecords) }
     }
 
     /// The replica from which a consumer in this rack should fetch (KIP-392); nil for this one.
@@ -205,7 +210,9 @@ extension Partition.State {
     }
 
     /// The manifest, if it has all records below the local start.
-    var coldManifest: Manifest? { self.remote.flatMap { $0.endOffset >= self.log.localStartOffset ? $0 : nil } }
+    fileprivate var coldManifest: Manifest? {
+        self.remote.flatMap { $0.endOffset >= self.log.localStartOffset ? $0 : nil }
+    }
 
     fileprivate func coldRead(from offset: Offset, to endOffset: Offset, listsAborted: Bool) -> ColdRead {
         let manifest = self.coldManifest

@@ -56,7 +56,7 @@ extension Partition {
     /// it is too old.
     ///
     /// - Returns: the number of deleted segments, and the work to be done without the lock.
-    func retain(now: Instant, time: Timestamp, mayRoll: Bool = true) throws(LogError) -> RetentionResult {
+    package func retain(now: Instant, time: Timestamp, mayRoll: Bool = true) throws(LogError) -> RetentionResult {
         try self.changeBetweenTruncations { (state, effects) throws(LogError) in
             var result = RetentionResult()
             if mayRoll {
@@ -130,12 +130,12 @@ extension Partition {
     }
 
     /// Whether the files of the log are being deleted, so that errors of late flushes mean nothing.
-    var isRetired: Bool { self.withState { $0.isRetired } }
+    package var isRetired: Bool { self.withState { $0.isRetired } }
 }
 
 /// The result of applying retention to a log.
-struct RetentionResult: Sendable {
-    var deletedSegments = 0
-    var hasRolled = false
-    var removable: RemovableFiles?
+package struct RetentionResult: Sendable {
+    package var deletedSegments = 0
+    package var hasRolled = false
+    package var removable: RemovableFiles?
 }

@@ -1,12 +1,12 @@
-import ApusCore
-import KafkaPrimitives
-import LogStorage
+package import ApusCore
+package import KafkaPrimitives
+package import LogStorage
 import Replication
-import StoredObjects
+package import StoredObjects
 import Tiering
 
 /// What a replica has to do about its records in the store after its topic has become local.
-enum RetrievalStep: Sendable {
+package enum RetrievalStep: Sendable {
     case download(RetrievalTicket)
     /// The disk lacks room for this many bytes.
     case noRoom(Int64)
@@ -21,20 +21,21 @@ enum RetrievalStep: Sendable {
 /// Replicas whose topic has become local while some of their records were only in the store.
 extension Partition {
     /// Whether the log has relied on the store, and may still do so.
-    var hasStoreMark: Bool { self.withState { $0.log.storeMark != nil } }
+    package var hasStoreMark: Bool { self.withState { $0.log.storeMark != nil } }
 
-    var hasRemoteRecords: Bool { self.withState { $0.log.hasRemoteRecords } }
+    /// Whether the log has left records to the store.
+    package var hasRemoteRecords: Bool { self.withState { $0.log.hasRemoteRecords } }
 
     /// Lets consumers read the records that are not retrieved yet. Nothing is deleted because of this manifest, so it need
     /// not be trusted.
-    func serveRemoteRecords(from manifest: Manifest) {
+    package func serveRemoteRecords(from manifest: Manifest) {
         self.withState { if $0.policy.log.storage == .local, $0.log.hasRemoteRecords { $0.remote = manifest } }
     }
 
     /// Blocks on the disk.
     ///
     /// - Parameter store: the identity of the store that has `manifest`.
-    func nextRetrieval(from manifest: Manifest, store: KafkaUUID) throws(LogError) -> RetrievalStep {
+    package func nextRetrieval(from manifest: Manifest, store: KafkaUUID) throws(LogError) -> RetrievalStep {
         let step = try self.changeBetweenTruncations { (state, effects) throws(LogError) in
             try state.nextRetrieval(from: manifest, store: store, effects: &effects)
         }
@@ -48,7 +49,7 @@ extension Partition {
     ///
     /// - Returns: why the segment cannot be written; nil if it was, or if the log does not need it any more.
     /// - Throws: if the log has failed.
-    func retrieve(_ object: ByteSlice, for ticket: RetrievalTicket) throws(LogError) -> String? {
+    package func retrieve(_ object: ByteSlice, for ticket: RetrievalTicket) throws(LogError) -> String? {
         do throws(LogError) {
             let retrieved = try ticket.perform(object)
             let result = Result { () throws(LogError) in

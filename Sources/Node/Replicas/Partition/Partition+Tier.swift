@@ -5,7 +5,7 @@ package import LogStorage
 import Replication
 package import StoredObjects
 import Synchronization
-import Tiering
+package import Tiering
 import Transactions
 
 /// A leadership that waits for the object store. The replica is offline meanwhile.
@@ -36,6 +36,31 @@ extension Partition {
 
     /// The epoch in which this replica is the leader, but does not serve until `release`.
     package var heldEpoch: LeaderEpoch? { self.withState { $0.hold?.assignment.leaderEpoch } }
+
+    /// Whether the replica is held although its log is most likely complete.
+    package var isHeldAsPrecaution: Bool { self.withState { $0.hold?.isPrecaution == true } }
+
+    /// The latest manifest that this replica has confirmed or trusts.
+    package var remoteManifest: Manifest? { self.withState { $0.remote } }
+
+    /// The end of the committed records.
+    package var highWatermark: Offset { self.withState { $0.replica.highWatermark } }
+
+    /// The segments and leader epochs of the log.
+    package var localLog: LocalLog { self.withState { $0.localLog } }
+
+    /// The configs of the topic that affect its log.
+    package var logConfiguration: LogConfiguration { self.withState { $0.policy.log } }
+
+    /// The log end offset; nil if the replica is not held in this epoch.
+    package func logEndOffset(heldIn epoch: LeaderEpoch) -> Offset? {
+        self.withState { $0.isHeld(in: epoch) ? $0.log.logEndOffset : nil }
+    }
+
+    /// Whether the local retention needs a newer manifest to delete segments.
+    package func awaitsManifest(time: Timestamp) -> Bool {
+        self.withState { $0.log.awaitsManifest(after: $0.remote, now: time) }
+    }
 
     package var tierFigures: TierFigures {
         let (storage, log, size, remote) = self.withState {
@@ -101,13 +126,13 @@ extension Partition {
     }
 
     /// The log continues the store's. Blocks on the disk. Its mark says so after a power loss when this returns.
-    func noteVerified() throws(LogError) {
+    package func noteVerified() throws(LogError) {
         try self.changeBetweenTruncations { (state, _) throws(LogError) in try state.log.noteVerified() }
         try self.flush()
     }
 
     /// Refuses appends in an epoch in which the log contradicts the store; nil ends that.
-    func forbidWrites(in epoch: LeaderEpoch?) {
+    package func forbidWrites(in epoch: LeaderEpoch?) {
         self.withState { state in
             guard state.policy.log.storage == .tiered else { return }
             state.disputedEpoch = epoch
@@ -131,7 +156,7 @@ extension Partition {
     /// next `retain` notes it in the log's mark.
     ///
     /// - Parameter store: the identity of the store.
-    func adopt(_ manifest: Manifest, store: KafkaUUID) {
+    package func adopt(_ manifest: Manifest, store: KafkaUUID) {
         // The segments of a topic that was local may be deleted at any time.
         guard !manifest.isOfLocalTopic else { return }
         self.change { state, effects in
@@ -314,5 +339,5 @@ extension Partition.State {
 
 extension Manifest {
     /// Whether it was written while tiering was switched off.
-    var isOfLocalTopic: Bool { TopicStorage(overrides: self.configs) == .local }
+    package var isOfLocalTopic: Bool { TopicStorage(overrides: self.configs) == .local }
 }

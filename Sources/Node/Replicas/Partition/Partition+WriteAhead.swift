@@ -1,21 +1,23 @@
-import ApusCore
+package import ApusCore
 import KafkaPrimitives
-import LogStorage
+package import LogStorage
 import Replication
-import StoredObjects
-import Synchronization
-import WriteAhead
+package import StoredObjects
+package import Synchronization
+package import WriteAhead
 
 /// Tells the writer of the broker's write-ahead log which cloud partitions have new records, and tells them when it is
 /// behind.
-final class WriteAheadInbox: Sendable {
+package final class WriteAheadInbox: Sendable {
     /// Whether `apus.cloud.pending.bytes` wait for the store.
-    let isFull = Atomic(false)
+    package let isFull = Atomic(false)
     private let partitions = Mutex<[TopicIDPartition]>([])
     private let wake = Mutex<@Sendable () -> Void>({})
 
+    package init() {}
+
     /// - Parameter wake: called on any thread when the inbox stops being empty.
-    func observe(_ wake: @escaping @Sendable () -> Void) { self.wake.withLock { $0 = wake } }
+    package func observe(_ wake: @escaping @Sendable () -> Void) { self.wake.withLock { $0 = wake } }
 
     func add(_ partition: TopicIDPartition) {
         let wasEmpty = self.partitions.withLock { partitions in
@@ -25,7 +27,8 @@ final class WriteAheadInbox: Sendable {
         if wasEmpty { self.wake.withLock { $0 }() }
     }
 
-    func take() -> [TopicIDPartition] {
+    /// Empties the inbox, and returns the partitions with new records.
+    package func take() -> [TopicIDPartition] {
         self.partitions.withLock { partitions in
             defer { partitions = [] }
             return partitions
@@ -49,14 +52,15 @@ extension Partition {
     private static let readAttempts = 3
 
     /// Makes the appends of `epoch` wait for the write-ahead log. Must be called before the replica becomes leader.
-    func beginWriteAhead(in epoch: LeaderEpoch, inbox: WriteAheadInbox) {
+    package func beginWriteAhead(in epoch: LeaderEpoch, inbox: WriteAheadInbox) {
         self.withState { if $0.isHeld(in: epoch) { $0.writeAhead = WriteAheadTerm(epoch: epoch, inbox: inbox) } }
     }
 
     /// Whether the replica leads in `epoch` and writes to the write-ahead log.
-    func writesAhead(in epoch: LeaderEpoch) -> Bool { self.withState { $0.writesAhead(in: epoch) } }
+    package func writesAhead(in epoch: LeaderEpoch) -> Bool { self.withState { $0.writesAhead(in: epoch) } }
 
-    func takeAppends(of epoch: LeaderEpoch) -> [WriteAheadWriter.Append] {
+    /// The appends since the last call; none if the term has ended.
+    package func takeAppends(of epoch: LeaderEpoch) -> [WriteAheadWriter.Append] {
         self.withState { state in
             guard state.writesAhead(in: epoch) else { return [] }
             defer { state.writeAhead?.appends = [] }
@@ -65,7 +69,7 @@ extension Partition {
     }
 
     /// The records below `endOffset` are confirmed. Advances the high watermark and completes the requests that wait.
-    func writeAheadConfirmed(upTo endOffset: Offset, in epoch: LeaderEpoch, now: Instant) {
+    package func writeAheadConfirmed(upTo endOffset: Offset, in epoch: LeaderEpoch, now: Instant) {
         self.change { state, effects in
             if state.writesAhead(in: epoch) { state.replica.flushed(upTo: endOffset, now: now, effects: &effects) }
         }
@@ -76,7 +80,7 @@ extension Partition {
     /// Batches that the local log no longer has are left out, because a confirmed manifest has them.
     ///
     /// - Returns: nil if the term has ended.
-    func read(_ chunk: WriteAheadRange) throws(LogError) -> [WriteAheadChunk]? {
+    package func read(_ chunk: WriteAheadRange) throws(LogError) -> [WriteAheadChunk]? {
         var chunks: [WriteAheadChunk] = []
         var (offset, attempts) = (chunk.offsets.lowerBound, 0)
         while true {
@@ -104,7 +108,7 @@ extension Partition {
     ///
     /// - Parameter failure: if given, the log directory fails too.
     /// - Returns: false if the replica does not lead in `epoch`.
-    func resign(_ epoch: LeaderEpoch, failure: LogError?) -> Bool {
+    package func resign(_ epoch: LeaderEpoch, failure: LogError?) -> Bool {
         self.change { state, effects in
             guard state.leads(in: epoch) else { return false }
             if let failure {

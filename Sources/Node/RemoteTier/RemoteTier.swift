@@ -3,8 +3,8 @@ package import ClusterMetadata
 import Configuration
 package import EventLoop
 package import LogStorage
-import ObjectStore
-import Replication
+package import ObjectStore
+package import Replicas
 package import StoredObjects
 import Telemetry
 import Tiering
@@ -25,15 +25,17 @@ package protocol TierObserver: AnyObject, Sendable {
 ///
 /// Its functions must be called on `loop` unless they say otherwise, and their completions run there. Requests to the store
 /// are repeated until they succeed or their `CancellationScope` is cancelled.
-package final class RemoteTier: @unchecked Sendable {
+package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     // Unchecked: only the loop accesses the mutable state, after `observer` was set.
     package let loop: EventLoop
     package let objects: RetryingStore
     package weak var observer: (any TierObserver)?
-    let parts: Parts
+    package let store: ObjectStore
+    package let services: ReplicaServices
     let fence: StoreFence
     package let problems: TierProblems
-    let lifetime = CancellationScope()
+    /// Cancelled when the broker stops.
+    package let lifetime = CancellationScope()
     private(set) var configuration: TieringConfiguration
     /// The tiered and cloud replicas, and the leaders among them.
     private(set) var replicas: [TopicIDPartition: Partition] = [:]
@@ -47,42 +49,32 @@ package final class RemoteTier: @unchecked Sendable {
     /// What waits for the manifest that a follower is reading.
     var refreshes: [TopicIDPartition: (scope: CancellationScope, waiters: [@Sendable () -> Void])] = [:]
 
-    /// What the tier uses of its broker.
-    struct Parts {
-        let configuration: BrokerConfiguration
-        let registry: ReplicaRegistry
-        let controller: ControllerChannel
-        let storageWork: StorageWork
-        let recordDeletions: RecordDeletionWaits
-        let compaction: CompactionStatus
-        let seeds: SeedSource
-        let log: Logger
-    }
-
-    init(store: ObjectStore, loop: EventLoop, clusterID: String, parts: Parts) {
+    /// - Parameter loop: the loop on which the tier works.
+    package init(store: ObjectStore, loop: EventLoop, clusterID: String, services: ReplicaServices) {
         self.loop = loop
-        self.parts = parts
+        self.store = store
+        self.services = services
         self.objects = RetryingStore(store, loop: loop, lifetime: self.lifetime)
-        self.problems = TierProblems(log: parts.log)
+        self.problems = TierProblems(log: services.log)
         self.fence = StoreFence(
-            objects: self.objects, controller: parts.controller, problems: self.problems, log: parts.log,
-            clusterID: clusterID, seeds: parts.seeds, scope: self.lifetime)
-        self.configuration = TieringConfiguration(parts.configuration.layers)
+            objects: self.objects, controller: services.controller, problems: self.problems, log: services.log,
+            clusterID: clusterID, seeds: services.seeds, scope: self.lifetime)
+        self.configuration = TieringConfiguration(services.configuration.layers)
         self.uploads = UploadAdmission(loop: loop)
-        self.cleaner = RemoteCleaner(layers: parts.configuration.layers)
+        self.cleaner = RemoteCleaner(layers: services.configuration.layers)
         self.collector = TopicCollector(
             objects: self.objects, fence: self.fence, clock: loop.clock,
-            strayDelay: parts.configuration.log.strayDeleteDelay, log: parts.log, scope: self.lifetime)
+            strayDelay: services.configuration.log.strayDeleteDelay, log: services.log, scope: self.lifetime)
     }
 
     /// The metadata that the replicas have applied.
     package var image: MetadataImage { self.fence.image }
 
     /// `apus.cloud.identity`; zero if it is not set.
-    var storeID: KafkaUUID { self.configuration.storeIdentity.flatMap { KafkaUUID($0) } ?? .zero }
+    package var storeID: KafkaUUID { self.configuration.storeIdentity.flatMap { KafkaUUID($0) } ?? .zero }
 
     /// `unclean.leader.election.enable`
-    func allowsUncleanElection(of topic: String) -> Bool {
+    package func allowsUncleanElection(of topic: String) -> Bool {
         let overrides = self.image.configuration(of: .topic(topic))
         return TopicConfiguration(layers: self.layers(self.image), overrides: overrides).uncleanLeaderElectionEnable
     }
@@ -93,7 +85,7 @@ package final class RemoteTier: @unchecked Sendable {
     /// Whether this broker deletes what belongs to no leader. It does no harm if several think so.
     package var isCollector: Bool {
         self.image.brokers.values.filter { $0.isActive && $0.hasObjectStore }.map(\.id).min()
-            == self.parts.configuration.nodeID
+            == self.services.configuration.nodeID
     }
 
     // MARK: - The fence
@@ -114,7 +106,7 @@ package final class RemoteTier: @unchecked Sendable {
 
     /// Begins the uploads of a cloud partition that is held in `epoch` and whose log continues `manifest`.
     ///
-    /// The first confirmed manifest has the whole log, and names `stream`.
+    /// The first confirmed manifest has the whole log, and names `writeAheadLog`.
     package func lead(_ partition: Partition, epoch: LeaderEpoch, from manifest: Manifest?, writeAheadLog: KafkaUUID) {
         self.loop.assertInEventLoop()
         guard self.leads(partition.id, in: epoch) else { return }
@@ -135,13 +127,13 @@ package final class RemoteTier: @unchecked Sendable {
 
     func leads(_ id: TopicIDPartition, in epoch: LeaderEpoch) -> Bool {
         let state = self.image.partition(id)
-        return state?.leader == self.parts.configuration.nodeID && state?.leaderEpoch == epoch
+        return state?.leader == self.services.configuration.nodeID && state?.leaderEpoch == epoch
     }
 
     // MARK: - Metadata
 
     /// The replicas have applied a publication. From any thread, in order.
-    func replicasUpdated(_ publication: MetadataPublication) {
+    package func replicasUpdated(_ publication: MetadataPublication) {
         self.loop.execute { self.apply(publication) }
     }
 
@@ -149,7 +141,7 @@ package final class RemoteTier: @unchecked Sendable {
     package func stop() { self.lifetime.cancel() }
 
     /// The loops of the node were stopped. Releases what refers to the tier.
-    func abandon() {
+    package func abandon() {
         self.stop()
         (self.replicas, self.leaders, self.refreshes) = ([:], [:], [:])
         self.fence.abandon()
@@ -165,7 +157,7 @@ package final class RemoteTier: @unchecked Sendable {
         // A look may complete here. It checks the leader and the epoch in the new image.
         self.fence.applied(image, identity: self.storeID == .zero ? nil : self.storeID)
         let reconfigured = delta.changedConfigurations.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }
-        var changed = delta.changedPartitions.union(self.parts.registry.partitions(of: reconfigured).map(\.id))
+        var changed = delta.changedPartitions.union(self.services.replicas.partitions(of: reconfigured).map(\.id))
         if !delta.deletedTopics.isEmpty {
             changed.formUnion(Set(self.replicas.keys).union(self.leaders.keys).filter { image.partition($0) == nil })
             changed.formUnion(self.retriever.partitions.filter { image.partition($0) == nil })
@@ -177,9 +169,9 @@ package final class RemoteTier: @unchecked Sendable {
     }
 
     private func layers(_ image: MetadataImage) -> ConfigLayers {
-        var layers = self.parts.configuration.layers
+        var layers = self.services.configuration.layers
         layers.dynamicDefault = image.configuration(of: .defaultBroker)
-        layers.dynamicBroker = image.configuration(of: .broker(self.parts.configuration.nodeID))
+        layers.dynamicBroker = image.configuration(of: .broker(self.services.configuration.nodeID))
         return layers
     }
 
@@ -192,9 +184,9 @@ package final class RemoteTier: @unchecked Sendable {
 
     /// Starts or ends the work for a partition whose state or configs have changed.
     private func update(_ id: TopicIDPartition) {
-        let localID = self.parts.configuration.nodeID
+        let localID = self.services.configuration.nodeID
         guard let topic = self.image.topic(id: id.topicID), let state = topic[id.partition],
-            state.replicas.contains(localID), let partition = self.parts.registry[id]
+            state.replicas.contains(localID), let partition = self.services.replicas[id]
         else {
             self.replicas[id] = nil
             self.refreshes[id]?.scope.cancel()
@@ -213,7 +205,7 @@ package final class RemoteTier: @unchecked Sendable {
         guard state.leader == localID, let purpose else { return self.endLeader(of: id) }
         if let leader = self.leaders[id], leader.epoch == state.leaderEpoch, leader.purpose == purpose {
             // An added replica copies only what is not uploaded.
-            return leader.want(upTo: state.addingReplicas.isEmpty ? 0 : partition.progress.highWatermark)
+            return leader.want(upTo: state.addingReplicas.isEmpty ? 0 : partition.highWatermark)
         }
         self.endLeader(of: id)
         guard purpose != .cloud else { return }
@@ -245,7 +237,7 @@ package final class RemoteTier: @unchecked Sendable {
         self.offLoop(for: self.lifetime) {
             partitions.filter { partition in
                 self.trim(partition, mayRoll: true)
-                return partition.withState { $0.log.awaitsManifest(after: $0.remote, now: time) }
+                return partition.awaitsManifest(time: time)
             }
         } then: { awaiting in
             for partition in awaiting where self.leaders[partition.id] == nil { self.beginRefresh(of: partition) }
@@ -267,7 +259,7 @@ package final class RemoteTier: @unchecked Sendable {
             try result.removable?.perform()
             if result.hasRolled { try partition.flush() }
             guard result.deletedSegments > 0 else { return }
-            self.parts.log.info(
+            self.services.log.info(
                 "deleted old log segments",
                 ["partition": LogValue(partition.topicPartition), "segments": LogValue(result.deletedSegments)])
         }
@@ -281,10 +273,10 @@ package final class RemoteTier: @unchecked Sendable {
         } catch {
             // An unavailable log is closed, or its failure has been reported.
             guard error.code != .unavailable, !partition.isRetired else { return nil }
-            self.parts.log.error(
+            self.services.log.error(
                 "cannot change the files of a log",
                 ["partition": LogValue(partition.topicPartition), "error": LogValue(error)])
-            self.parts.storageWork.failures.report(partition)
+            self.services.storageWork.failures.report(partition)
             return nil
         }
     }
@@ -295,7 +287,7 @@ package final class RemoteTier: @unchecked Sendable {
         for scope: CancellationScope, _ work: @escaping @Sendable () -> Value,
         then completion: @escaping @Sendable (Value) -> Void
     ) {
-        let isQueued = self.parts.storageWork.offer {
+        let isQueued = self.services.storageWork.offer {
             guard self.objects.isWanted(scope) else { return }
             let value = work()
             self.loop.execute {

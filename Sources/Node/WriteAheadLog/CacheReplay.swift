@@ -2,6 +2,8 @@ import ApusCore
 import FileSystem
 import KafkaPrimitives
 import LogStorage
+import RemoteTier
+import Replicas
 import StoredObjects
 import Telemetry
 import Tiering
@@ -56,7 +58,7 @@ struct CacheReplay: Sendable {
     func perform() -> [(cache: ClosedCache, missing: Range<Offset>)] {
         let latestEpoch = max(self.storedEpoch, self.caches.last?.mark.epoch ?? .unknown)
         for cache in self.caches {
-            let before = self.partition.withState { $0.localLog }
+            let before = self.partition.localLog
             guard let end = cache.claim.replayEnd(after: before, latestEpoch: latestEpoch) else { continue }
             do throws(LogError) {
                 try self.append(from: cache, after: before, upTo: end)
@@ -64,11 +66,11 @@ struct CacheReplay: Sendable {
                 cache.warn(of: error, log: self.log)
             }
             // A later takeover may have restarted the log.
-            let after = self.partition.withState { $0.isHeld(in: self.epoch) ? $0.log.logEndOffset : nil }
+            let after = self.partition.logEndOffset(heldIn: self.epoch)
             guard let after, after >= before.endOffset else { break }
             self.report(cache, appended: before.endOffset..<after)
         }
-        let log = self.partition.withState { $0.localLog }
+        let log = self.partition.localLog
         return self.caches.compactMap { cache in
             cache.claim.missing(from: log.epochs, endOffset: log.endOffset).map { (cache, $0) }
         }
@@ -79,7 +81,7 @@ struct CacheReplay: Sendable {
         var offset = log.endOffset
         guard let start = try cache.directory.storedStartOffset(of: cache.folder), start <= offset else { return }
         let source = try cache.directory.openLog(
-            cache.folder, configuration: self.partition.withState { $0.policy.log }, recoveryPoint: offset,
+            cache.folder, configuration: self.partition.logConfiguration, recoveryPoint: offset,
             logStartOffset: 0, isClean: false, seed: 0, now: self.time,
             report: self.log.recoveryReporter(partition: cache.folder.name))
         defer { source.discardFiles() }

@@ -3,6 +3,7 @@ import Configuration
 import EventLoop
 import KafkaPrimitives
 import LogStorage
+import Replicas
 import StoredObjects
 import Synchronization
 import Telemetry
@@ -29,7 +30,7 @@ final class RemoteCleaner: @unchecked Sendable {
             self.tier = tier
             self.leader = leader
             self.began = tier.loop.now
-            let secret = (tier.parts.seeds.next(), tier.parts.seeds.next())
+            let secret = (tier.services.seeds.next(), tier.services.seeds.next())
             self.compaction = Mutex(RemoteCompaction(ticket, memory: memory, secret: secret))
         }
     }
@@ -48,10 +49,7 @@ final class RemoteCleaner: @unchecked Sendable {
         var best: (leader: TierLeader, ticket: RemoteCompaction.Ticket)?
         for (id, leader) in tier.leaders.sorted(by: { $0.key < $1.key }) where self.retries[id] == nil {
             guard let manifest = leader.manifest, leader.purpose != .purge else { continue }
-            let ticket = leader.partition.withState { state in
-                guard state.leads(in: leader.epoch) else { return RemoteCompaction.Ticket?.none }
-                return state.log.prepareCompaction(of: manifest, lastStableOffset: state.lastStableOffset, now: time)
-            }
+            let ticket = leader.partition.prepareCompaction(of: manifest, in: leader.epoch, time: time)
             if let ticket, ticket.dirtyRatio > best?.ticket.dirtyRatio ?? -1 { best = (leader, ticket) }
         }
         guard let (leader, ticket) = best else { return }
@@ -66,7 +64,7 @@ final class RemoteCleaner: @unchecked Sendable {
     private func download(_ run: Run) {
         let (tier, scope) = (run.tier, run.leader.scope)
         guard let need = run.compaction.withLock({ $0.need }) else { return self.finished(run) }
-        guard run.leader.partition.withState({ $0.policy.log.cleanupPolicy.contains(.compact) }) else {
+        guard run.leader.partition.logConfiguration.cleanupPolicy.contains(.compact) else {
             return self.running = nil
         }
         tier.objects.get(need.key, range: need.range, for: scope) { bytes in
@@ -94,13 +92,13 @@ final class RemoteCleaner: @unchecked Sendable {
 
     private func finished(_ run: Run) {
         let (figures, duration) = (run.compaction.withLock { $0.figures }, run.tier.loop.now - run.began)
-        run.tier.parts.compaction.change { values in
+        run.tier.services.compaction.change { values in
             values.compactions += 1
             values.bytesRead += figures.bytesRead
             values.bytesWritten += figures.bytesWritten
             (values.last, values.lastDuration) = (figures, duration)
         }
-        run.tier.parts.log.info(
+        run.tier.services.log.info(
             "compacted remote segments",
             [
                 "partition": LogValue(run.leader.partition.topicPartition), "keys": LogValue(figures.keys),
@@ -120,7 +118,7 @@ final class RemoteCleaner: @unchecked Sendable {
             return
         }
         self.retries[partition.id] = run.tier.loop.now + Self.retryDelay
-        run.tier.parts.compaction.change { $0.failures += 1 }
+        run.tier.services.compaction.change { $0.failures += 1 }
         run.tier.problems.report("cannot compact \(partition.topicPartition): \(error)", of: .compaction(partition.id))
     }
 }

@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaPrimitives
 import ObjectStore
+import RemoteTier
 import StoredObjects
 
 /// Reads parts of write-ahead objects, with as few requests and bytes as it can. Completions run on the loop of the tier.

@@ -3,6 +3,8 @@ import EventLoop
 import KafkaPrimitives
 import LogStorage
 import ObjectStore
+import RemoteTier
+import Replicas
 import StoredObjects
 import WriteAhead
 

@@ -1,7 +1,10 @@
 import ApusCore
-import Configuration
+package import Configuration
+package import EventLoop
 import KafkaPrimitives
 import LogStorage
+package import ObjectStore
+package import Replicas
 package import Replication
 import StoredObjects
 import Synchronization
@@ -47,15 +50,16 @@ package final class ColdReads: Sendable {
     private let responses: ResponseMemory
     private let readers: Mutex<ReadAhead>
 
-    init(
-        _ configuration: CloudConfiguration, dependencies: ColdCache.Dependencies,
-        refresh: @escaping @Sendable (Partition, @escaping @Sendable () -> Void) -> Void
+    /// - Parameter loop: the loop for timers and completions.
+    package init(
+        _ configuration: CloudConfiguration, store: ObjectStore, loop: EventLoop, services: ReplicaServices,
+        tier: any ReplicaTier
     ) {
+        let dependencies = ColdCache.Dependencies(store: store, loop: loop, services: services, tier: tier)
         let total = configuration.cacheBytes
         let sliceBytes = min(Self.sliceBytesMax, total / 32)
-        self.cache = ColdCache(
-            capacity: total - total / 4, sliceBytes: sliceBytes, dependencies: dependencies, refresh: refresh)
-        self.storageWork = dependencies.storageWork
+        self.cache = ColdCache(capacity: total - total / 4, sliceBytes: sliceBytes, dependencies: dependencies)
+        self.storageWork = services.storageWork
         self.responses = ResponseMemory(capacity: total / 4)
         self.readers = Mutex(
             ReadAhead(sliceBytes: sliceBytes, windowMax: min(configuration.readAheadBytesMax, total / 2)))
@@ -65,7 +69,7 @@ package final class ColdReads: Sendable {
     package var byteCount: Int { self.cache.byteCount + self.responses.byteCount }
 
     /// The loops were stopped. Releases all waiting reads.
-    func abandon() {
+    package func abandon() {
         self.cache.abandon()
         self.responses.abandon()
     }

@@ -4,6 +4,8 @@ import Configuration
 import EventLoop
 import LogStorage
 import ObjectStore
+import RemoteTier
+import Replicas
 import StoredObjects
 import Synchronization
 import Telemetry
@@ -171,7 +173,7 @@ final class WriteAheadLog: @unchecked Sendable {
     private func delete(_ keys: [String]) {
         guard let first = keys.first else { return }
         self.hasDeleted = true
-        self.tier.parts.log.debug(
+        self.tier.services.log.debug(
             "deleting write-ahead objects", ["first": LogValue(first), "count": LogValue(keys.count)])
         self.tier.objects.delete(keys, for: self.scope) {}
     }

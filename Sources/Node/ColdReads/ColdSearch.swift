@@ -1,6 +1,7 @@
 package import ApusCore
 import KafkaRecords
 package import LogStorage
+package import Replicas
 import StoredObjects
 import Synchronization
 
@@ -86,9 +87,7 @@ private final class ColdSearch: Sendable {
     }
 
     private func advance(_ progress: inout Progress) throws(ColdDelay) {
-        let (known, logStart, hasRemoteRecords) = self.partition.withState {
-            ($0.coldManifest, $0.log.logStartOffset, $0.log.hasRemoteRecords)
-        }
+        let (known, logStart, hasRemoteRecords) = self.partition.coldLog
         guard let manifest = known else {
             if hasRemoteRecords { throw .waiting(self.reads.cache.refreshing(self.partition)) }
             return

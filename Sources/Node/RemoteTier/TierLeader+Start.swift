@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import EventLoop
 import LogStorage
+import Replicas
 import StoredObjects
 import Telemetry
 import Tiering
@@ -13,7 +14,7 @@ extension TierLeader {
     private static let precautionMax = Interval.seconds(5)
 
     func announce() {
-        if self.partition.withState({ $0.hold?.isPrecaution == true }) {
+        if self.partition.isHeldAsPrecaution {
             self.tier.objects.after(Self.precautionMax, for: self.scope) {
                 _ = self.partition.release(self.epoch, isVerified: self.isVerified, now: self.tier.loop.now)
             }
@@ -114,7 +115,7 @@ extension TierLeader {
         } then: { result in
             switch result {
             case .success(true):
-                self.tier.parts.log.warn(
+                self.tier.services.log.warn(
                     "replaced the log of a new leader by the records in the object store",
                     ["partition": self.name, "cause": LogValue(cause), "old_end": LogValue(oldEnd)])
                 self.partition.forbidWrites(in: nil)

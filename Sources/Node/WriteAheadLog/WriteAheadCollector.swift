@@ -1,6 +1,8 @@
 import ApusCore
 import ClusterMetadata
 import ObjectStore
+import RemoteTier
+import Replicas
 import StoredObjects
 import Telemetry
 import WriteAhead

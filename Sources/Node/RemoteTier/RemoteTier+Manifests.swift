@@ -4,6 +4,7 @@ import EventLoop
 import KafkaPrimitives
 import LogStorage
 package import ObjectStore
+package import Replicas
 package import StoredObjects
 
 /// Reading manifests.
@@ -71,7 +72,7 @@ extension RemoteTier {
 
     /// Completes with the end of the current manifest, which is 0 without a readable one; with nil if the store does not answer in
     /// time. From any thread.
-    func findEnd(of id: TopicIDPartition, completion: @escaping @Sendable (Offset?) -> Void) {
+    package func findEnd(of id: TopicIDPartition, completion: @escaping @Sendable (Offset?) -> Void) {
         self.loop.execute {
             let scope = CancellationScope()
             let finish: @Sendable (Offset?) -> Void = { end in
@@ -90,7 +91,7 @@ extension RemoteTier {
         guard self.refreshes[partition.id] == nil else { return }
         let scope = CancellationScope()
         self.refreshes[partition.id] = (scope, [])
-        self.readTrustedManifest(of: partition.id, after: partition.withState { $0.remote?.key }, for: scope) {
+        self.readTrustedManifest(of: partition.id, after: partition.remoteManifest?.key, for: scope) {
             manifest in
             guard let manifest else {
                 return self.objects.after(Self.refreshPause, for: scope) { self.endRefresh(of: partition.id) }

@@ -1,10 +1,11 @@
-import ApusCore
+package import ApusCore
 import Synchronization
 import Telemetry
 
 /// What keeps this broker from using the object store as it should. Each problem is logged once. Thread-safe.
 package final class TierProblems: Sendable {
-    enum Subject: Hashable, Comparable {
+    /// What a problem is about. Each subject has at most one.
+    package enum Subject: Hashable, Comparable {
         case identity
         case notices
         case partition(TopicIDPartition)
@@ -25,10 +26,10 @@ package final class TierProblems: Sendable {
     package var all: [String] { self.texts.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value) }
 
     /// What has a problem, ascending.
-    var subjects: [Subject] { self.texts.withLock { $0.keys.sorted() } }
+    package var subjects: [Subject] { self.texts.withLock { $0.keys.sorted() } }
 
     /// Sets the problem of a subject, or ends it.
-    func report(_ text: String?, of subject: Subject) {
+    package func report(_ text: String?, of subject: Subject) {
         let previous = self.texts.withLock { texts in
             defer { texts[subject] = text }
             return texts[subject]

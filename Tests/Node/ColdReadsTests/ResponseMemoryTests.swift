@@ -1,7 +1,7 @@
 import KafkaPrimitives
 import Testing
 
-@testable import Replicas
+@testable import ColdReads
 
 @Suite("Memory of responses with cold records")
 struct ResponseMemoryTests {

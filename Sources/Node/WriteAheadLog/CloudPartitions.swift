@@ -1,9 +1,11 @@
 package import ApusCore
 package import ClusterMetadata
-import Configuration
+package import Configuration
 import EventLoop
 import FileSystem
 package import LogStorage
+package import RemoteTier
+package import Replicas
 package import StoredObjects
 import Telemetry
 import WriteAhead
@@ -21,7 +23,6 @@ import WriteAhead
 package final class CloudPartitions: TierObserver, @unchecked Sendable {
     // Unchecked: only the loop of the tier accesses the variables.
 
-    private let services: ReplicaServices
     private let tier: RemoteTier
     private let store: LogStore
     private let writeAheadLog: WriteAheadLog
@@ -38,22 +39,19 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     private static let retryPause = Interval.seconds(2)
 
+    private var services: ReplicaServices { self.tier.services }
     private var now: Instant { self.tier.loop.clock.monotonic }
 
-    /// Nil without an object store.
-    ///
     /// - Parameter incarnationID: the id of this process, which names its write-ahead log.
-    package init?(
-        _ services: ReplicaServices, store: LogStore, incarnationID: KafkaUUID,
-        inquiry: (RemoteTier) -> FormerOwnerInquiry
+    package init(
+        tier: RemoteTier, configuration: CloudConfiguration, store: LogStore, incarnationID: KafkaUUID,
+        inquiry: FormerOwnerInquiry
     ) {
-        guard let tier = services.tier, let configuration = services.configuration.cloud else { return nil }
-        self.services = services
         self.tier = tier
         self.store = store
         self.writeAheadLog = WriteAheadLog(id: incarnationID, configuration: configuration, tier: tier)
-        self.inquiry = inquiry(tier)
-        self.resignations = DirectoryAssignmentSender(services: services, log: services.log)
+        self.inquiry = inquiry
+        self.resignations = DirectoryAssignmentSender(services: tier.services, log: tier.services.log)
         tier.observer = self
     }
 

@@ -4,6 +4,8 @@ import Configuration
 import EventLoop
 import LogStorage
 import ObjectStore
+import RemoteTier
+import Replicas
 import StoredObjects
 import Telemetry
 import Tiering
@@ -143,7 +145,7 @@ final class TakeoverGroup: @unchecked Sendable {
             $0.mark.isOfOtherStore(than: self.tier.storeID)
         }
         self.tier.offLoop(for: self.scope) {
-            let manifest = stored ?? foreignCache?.beginning(log: self.tier.parts.log)
+            let manifest = stored ?? foreignCache?.beginning(log: self.tier.services.log)
             let result = Result { () throws(LogError) in
                 try takeover.partition.restart(from: manifest, heldIn: takeover.term.epoch, time: time)
             }
@@ -197,7 +199,7 @@ final class TakeoverGroup: @unchecked Sendable {
         let replay = CacheReplay(
             partition: takeover.partition, epoch: takeover.term.epoch,
             storedEpoch: takeover.manifest?.id.epoch ?? .unknown,
-            caches: caches, time: self.tier.loop.clock.wall, log: self.tier.parts.log)
+            caches: caches, time: self.tier.loop.clock.wall, log: self.tier.services.log)
         self.tier.offLoop(for: self.scope) {
             replay.perform().filter {
                 !$0.cache.mark.isOfOtherStore(than: identity) && self.store.hasDirectory(of: $0.cache)
@@ -211,7 +213,7 @@ final class TakeoverGroup: @unchecked Sendable {
         _ takeover: Takeover, after tail: WriteAheadTail?, lacking: [(cache: ClosedCache, missing: Range<Offset>)]
     ) {
         let (id, topic) = (takeover.term.partition, takeover.partition.topicPartition.topic)
-        let log = takeover.partition.withState { $0.localLog }
+        let log = takeover.partition.localLog
         if self.givesBack(takeover, after: takeover.manifest, log: log) { return }
         let isTailWhole = log.endOffset >= tail?.highWatermark ?? 0
         let damage = isTailWhole ? nil : tail?.loss(topic: topic)
@@ -229,7 +231,7 @@ final class TakeoverGroup: @unchecked Sendable {
                     problem: "\(loss). Copy the missing objects back into the store, or set "
                         + "unclean.leader.election.enable=true on the topic to give up the records from there on")
             }
-            self.tier.parts.log.warn(
+            self.tier.services.log.warn(
                 "going on without acknowledged records, because of unclean.leader.election.enable",
                 ["partition": LogValue(takeover.partition.topicPartition), "cause": LogValue(loss)])
             self.tier.offLoop(for: self.scope) {
@@ -243,7 +245,7 @@ final class TakeoverGroup: @unchecked Sendable {
     /// Says which records a former owner has served that the log lacks; nil if there are none.
     private func lossShownElsewhere(_ takeover: Takeover, log: LocalLog) -> String? {
         guard let claim = self.inquiry.owners?.claim(of: takeover.term.partition, after: takeover.manifest),
-            claim.broker != self.tier.parts.configuration.nodeID, claim.store == self.tier.storeID
+            claim.broker != self.tier.services.configuration.nodeID, claim.store == self.tier.storeID
         else { return nil }
         return claim.log.missing(from: log.epochs, endOffset: log.endOffset).map {
             "the object store lacks the acknowledged records \($0.lowerBound) to \($0.upperBound - 1), which broker "

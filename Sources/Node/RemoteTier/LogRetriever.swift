@@ -2,6 +2,7 @@ import ApusCore
 import KafkaPrimitives
 import LogStorage
 import ObjectStore
+import Replicas
 import StoredObjects
 import Telemetry
 import Tiering
@@ -120,7 +121,7 @@ final class LogRetriever: @unchecked Sendable {
                 tier.changeLog(of: partition) { () throws(LogError) in try partition.retrieve(object, for: ticket) }
             } then: { outcome in
                 if case .some(nil) = outcome {
-                    tier.parts.log.info(
+                    tier.services.log.info(
                         "retrieved records from the object store",
                         ["partition": LogValue(partition.topicPartition), "object": LogValue(ticket.key)])
                     self.nextRound.insert(partition.id)

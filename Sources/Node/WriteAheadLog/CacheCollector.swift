@@ -1,6 +1,8 @@
 import ApusCore
 import ClusterMetadata
 import LogStorage
+import RemoteTier
+import Replicas
 import StoredObjects
 import Tiering
 
@@ -39,7 +41,7 @@ struct CacheCollector: Sendable {
         self.inquiry.settle(id, by: manifest)
         let identity = self.tier.storeID
         let isUnclean = manifest.map { self.tier.allowsUncleanElection(of: $0.topic) } ?? false
-        let seed = self.tier.parts.seeds.next()
+        let seed = self.tier.services.seeds.next()
         self.tier.offLoop(for: self.tier.lifetime) {
             var random = SeededRandom(seed: seed)
             var problem: String?

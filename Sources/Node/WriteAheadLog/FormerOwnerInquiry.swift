@@ -5,6 +5,8 @@ import EventLoop
 package import KafkaPrimitives
 import KafkaProtocol
 import LogStorage
+package import RemoteTier
+import Replicas
 import RequestChannels
 import StoredObjects
 import Telemetry
@@ -48,7 +50,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
 
     /// Begins with the first metadata. Calls `completion` once, when this broker is informed.
     func start(with store: LogStore, completion: @escaping @Sendable () -> Void) {
-        let (image, configuration) = (self.tier.image, self.tier.parts.configuration)
+        let (image, configuration) = (self.tier.image, self.tier.services.configuration)
         let own = store.partitionsWithClosedCaches.flatMap(store.closedCaches).map { cache in
             (cache.id, FormerOwners.Claim(broker: configuration.nodeID, log: cache.claim, store: cache.mark.store))
         }
@@ -61,7 +63,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         for broker in owners.awaited.sorted() { self.ask(broker, completion: completion) }
         self.tier.objects.after(configuration.liveness.sessionTimeout, for: self.tier.lifetime) {
             guard let owners = self.owners, !owners.isInformed else { return }
-            self.tier.parts.log.warn(
+            self.tier.services.log.warn(
                 "taking cloud partitions over without the brokers that have not started; only their logs could show that "
                     + "the object store is an older copy",
                 ["brokers": LogValue(owners.awaited.sorted().map(\.description).joined(separator: ","))])
@@ -118,12 +120,12 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
                         continue
                     }
                     self.owners?.gaveBack(takeover.partition.id)
-                    self.tier.parts.log.info(
+                    self.tier.services.log.info(
                         "gave a cloud partition back to the broker that has its latest log",
                         ["partition": LogValue(takeover.partition.topicPartition), "broker": LogValue(broker)])
                 }
                 guard let first = rest.first else { return }
-                self.tier.parts.log.log(
+                self.tier.services.log.log(
                     self.tier.problems.subjects.contains(.takeover(first.partition.id)) ? .debug : .warn,
                     "the controller has not given cloud partitions back to their former owner, which may have stopped",
                     ["first": LogValue(first.partition.topicPartition), "count": LogValue(rest.count)])
@@ -157,7 +159,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         let finish: @Sendable (Set<TopicPartition>) -> Void = { [loop = self.tier.loop] moved in
             loop.execute { completion(moved) }
         }
-        self.tier.parts.controller.perform(timeout: Self.controllerTimeout) { channel, retry in
+        self.tier.services.controller.perform(timeout: Self.controllerTimeout) { channel, retry in
             channel.send(request, timeout: Self.controllerTimeout) { result in
                 guard case .success(let response) = result, response.errorCode != .notController else { return retry() }
                 let moved = response.responses.flatMap { topic in

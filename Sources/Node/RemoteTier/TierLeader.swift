@@ -5,6 +5,7 @@ import EventLoop
 import KafkaPrimitives
 import LogStorage
 import ObjectStore
+import Replicas
 import StoredObjects
 import Telemetry
 import Tiering
@@ -181,21 +182,16 @@ final class TierLeader: @unchecked Sendable {
         _ offsets: Range<Offset>, after draft: Manifest, bytesMax: Int, time: Timestamp
     ) throws(LogError) -> UploadTicket.Upload? {
         // After a power loss, the log of a tiered leader must not be shorter than its own manifest.
-        if self.purpose == .tiered, self.partition.checkpoint.recoveryPoint < offsets.upperBound {
+        if self.purpose == .tiered, !self.partition.isFlushed(upTo: offsets.upperBound) {
             do throws(LogError) {
                 try self.partition.flush()
             } catch {
                 guard error.code == .storage, !self.partition.isRetired else { return nil }
-                self.tier.parts.storageWork.failures.report(self.partition)
+                self.tier.services.storageWork.failures.report(self.partition)
                 throw error
             }
         }
-        let ticket = self.partition.withState { state in
-            state.leads(in: self.epoch) ? state.log.prepareUpload(of: offsets, after: draft, bytesMax: bytesMax) : nil
-        }
-        guard let ticket else { return nil }
-        let result = Result { () throws(LogError) in try ticket.perform(now: time) }
-        return self.partition.withState { $0.log.isCurrent(ticket) && !$0.isRetired } ? try result.get() : nil
+        return try self.partition.readUpload(of: offsets, after: draft, in: self.epoch, bytesMax: bytesMax, time: time)
     }
 
     private func uploadEnded(byteCount: Int64) {
@@ -266,7 +262,7 @@ final class TierLeader: @unchecked Sendable {
         let now = self.tier.loop.now
         let dropped = self.writer?.manifestConfirmed(policy: policy, now: now) ?? 0
         if manifest.logStartOffset > old.logStartOffset, dropped > 0 {
-            self.tier.parts.log.info(
+            self.tier.services.log.info(
                 "remote segments have expired",
                 ["partition": self.name, "segments": LogValue(dropped), "log_start": LogValue(manifest.logStartOffset)])
         }
@@ -277,7 +273,7 @@ final class TierLeader: @unchecked Sendable {
             self.partition.adopt(manifest, store: self.tier.storeID)
             // Only now can no late manifest of the previous leader contradict new records.
             if self.purpose == .tiered { _ = self.partition.release(self.epoch, now: now) }
-            self.tier.parts.recordDeletions.wake(self.partition.id)
+            self.tier.services.recordDeletions.wake(self.partition.id)
             self.tier.observer?.confirmed(manifest)
             self.tier.offLoop(for: self.scope) {
                 self.tier.trim(self.partition, mayRoll: false)
@@ -325,7 +321,7 @@ final class TierLeader: @unchecked Sendable {
             self.sweeps.objectsDeleted()
             let folder = ObjectKeys.folder(.segment, of: self.partition.id)
             let segments = keys.count { $0.hasPrefix(folder) }
-            self.tier.parts.log.log(
+            self.tier.services.log.log(
                 segments > 0 ? .info : .debug, "deleted objects that the manifest no longer names",
                 ["partition": self.name, "objects": LogValue(keys.count), "segments": LogValue(segments)])
         }
@@ -335,13 +331,8 @@ final class TierLeader: @unchecked Sendable {
 
     /// The log and its configs; nil if the replica does not lead in this epoch any more.
     var view: (log: LocalLog, policy: TierPolicy)? {
-        let store = self.tier.storeID
-        return self.partition.withState { state in
-            // The replicas learn of a switch before the tier does.
-            let isCurrent =
-                state.leads(in: self.epoch) && (state.policy.log.storage == .local) == (self.purpose == .purge)
-            return isCurrent ? (state.localLog(in: store), state.tierPolicy) : nil
-        }
+        // The replicas learn of a switch before the tier does.
+        self.partition.tierView(in: self.epoch, store: self.tier.storeID, isLocal: self.purpose == .purge)
     }
 
     /// A partition that is held back does not wait behind uploads.
@@ -358,7 +349,7 @@ final class TierLeader: @unchecked Sendable {
     private func noteGap(after draft: Manifest, to offset: Offset) {
         let first = max(draft.endOffset, self.partition.logStartOffset)
         guard first < offset else { return }
-        self.tier.parts.log.warn(
+        self.tier.services.log.warn(
             "neither the log nor the object store has some records",
             ["partition": self.name, "first": LogValue(first), "last": LogValue(offset - 1)])
     }

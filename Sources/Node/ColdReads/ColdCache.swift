@@ -1,7 +1,9 @@
 import ApusCore
+import Configuration
 import EventLoop
 import KafkaPrimitives
 import ObjectStore
+import Replicas
 import StoredObjects
 import Synchronization
 import Telemetry
@@ -17,8 +19,8 @@ final class ColdCache: Sendable {
         let store: ObjectStore
         /// For timers and completions.
         let loop: EventLoop
-        let storageWork: StorageWork
-        let log: Logger
+        let services: ReplicaServices
+        let tier: any ReplicaTier
     }
 
     /// The segment of a block, and how to find out whether it still exists.
@@ -53,7 +55,6 @@ final class ColdCache: Sendable {
         var timer: Instant?
         var failuresInRow = 0
         var rate = ByteRateLimit()
-        var bytesPerSecondMax: Int64?
     }
 
     /// A damaged or missing block is requested again after this time, because an operator may have restored it.
@@ -63,23 +64,15 @@ final class ColdCache: Sendable {
 
     let sliceBytes: Int
     private let dependencies: Dependencies
-    private let refresh: @Sendable (Partition, @escaping @Sendable () -> Void) -> Void
     private let state: Mutex<State>
 
-    /// - Parameter refresh: reads the manifest of a partition again, and calls back after one attempt.
-    init(
-        capacity: Int, sliceBytes: Int, dependencies: Dependencies,
-        refresh: @escaping @Sendable (Partition, @escaping @Sendable () -> Void) -> Void
-    ) {
+    init(capacity: Int, sliceBytes: Int, dependencies: Dependencies) {
         self.sliceBytes = sliceBytes
         self.dependencies = dependencies
-        self.refresh = refresh
         self.state = Mutex(State(cache: Cache(capacity: capacity)))
     }
 
     var byteCount: Int { self.state.withLock { $0.cache.byteCount } }
-
-    func limit(bytesPerSecond: Int64?) { self.state.withLock { $0.bytesPerSecondMax = bytesPerSecond } }
 
     /// The blocks, if all are here.
     func peek(_ blocks: [SegmentBlock]) -> [ColdBlock]? {
@@ -125,7 +118,7 @@ final class ColdCache: Sendable {
             return (signal, true)
         }
         guard isNew else { return signal }
-        self.refresh(partition) {
+        self.dependencies.tier.refresh(partition) {
             self.after(Self.pause) { self.state.withLock { $0.refreshes.removeValue(forKey: partition.id) }?.fire() }
         }
         return signal
@@ -185,7 +178,7 @@ final class ColdCache: Sendable {
                 self.downloaded(block, from: origin, result)
             }
         }
-        guard let limit = self.state.withLock({ $0.bytesPerSecondMax }) else { return begin() }
+        guard let limit = self.dependencies.services.dynamic.withLock({ $0.remoteFetchRate }) else { return begin() }
         let rest = self.state.withLock {
             $0.rate.rest(after: block.range.count, perSecond: Double(limit), now: self.now)
         }
@@ -196,7 +189,7 @@ final class ColdCache: Sendable {
         switch result {
         case .success(let bytes):
             self.state.withLock { $0.failuresInRow = 0 }
-            self.dependencies.storageWork.perform {
+            self.dependencies.services.storageWork.perform {
                 let checked = ColdBlock.checking(bytes, as: block, of: origin.segment, sliceBytes: self.sliceBytes)
                 self.arrived(block, checked.block, damage: checked.damage)
             }
@@ -221,7 +214,7 @@ final class ColdCache: Sendable {
     private func arrived(_ block: SegmentBlock, _ content: ColdBlock, damage: DamagedObject?) {
         self.change { $0.cache.arrived(block, content: content, now: self.now, effects: &$1) }
         guard let damage else { return }
-        self.dependencies.log.error(
+        self.dependencies.services.log.error(
             "cannot read from the store", ["error": LogValue(damage), "remedy": "run apus cloud check"])
         self.after(Self.damageTime) {
             self.change { state, effects in
@@ -233,9 +226,4 @@ final class ColdCache: Sendable {
     }
 
     private func drop(_ block: SegmentBlock) { self.change { $0.cache.drop(block, now: self.now, effects: &$1) } }
-}
-
-extension Partition {
-    /// What this replica knows of its objects in the store.
-    var remoteManifest: Manifest? { self.withState { $0.remote } }
 }

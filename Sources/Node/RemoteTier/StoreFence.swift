@@ -5,6 +5,7 @@ import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
 import ObjectStore
+import Replicas
 import RequestChannels
 import StoredObjects
 import Telemetry
