@@ -26,13 +26,13 @@ package enum ObjectEnvelope {
         case manifest = 3
         case page = 4
         /// A write-ahead object. Error messages show the names of these cases.
-        case stream = 5
+        case writeAhead = 5
         case backup = 6
         case receipt = 7
         case topicMark = 8
 
         /// The version that is written. All earlier ones are read too.
-        var version: UInt8 { self == .stream ? 2 : 1 }
+        var version: UInt8 { self == .writeAhead ? 2 : 1 }
     }
 
     private static let size = 6

@@ -53,7 +53,7 @@ package struct WriteAheadObject: Equatable, Sendable {
 
     /// The parts of the object. The batches are not copied.
     package func encoded() -> [ByteSlice] {
-        let entrySize = WriteAheadTable.entrySize(version: ObjectEnvelope.Kind.stream.version)
+        let entrySize = WriteAheadTable.entrySize(version: ObjectEnvelope.Kind.writeAhead.version)
         var table = ByteWriter(capacity: WriteAheadTable.headerSize + self.chunks.count * entrySize)
         table.writeInt32(Int32(self.chunks.count))
         table.writeInt64(self.metadataOffset.rawValue)
@@ -67,7 +67,7 @@ package struct WriteAheadObject: Equatable, Sendable {
             table.writeUInt32(ObjectEnvelope.checksum(of: [chunk.batches]))
             table.writeInt64(chunk.highWatermark.rawValue)
         }
-        return ObjectEnvelope.seal(.stream, [table.finish()]) + self.chunks.map(\.batches)
+        return ObjectEnvelope.seal(.writeAhead, [table.finish()]) + self.chunks.map(\.batches)
     }
 }
 
@@ -116,7 +116,7 @@ package struct WriteAheadTable: Equatable, Sendable {
 
     /// The size of the table of an object that begins with `front`, which needs `headerSize` bytes.
     package static func size(front: ByteSlice, objectBytes: Int, key: String) throws(DamagedObject) -> Int {
-        let version = try ObjectEnvelope.checkFront(front, .stream, key: key)
+        let version = try ObjectEnvelope.checkFront(front, .writeAhead, key: key)
         guard front.count >= Self.headerSize else { throw DamagedObject(key: key, reason: "it ends within its header") }
         let count = front.withUnsafeBytes {
             UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: Self.countPosition, as: UInt32.self))
@@ -130,8 +130,8 @@ package struct WriteAheadTable: Equatable, Sendable {
     package init(front: ByteSlice, objectBytes: Int, key: String) throws(DamagedObject) {
         let size = try Self.size(front: front, objectBytes: objectBytes, key: key)
         guard size <= front.count else { throw DamagedObject(key: key, reason: "it ends within its table") }
-        let version = try ObjectEnvelope.checkFront(front, .stream, key: key)
-        (self.metadataOffset, self.entries) = try ObjectEnvelope.read(front[0..<size], .stream, key: key) {
+        let version = try ObjectEnvelope.checkFront(front, .writeAhead, key: key)
+        (self.metadataOffset, self.entries) = try ObjectEnvelope.read(front[0..<size], .writeAhead, key: key) {
             (reader) throws(DecodeError) in
             let count = try reader.readUInt32()
             let metadataOffset = Offset(try reader.readInt64())

@@ -106,7 +106,8 @@ final class WriteAheadReplay: @unchecked Sendable {
                 do throws(LogError) {
                     _ = try takeover.partition.append(recovered: bytes, heldIn: takeover.term.epoch, time: time)
                 } catch {
-                    failures[takeover.term.partition] = "cannot append the records of the stream: \(error.message)"
+                    failures[takeover.term.partition] =
+                        "cannot append the records of the write-ahead log: \(error.message)"
                 }
             }
             return failures

@@ -38,11 +38,11 @@ enum StoredObjectReader {
 
     /// A write-ahead object, of which only the table is in the envelope.
     private static func readTable(_ body: ByteSlice, version: UInt8) throws {
-        let whole = ByteSlice([version] + self.sealed(.stream, body).dropping(1).array)
-        let size = try WriteAheadTable.size(front: whole, objectBytes: whole.count, key: "stream")
-        let table = self.sealed(.stream, body[0..<size - (whole.count - body.count)])
+        let whole = ByteSlice([version] + self.sealed(.writeAhead, body).dropping(1).array)
+        let size = try WriteAheadTable.size(front: whole, objectBytes: whole.count, key: "write-ahead")
+        let table = self.sealed(.writeAhead, body[0..<size - (whole.count - body.count)])
         _ = try WriteAheadObject(
-            ByteSlice([version] + table.dropping(1).array + whole.dropping(size).array), key: "stream")
+            ByteSlice([version] + table.dropping(1).array + whole.dropping(size).array), key: "write-ahead")
     }
 
     /// Shape: leader epoch 4, base offset 8, end offset 8, the end of the tail 8, batches.
@@ -54,10 +54,10 @@ enum StoredObjectReader {
             partition: self.partition, leaderEpoch: epoch, offsets: Offset(min(base, end))..<Offset(end),
             batches: RepairedChecksums.ofLog(reader.rest))
         let object = WriteAheadObject(metadataOffset: 0, chunks: [chunk])
-        let again = try WriteAheadObject(ByteSlice(object.encoded().flatMap(\.array)), key: "stream")
+        let again = try WriteAheadObject(ByteSlice(object.encoded().flatMap(\.array)), key: "write-ahead")
         precondition(again == object, "a write-ahead object is read as another")
         var tail = WriteAheadTail(partition: self.partition, leaderEpoch: epoch, endOffset: Offset(known))
-        guard let batches = try tail.take(chunk, key: "stream") else { return }
+        guard let batches = try tail.take(chunk, key: "write-ahead") else { return }
         let run = BatchRun(batches, of: epoch, within: Offset(known)..<tail.endOffset)
         precondition(run.byteCount == batches.count && run.endOffset == tail.endOffset, "a tail has a gap")
     }

@@ -206,7 +206,7 @@ private struct Model {
             } else if step >= 400 {
                 return self.confirmed == self.appended && self.writer.pendingByteCount == 0 ? nil : "appends wait"
             }
-            if self.objects.count > 18 { return "the stream has \(self.objects.count) objects" }
+            if self.objects.count > 18 { return "the log has \(self.objects.count) objects" }
             if let term = self.terms.first(where: { self.storedEnd(of: $0) < self.confirmed[$0, default: 0] }) {
                 return "\(term) has lost records"
             }

@@ -53,7 +53,7 @@ struct WriteAheadTests {
     func firstVersion() throws {
         let chunk = try self.chunk([0])
         let table = ByteSlice(Array(self.bytes([chunk])[6..<66]))
-        let bytes = [1] + ObjectEnvelope.seal(.stream, [table]).flatMap(\.array).dropFirst() + chunk.batches.array
+        let bytes = [1] + ObjectEnvelope.seal(.writeAhead, [table]).flatMap(\.array).dropFirst() + chunk.batches.array
         #expect(try WriteAheadObject(ByteSlice(bytes), key: "").chunks == [chunk])
     }
 

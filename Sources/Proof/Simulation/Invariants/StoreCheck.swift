@@ -109,7 +109,7 @@ final class StoreCheck: Check {
         guard tail.endOffset >= end else {
             throw Violation(
                 .durableRecords,
-                "\(memory.name(id)) has committed \(end), but manifest \(manifest.id) and its stream end at "
+                "\(memory.name(id)) has committed \(end), but manifest \(manifest.id) and its write-ahead log end at "
                     + "\(tail.endOffset)")
         }
         guard let start else { return }
