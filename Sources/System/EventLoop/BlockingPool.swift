@@ -14,6 +14,8 @@ package final class BlockingPool: Sendable {
         var surplus = 0
         /// Threads that have ended and were not joined yet.
         var retired: [WorkerThread] = []
+        /// The threads that run work. Only a pool that starts threads on demand counts them.
+        var busyCount = 0
 
         mutating func pop() -> (@Sendable () -> Void)? {
             guard self.head < self.work.count else { return nil }
@@ -38,17 +40,24 @@ package final class BlockingPool: Sendable {
     private let available = ThreadSignal()
     private let name: String
     private let isBackground: Bool
+    /// The limit of a pool that starts threads on demand; nil for other pools.
+    private let threadCountMax: Int?
 
-    /// - Parameter isBackground: whether the threads give way to all others.
-    package init(threadCount: Int, capacity: Int = 65_536, name: String = "blocking", isBackground: Bool = false)
-        throws(SystemError)
-    {
+    /// - Parameters:
+    ///   - isBackground: whether the threads give way to all others.
+    ///   - startsOnDemand: whether the pool begins with one thread, and adds another whenever all are busy, up to
+    ///     `threadCount`. They stay until `stop`. Such a pool cannot be resized.
+    package init(
+        threadCount: Int, capacity: Int = 65_536, name: String = "blocking", isBackground: Bool = false,
+        startsOnDemand: Bool = false
+    ) throws(SystemError) {
         precondition(threadCount > 0 && capacity > 0)
         self.capacity = capacity
         self.host = nil
         self.name = name
         self.isBackground = isBackground
-        try self.resize(to: threadCount)
+        self.threadCountMax = startsOnDemand ? threadCount : nil
+        try self.setThreadCount(startsOnDemand ? 1 : threadCount)
     }
 
     /// Creates a pool without threads: `host` runs the submitted work.
@@ -57,12 +66,20 @@ package final class BlockingPool: Sendable {
         self.host = host
         self.name = ""
         self.isBackground = false
+        self.threadCountMax = nil
     }
+
+    /// The threads that were started and have not been retired.
+    package var threadCount: Int { self.queue.withLock { $0.threads.count } }
 
     /// Changes the number of threads. Surplus threads end when they have finished their current work. If a thread cannot
     /// be created, the pool keeps those that it has.
     package func resize(to threadCount: Int) throws(SystemError) {
-        precondition(threadCount > 0 && self.host == nil)
+        precondition(threadCount > 0 && self.host == nil && self.threadCountMax == nil)
+        try self.setThreadCount(threadCount)
+    }
+
+    private func setThreadCount(_ threadCount: Int) throws(SystemError) {
         let retired = try self.queue.withLock { queue throws(SystemError) -> [WorkerThread] in
             guard !queue.isStopping else { return [] }
             let surplus = max(0, queue.threads.count - threadCount)
@@ -136,10 +153,29 @@ package final class BlockingPool: Sendable {
                 return (nil, true)
             }
             if let work {
-                work()
+                self.perform(work)
             } else if isStopping {
                 return
             }
         }
+    }
+
+    private func perform(_ work: () -> Void) {
+        guard let threadCountMax = self.threadCountMax else { return work() }
+        self.queue.withLock { queue in
+            queue.busyCount += 1
+            let count = queue.threads.count
+            guard queue.busyCount == count, count < threadCountMax, !queue.isStopping else { return }
+            // A thread inherits the priority of its creator and cannot raise it. So the threads of the pool create each
+            // other, without lowering it again. The caller of `submit` may have any priority.
+            do throws(SystemError) {
+                queue.threads[count] = try WorkerThread(name: "\(self.name)-\(count)") { self.run(count) }
+            } catch {
+                // The pool goes on with the threads that it has, and tries again with the next work.
+                return
+            }
+        }
+        work()
+        self.queue.withLock { $0.busyCount -= 1 }
     }
 }

@@ -46,4 +46,32 @@ struct BlockingPoolTests {
         #expect(accepted == [true, true, false])
         pool.stop()
     }
+
+    @Test("a pool starts threads on demand up to its limit, all with its own priority", arguments: [false, true])
+    func onDemand(isBackground: Bool) throws {
+        let pool = try BlockingPool(threadCount: 4, isBackground: isBackground, startsOnDemand: true)
+        let (started, released) = (ThreadSignal(), ThreadSignal())
+        let priorities = Mutex<[Int32]>([])
+        var counts = [pool.threadCount]
+        for _ in 0..<4 {
+            // The work comes from a thread with another priority than the pool's.
+            try WorkerThread(name: "submitter", isBackground: !isBackground) {
+                pool.submit {
+                    priorities.withLock { $0.append(Self.niceness) }
+                    started.signal()
+                    released.wait()
+                }
+            }.join()
+            started.wait()
+            counts.append(pool.threadCount)
+        }
+        for _ in 0..<4 { released.signal() }
+        pool.stop()
+        let expected = isBackground ? min(19, Self.niceness + 10) : Self.niceness
+        #expect(counts == [1, 2, 3, 4, 4])
+        #expect(priorities.withLock { $0 } == Array(repeating: expected, count: 4))
+    }
+
+    /// That of the calling thread.
+    private static var niceness: Int32 { nice(0) }
 }

@@ -26,7 +26,9 @@ private final class DirectoryBackend: ObjectStoreBackend {
     init(_ directory: ObjectDirectory) throws(SystemError) {
         self.directory = directory
         self.pools = try ObjectLane.allCases.map { lane throws(SystemError) in
-            try BlockingPool(threadCount: lane.width, name: "store-\(lane.rawValue)", isBackground: lane.isBackground)
+            try BlockingPool(
+                threadCount: lane.width, name: "store-\(lane.rawValue)", isBackground: lane.isBackground,
+                startsOnDemand: true)
         }
     }
 
