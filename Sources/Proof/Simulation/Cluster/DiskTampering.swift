@@ -179,7 +179,9 @@ package final class DiskTampering {
         let folder = FileSystemPort.parent(of: segment)
         let copy = other + folder.dropFirst(directory.count)
         // The log of a cloud partition is a cache, which a start sets aside.
-        guard try self.disk.attributes(copy) == nil, try self.disk.attributes("\(folder)/cloud.cache") == nil else {
+        guard try self.disk.attributes(copy) == nil,
+            try self.disk.attributes("\(folder)/\(LogDirectory.cacheMarkName)") == nil
+        else {
             return false
         }
         // The metadata chooses between a recreated replica and its earlier log.

@@ -3,7 +3,8 @@ import FileSystem
 /// An empty file says that a partition directory is only a cache of the object store. A broker needs it at its start, before
 /// it has metadata, to choose between two directories of one partition.
 extension LogDirectory {
-    static let cacheMarkName = "cloud.cache"
+    /// The name of the file.
+    package static let cacheMarkName = "cloud.cache"
 
     /// The mark survives a power loss when this returns.
     package func markAsCache(_ folder: PartitionFolder) throws(LogError) {
