@@ -90,13 +90,10 @@ extension Controller {
                     .invalidReplicaAssignment,
                     "Found multiple manual partition assignments for partition \(assignment.partitionIndex)")
             }
-            try Self.checkAssignment(assignment.brokerIds, replicationFactor: replicationFactor, in: image)
-            try Self.checkProbeAssignment(assignment.brokerIds, of: topic.name, in: image)
+            states[assignment.partitionIndex] = try Self.assignedPartition(
+                TopicPartition(topic: topic.name, partition: assignment.partitionIndex), to: assignment.brokerIds,
+                replicationFactor: replicationFactor, storage: storage, preference: preference, in: image)
             replicationFactor = assignment.brokerIds.count
-            let replicas = try storage.replicas(for: assignment.brokerIds, preference: preference, in: image)
-            let state = Self.newPartition(replicas: replicas, preference: preference, in: image)
-            guard state.hasLeader else { throw Self.allFenced(assignment.partitionIndex.rawValue) }
-            states[assignment.partitionIndex] = state
         }
         let indexes = (0..<Int32(states.count)).map { PartitionIndex($0) }
         let ordered = indexes.compactMap { states[$0] }
@@ -107,23 +104,31 @@ extension Controller {
         return ordered
     }
 
-    static func allFenced(_ partition: Int32) -> ControllerError {
-        ControllerError(
-            .invalidReplicaAssignment,
-            "All brokers specified in the manual partition assignment for partition \(partition) are fenced or in "
-                + "controlled shutdown.")
-    }
-
-    /// Brokers place the partitions of `__apus_probe` themselves, by metadata that may lack a decommission.
-    static func checkProbeAssignment(
-        _ replicas: [NodeID], of topic: String, in image: MetadataImage
-    ) throws(ControllerError) {
-        guard topic == InternalTopic.probe,
-            let broker = replicas.first(where: image.brokers(in: .decommissioned).contains)
-        else { return }
-        throw ControllerError(
-            .invalidReplicaAssignment,
-            "The manual partition assignment includes broker \(broker), which is decommissioned.")
+    /// Validates the manual assignment of a new partition, and creates the partition.
+    ///
+    /// - Parameter replicationFactor: the required number of replicas; nil for any.
+    static func assignedPartition(
+        _ name: TopicPartition, to brokers: [NodeID], replicationFactor: Int?, storage: TopicKind,
+        preference: LeaderPreference, in image: MetadataImage
+    ) throws(ControllerError) -> PartitionState {
+        try Self.checkAssignment(brokers, replicationFactor: replicationFactor, in: image)
+        // Brokers place the partitions of `__apus_probe` themselves, by metadata that may lack a decommission.
+        if name.topic == InternalTopic.probe,
+            let broker = brokers.first(where: image.brokers(in: .decommissioned).contains)
+        {
+            throw ControllerError(
+                .invalidReplicaAssignment,
+                "The manual partition assignment includes broker \(broker), which is decommissioned.")
+        }
+        let replicas = try storage.replicas(for: brokers, preference: preference, in: image)
+        let state = Self.newPartition(replicas: replicas, preference: preference, in: image)
+        guard state.hasLeader else {
+            throw ControllerError(
+                .invalidReplicaAssignment,
+                "All brokers specified in the manual partition assignment for partition \(name.partition.rawValue) are "
+                    + "fenced or in controlled shutdown.")
+        }
+        return state
     }
 
     /// Validates a manual replica assignment.

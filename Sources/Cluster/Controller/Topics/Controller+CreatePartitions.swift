@@ -84,12 +84,10 @@ extension Controller {
         if let assignments = request.assignments {
             var assigned: [PartitionState] = []
             for (index, assignment) in assignments.enumerated() {
-                try Self.checkAssignment(
-                    assignment.brokerIds, replicationFactor: storage == .cloud ? nil : factor, in: draft.image)
-                try Self.checkProbeAssignment(assignment.brokerIds, of: topic.name, in: draft.image)
-                let replicas = try storage.replicas(for: assignment.brokerIds, preference: preference, in: draft.image)
-                let state = Self.newPartition(replicas: replicas, preference: preference, in: draft.image)
-                guard state.hasLeader else { throw Self.allFenced(Int32(present + index)) }
+                let name = TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(present + index)))
+                let state = try Self.assignedPartition(
+                    name, to: assignment.brokerIds, replicationFactor: storage == .cloud ? nil : factor,
+                    storage: storage, preference: preference, in: draft.image)
                 assigned.append(state)
             }
             states = assigned
