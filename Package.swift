@@ -375,12 +375,12 @@ let targets: [Target] =
             target(
                 "Simulation",
                 [
-                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration",
-                    "EventLoop", "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft",
-                    "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient",
-                    "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly",
-                    "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones", "Metering",
-                    "Throughput", "Balancing", "Scaling",
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration", "EventLoop",
+                    "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft", "ClusterMetadata",
+                    "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient", "Authorization",
+                    "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly", "ObjectStore",
+                    "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones", "Metering", "Throughput",
+                    "Balancing", "Scaling", "RemoteTier",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),

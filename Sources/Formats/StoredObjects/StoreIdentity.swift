@@ -27,3 +27,25 @@ package struct StoreIdentity: Hashable, Sendable {
         return ObjectEnvelope.seal(.identity, [writer.finish()])
     }
 }
+
+/// How the store with which a log was served compares with the one that the cluster uses now.
+package enum StoreMatch: Sendable {
+    case same
+    /// The operator has given up the store of the log for another.
+    case other
+    /// The log names no store, so it may be of either.
+    case logHasNone
+    /// The log names a store, but `apus.cloud.identity` is not set.
+    case clusterHasNone
+
+    /// An identity of zero means none.
+    package init(log: KafkaUUID, cluster: KafkaUUID) {
+        if log == cluster {
+            self = .same
+        } else if log == .zero {
+            self = .logHasNone
+        } else {
+            self = cluster == .zero ? .clusterHasNone : .other
+        }
+    }
+}

@@ -195,7 +195,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
             return self.endLeader(of: id)
         }
         let configs = self.image.configuration(of: .topic(topic.name))
-        let (isLocal, purpose) = (TopicStorage(overrides: configs) == .local, TierLeader.Purpose(configs))
+        let (isLocal, purpose) = (TopicStorage(overrides: configs) == .local, TierPurpose(configs))
         self.replicas[id] = isLocal ? nil : partition
         if purpose == .purge || isLocal && partition.hasStoreMark {
             self.retriever.watch(partition, isPurged: purpose == .purge, in: self)
@@ -212,7 +212,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.replaceLeader(of: partition, epoch: state.leaderEpoch, purpose: purpose).announce()
     }
 
-    private func replaceLeader(of partition: Partition, epoch: LeaderEpoch, purpose: TierLeader.Purpose) -> TierLeader {
+    private func replaceLeader(of partition: Partition, epoch: LeaderEpoch, purpose: TierPurpose) -> TierLeader {
         self.leaders[partition.id]?.end()
         let leader = TierLeader(partition, epoch: epoch, purpose: purpose, tier: self)
         self.leaders[partition.id] = leader

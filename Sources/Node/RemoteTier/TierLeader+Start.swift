@@ -52,15 +52,16 @@ extension TierLeader {
 
     private func beginPurge(after manifest: Manifest) {
         guard let (log, policy) = self.view else { return self.readLater() }
-        if let gap = log.gap(after: manifest) {
+        switch PurgeVerdict(log: log, manifest: manifest, policy: policy) {
+        case .purge:
+            return self.begin(after: manifest, writeAheadLog: nil)
+        case .storeLacks(let gap):
             self.report(gap, after: manifest)
-        } else if let cause = log.loss(from: manifest, policy: policy) {
+        case .keep(let cause):
             self.report(
                 "tiering is switched off, and the store keeps its records: \(cause). Switch tiering on and restart "
                     + "this broker to continue with them, or save them with 'apus cloud export'. To give them up, set "
                     + "unclean.leader.election.enable=true on the topic")
-        } else {
-            return self.begin(after: manifest, writeAheadLog: nil)
         }
         self.readLater()
     }

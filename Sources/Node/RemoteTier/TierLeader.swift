@@ -1,6 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import Configuration
 import EventLoop
 import KafkaPrimitives
 import LogStorage
@@ -16,26 +15,9 @@ import Tiering
 /// Then it works in rounds: at most one upload or replacement, a manifest, a look.
 final class TierLeader: @unchecked Sendable {
     // Unchecked: only the loop of the `RemoteTier` accesses the mutable state.
-    enum Purpose {
-        case tiered
-        case cloud
-        /// Tiering is switched off. What the store has of the partition is deleted when no replica needs it.
-        case purge
-
-        /// Nil for a topic that has nothing in the store.
-        init?(_ configs: [String: String]) {
-            switch TopicStorage(overrides: configs) {
-            case .tiered: self = .tiered
-            case .cloud: self = .cloud
-            case .local where TopicStorage.deletesRemoteRecords(overrides: configs): self = .purge
-            case .local: return nil
-            }
-        }
-    }
-
     let partition: Partition
     let epoch: LeaderEpoch
-    let purpose: Purpose
+    let purpose: TierPurpose
     let scope: CancellationScope
     let tier: RemoteTier
     /// Whether the log is known to continue the store's.
@@ -58,7 +40,7 @@ final class TierLeader: @unchecked Sendable {
     private static let roundBytes = RemoteSegment.batchBytesMax / 2
     static let retryDelay = Interval.seconds(5)
 
-    init(_ partition: Partition, epoch: LeaderEpoch, purpose: Purpose, tier: RemoteTier) {
+    init(_ partition: Partition, epoch: LeaderEpoch, purpose: TierPurpose, tier: RemoteTier) {
         self.partition = partition
         self.epoch = epoch
         self.purpose = purpose

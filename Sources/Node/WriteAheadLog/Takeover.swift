@@ -108,7 +108,10 @@ final class TakeoverGroup: @unchecked Sendable {
         guard damage == .missingManifest(of: id), let claim = self.inquiry.owners?.claim(of: id, after: nil) else {
             return false
         }
-        return claim.store != .zero && claim.store != self.tier.storeID
+        switch StoreMatch(log: claim.store, cluster: self.tier.storeID) {
+        case .other, .clusterHasNone: return true
+        case .same, .logHasNone: return false
+        }
     }
 
     private func proceed(_ takeover: Takeover, from manifest: Manifest?) {
@@ -245,7 +248,8 @@ final class TakeoverGroup: @unchecked Sendable {
     /// Says which records a former owner has served that the log lacks; nil if there are none.
     private func lossShownElsewhere(_ takeover: Takeover, log: LocalLog) -> String? {
         guard let claim = self.inquiry.owners?.claim(of: takeover.term.partition, after: takeover.manifest),
-            claim.broker != self.tier.services.configuration.nodeID, claim.store == self.tier.storeID
+            claim.broker != self.tier.services.configuration.nodeID,
+            StoreMatch(log: claim.store, cluster: self.tier.storeID) == .same
         else { return nil }
         return claim.log.missing(from: log.epochs, endOffset: log.endOffset).map {
             "the object store lacks the acknowledged records \($0.lowerBound) to \($0.upperBound - 1), which broker "

@@ -16,18 +16,22 @@ private func log(_ offsets: Range<Offset>, _ starts: [Int32: Int64]) -> LocalLog
 
 struct StartVerdictTests {
     /// The store has the offsets below 100, those from 10 on of epoch 2, in a manifest of epoch 3.
-    private func verdict(
-        _ log: LocalLog, epoch: LeaderEpoch = 5, isOnlyReplica: Bool = false, isUnclean: Bool = false,
-        wasLocal: Bool = false
-    ) -> String {
+    private var manifest: Manifest {
         var manifest = Manifest(partition: TopicIDPartition(topicID: .zero, partition: 0))
         manifest.id = ObjectID(epoch: 3, number: 1)
         manifest.endOffset = 100
         manifest.epochs = epochs([0: 0, 2: 10])
         manifest.segments = [RemoteSegment(id: ObjectID(epoch: 2, number: 0), baseOffset: 0, endOffset: 100)]
+        return manifest
+    }
+
+    private func verdict(
+        _ log: LocalLog, epoch: LeaderEpoch = 5, isOnlyReplica: Bool = false, isUnclean: Bool = false,
+        wasLocal: Bool = false
+    ) -> String {
         let leadership = StartVerdict.Leadership(
             epoch: epoch, isOnlyReplica: isOnlyReplica, allowsUncleanElection: isUnclean)
-        return switch StartVerdict(log: log, manifest: manifest, wasLocal: wasLocal, leadership: leadership) {
+        return switch StartVerdict(log: log, manifest: self.manifest, wasLocal: wasLocal, leadership: leadership) {
         case .resume(let end): "resume \(end)"
         case .uploadAgain: "upload again"
         case .replaceLog: "replace"
@@ -49,6 +53,21 @@ struct StartVerdictTests {
             ])
         #expect(self.verdict(logs[3], isUnclean: true) == "replace")
         #expect(self.verdict(logs[0], epoch: 2) == "later leader")
+    }
+
+    @Test("The store is emptied only for a log that continues it; an unclean election excuses a loss, but no gap")
+    func purges() {
+        let logs = [log(0..<120, [0: 0, 2: 10]), log(0..<50, [0: 0, 2: 10]), log(110..<120, [2: 10])]
+        let verdicts = [false, true].map { isUnclean in
+            var policy = TierPolicy()
+            policy.allowsUncleanElection = isUnclean
+            return logs.map { PurgeVerdict(log: $0, manifest: self.manifest, policy: policy) }
+        }
+        let short = PurgeVerdict.keep(cause: "the log ends at offset 50, but the store at 100")
+        let expected: [[PurgeVerdict]] = [
+            [.purge, short, .storeLacks(100..<110)], [.purge, .purge, .storeLacks(100..<110)],
+        ]
+        #expect(verdicts == expected)
     }
 
     @Test("Records that were taken without a look at the store diverge, also if their leader epoch is used twice")

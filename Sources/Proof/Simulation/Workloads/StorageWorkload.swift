@@ -1,6 +1,6 @@
 import ApusCore
 import ClusterMetadata
-import Configuration
+import RemoteTier
 import SimulatedStorage
 import StoredObjects
 
@@ -64,10 +64,7 @@ final class StorageWorkload: Workload {
         guard let state = image.partition(id), state.hasLeader, let topic = image.topic(id: id.topicID) else {
             return nil
         }
-        let configs = image.configuration(of: .topic(topic.name))
-        guard TopicStorage(overrides: configs) != .local || TopicStorage.deletesRemoteRecords(overrides: configs) else {
-            return nil
-        }
+        guard TierPurpose(image.configuration(of: .topic(topic.name))) != nil else { return nil }
         return try self.store.manifest(of: id).flatMap { $0.id.epoch == state.leaderEpoch ? $0 : nil }
     }
 }

@@ -1,6 +1,7 @@
 package import ApusCore
 import FileSystem
 import KafkaPrimitives
+import StoredObjects
 
 /// What a log has seen of the object store, in the file `store-mark` of its partition directory, which Kafka ignores.
 ///
@@ -69,7 +70,7 @@ package struct StoreMark: Hashable, Sendable {
 
     /// Whether the mark is of a store that the operator has given up for the one with this identity.
     package func isOfOtherStore(than identity: KafkaUUID) -> Bool {
-        self.store != .zero && identity != .zero && self.store != identity
+        StoreMatch(log: self.store, cluster: identity) == .other
     }
 
     /// Where the log starts when its topic becomes local: `remote.log.delete.on.disable` gives up what the local retention
