@@ -28,8 +28,9 @@ final class WaitingProduce: DelayedProduce {
     private var timer: TimerID?
     /// The waiting partitions, which must be notified when the request times out.
     private var waiting: [Partition] = []
-    /// The batches to meter when their result is known.
-    private var metered: [(place: Place, batch: UsageMeter.AppendedBatch)] = []
+    /// The batches to meter when their result is known. A request with one batch allocates nothing for them.
+    private var firstMetered: (place: Place, batch: UsageMeter.AppendedBatch)?
+    private var laterMetered: [(place: Place, batch: UsageMeter.AppendedBatch)] = []
     /// The producer of the first transactional batch.
     var producer: TransactionalProducer?
     /// The number of records for which a reason of their rejection was made.
@@ -99,7 +100,11 @@ final class WaitingProduce: DelayedProduce {
         let batch = UsageMeter.AppendedBatch(
             partition: partition, byteCount: header.sizeInBytes, baseOffset: reply.baseOffset, epoch: reply.leaderEpoch,
             isIdempotent: header.producerID >= 0)
-        self.metered.append((place, batch))
+        if self.firstMetered == nil {
+            self.firstMetered = (place, batch)
+        } else {
+            self.laterMetered.append((place, batch))
+        }
     }
 
     /// Sets the result of a partition without an append.
@@ -156,10 +161,9 @@ final class WaitingProduce: DelayedProduce {
     private func answer() {
         if let timer = self.timer { self.loop.loop.cancel(timer) }
         self.timer = nil
-        for (place, batch) in self.metered {
-            let error = self.response.responses[place.topic].partitionResponses[place.partition].errorCode
-            self.services.usage.answered(
-                batch, isAcknowledged: error == .noError, user: self.request.caller.principal.name, on: self.loop)
+        if let (place, batch) = self.firstMetered {
+            self.meter(batch, at: place)
+            for (place, batch) in self.laterMetered { self.meter(batch, at: place) }
         }
         guard self.acks != 0 else {
             self.answerNothing()
@@ -168,6 +172,12 @@ final class WaitingProduce: DelayedProduce {
         if self.request.apiVersion >= 10 { self.addEndpoints() }
         if self.request.apiVersion <= 3 { self.replaceUnknownErrors() }
         self.request.respond(self.response)
+    }
+
+    private func meter(_ batch: UsageMeter.AppendedBatch, at place: Place) {
+        let error = self.response.responses[place.topic].partitionResponses[place.partition].errorCode
+        self.services.usage.answered(
+            batch, isAcknowledged: error == .noError, user: self.request.caller.principal.name, on: self.loop)
     }
 
     /// With `acks=0` there is no response. On an error the connection is closed, which makes the client refresh its
