@@ -18,6 +18,7 @@ package final class BalancerDriver: NodeComponent, @unchecked Sendable {
     private let links: BrokerLinks
     private let log: Logger
     private let metrics: BalancerMetrics
+    private let filter: Mutex<PublicationFilter>
     private var machine: BalancerMachine
     private var image = MetadataImage()
     private var timer: TimerID?
@@ -44,10 +45,12 @@ package final class BalancerDriver: NodeComponent, @unchecked Sendable {
         self.links = BrokerLinks(access: access, clientID: "broker-\(configuration.nodeID)-balancer")
         self.log = log
         self.metrics = BalancerMetrics(metrics)
+        self.filter = Mutex(PublicationFilter(layers: configuration.layers))
         self.machine = BalancerMachine(localID: configuration.nodeID, layers: configuration.layers)
     }
 
     package func replicasUpdated(_ publication: MetadataPublication) {
+        guard self.filter.withLock({ $0.admits(publication) }) else { return }
         self.loop.execute {
             self.image = publication.image
             self.handle { $0.metadataChanged(publication, now: $1) }

@@ -17,6 +17,22 @@ struct BalancerMachineTests {
         #expect(test.effects == [] && test.measurements == 0)
     }
 
+    @Test("While it is off, it gets only the updates of brokers, cluster configs and reassignments")
+    func updatesWhileOff() throws {
+        var test = try TestCluster(zones: "aaa", replicas: [[0, 1], [1, 2]])
+        let steps: [(inout TestCluster) throws -> Void] = [
+            { try $0.setISR(0, to: [1]) }, { try $0.reassign(1, to: [1, 0]) }, { try $0.finishMoves() },
+            { try $0.setISR(1, to: [1]) }, { try $0.fence(2) }, { try $0.set("apus.balancer.mode", "membership") },
+            { try $0.setISR(0, to: [1, 0]) },
+        ]
+        let reached = try steps.map { step in
+            let before = test.updateCount
+            try step(&test)
+            return test.updateCount > before
+        }
+        #expect(reached == [false, true, true, false, true, true, true])
+    }
+
     @Test("New brokers are filled a minute after the last has joined, by four moves at a time from one plan")
     func join() throws {
         var test = try TestCluster(zones: "abc", replicas: rotating(24), mode: "membership")

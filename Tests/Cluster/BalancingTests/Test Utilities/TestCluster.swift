@@ -17,6 +17,9 @@ struct TestCluster {
     var copied: Int64 = 0
     /// The next outcomes. Afterwards, changes succeed.
     var outcomes: [BalancerMachine.Outcome] = []
+    /// The publications that have reached the machine.
+    private(set) var updateCount = 0
+    private var filter = PublicationFilter(layers: ConfigLayers(properties: Properties()))
     private var replay = MetadataReplay()
     private var timer: Instant?
 
@@ -137,7 +140,8 @@ struct TestCluster {
     // MARK: The controller and the driver
 
     private mutating func publish() throws {
-        guard let publication = self.replay.publish() else { return }
+        guard let publication = self.replay.publish(), self.filter.admits(publication) else { return }
+        self.updateCount += 1
         try self.perform(self.machine.metadataChanged(publication, now: self.now))
     }
 

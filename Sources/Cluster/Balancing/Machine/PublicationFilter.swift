@@ -1,0 +1,40 @@
+import ApusCore
+package import ClusterMetadata
+package import Configuration
+
+/// Chooses the publications that `BalancerMachine` needs, so that a balancer that is off seldom wakes its loop.
+///
+/// While the balancer is off and no broker is decommissioned, the machine only follows brokers, cluster configs and
+/// reassignments.
+package struct PublicationFilter: Sendable {
+    private var layers: ConfigLayers
+    private var mayAct = true
+    private var reassigning: Set<TopicIDPartition> = []
+
+    /// - Parameter layers: the configs of this broker at its start.
+    package init(layers: ConfigLayers) {
+        self.layers = layers
+    }
+
+    /// Must be called for each publication, in order.
+    package mutating func admits(_ publication: MetadataPublication) -> Bool {
+        let (image, delta) = (publication.image, publication.delta)
+        var isNeeded = self.mayAct
+        if delta.changedConfigurations.contains(.defaultBroker) || !delta.changedBrokers.isEmpty {
+            self.layers.dynamicDefault = image.configuration(of: .defaultBroker)
+            self.mayAct = BalancerConfiguration(self.layers).mode != .off || !image.brokers(in: .decommissioned).isEmpty
+            isNeeded = true
+        }
+        let deleted =
+            delta.deletedTopics.isEmpty ? [] : self.reassigning.filter { delta.deletedTopics[$0.topicID] != nil }
+        for id in [deleted, delta.changedPartitions].joined() {
+            if image.partition(id)?.isReassigning == true {
+                self.reassigning.insert(id)
+                isNeeded = true
+            } else if self.reassigning.remove(id) != nil {
+                isNeeded = true
+            }
+        }
+        return isNeeded
+    }
+}
