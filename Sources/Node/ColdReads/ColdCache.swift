@@ -81,6 +81,7 @@ final class ColdCache: Sendable {
 
     /// The distinct blocks that one read needs, or the signal that fires when they have arrived.
     func blocks(_ wanted: [Wanted]) throws(ColdDelay) -> [ColdBlock] {
+        precondition(!wanted.isEmpty, "a read needs a block")
         let blocks = wanted.map(\.block)
         if let contents = self.peek(blocks) {
             for case .unusable(let error) in contents { throw .failed(error) }
@@ -148,6 +149,7 @@ final class ColdCache: Sendable {
             let downloads = effects.downloads.compactMap { block in state.origins[block].map { (block, $0.origin) } }
             let ended = effects.ended.compactMap { state.demands.removeValue(forKey: $0) }
             for (block, _) in ended.flatMap(\.wanted) {
+                precondition(state.origins[block] != nil, "each block of an open demand has an origin")
                 state.origins[block]?.count -= 1
                 if state.origins[block]?.count == 0 { state.origins[block] = nil }
             }

@@ -140,6 +140,9 @@ package final class ColdReads: Sendable {
                 return .records(nil, aborted: [])
             }
             let region = try self.responses.hold(slice.batches[first.range.lowerBound..<last.range.upperBound]).get()
+            precondition(
+                first.lastOffset >= read.offset && last.lastOffset < read.endOffset,
+                "a response has only batches that the consumer may see")
             let end = start + last.range.upperBound
             if end == slice.range.upperBound { self.cache.spent(origin.block(slice.range)) }
             let hasRoom = self.readAhead(

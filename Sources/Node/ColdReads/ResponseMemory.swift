@@ -64,6 +64,7 @@ final class ResponseMemory: Sendable {
 
     private func release(_ count: Int) {
         let signal = self.state.withLock { state in
+            precondition(count <= state.used, "a response releases what it has held")
             state.used -= count
             return state.signal.take()
         }

@@ -151,6 +151,7 @@ final class LogRetriever: @unchecked Sendable {
     }
 
     private func endTurn(of partition: Partition, problem: String?, in tier: RemoteTier) {
+        precondition(self.isRunning, "only a running turn ends")
         if self.entries[partition.id]?.partition === partition {
             let localStart = partition.tierFigures.localStartOffset
             let text = problem.map { cause in

@@ -63,6 +63,7 @@ final class RemoteCleaner: @unchecked Sendable {
 
     private func download(_ run: Run) {
         let (tier, scope) = (run.tier, run.leader.scope)
+        precondition(self.running === scope, "one compaction runs at a time")
         guard let need = run.compaction.withLock({ $0.need }) else { return self.finished(run) }
         guard run.leader.partition.logConfiguration.cleanupPolicy.contains(.compact) else {
             return self.running = nil

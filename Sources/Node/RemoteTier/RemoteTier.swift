@@ -110,6 +110,8 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     package func lead(_ partition: Partition, epoch: LeaderEpoch, from manifest: Manifest?, writeAheadLog: KafkaUUID) {
         self.loop.assertInEventLoop()
         guard self.leads(partition.id, in: epoch) else { return }
+        precondition(
+            manifest.map { $0.id.epoch < epoch } ?? true, "a takeover continues the manifest of an earlier leader")
         let leader = self.replaceLeader(of: partition, epoch: epoch, purpose: .cloud)
         leader.begin(after: manifest ?? Manifest(partition: partition.id), writeAheadLog: writeAheadLog)
     }

@@ -137,6 +137,7 @@ final class StoreFence: @unchecked Sendable {
     }
 
     private func check(number: Int) {
+        precondition(self.verifying != nil, "the checks end when one has accepted the store")
         guard let id = self.recorded, id == self.accepted else { return self.readIdentities(number: number) }
         let key = ObjectKeys.identity(id)
         self.objects.get(key, lane: .writeAhead, for: self.scope) { bytes in

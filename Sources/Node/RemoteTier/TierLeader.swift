@@ -62,6 +62,8 @@ final class TierLeader: @unchecked Sendable {
     }
 
     func begin(_ writer: ManifestWriter) {
+        precondition(self.writer == nil, "a leader begins once")
+        precondition(writer.epoch == self.epoch, "a leader writes the manifests of its own epoch")
         let last = writer.current.id
         if last.epoch == self.epoch { self.tier.nextNumber = max(self.tier.nextNumber, last.number + 1) }
         self.writer = writer
@@ -86,6 +88,8 @@ final class TierLeader: @unchecked Sendable {
 
     /// Swaps the result of a compaction in. Completes with true when that is confirmed, or with false if it is outdated.
     func swap(_ replacement: RemoteCompaction.Replacement, completion: @escaping @Sendable (Bool) -> Void) {
+        precondition(self.replaced == nil, "a compaction waits for one swap at a time")
+        precondition(self.purpose != .purge, "the objects of a local topic are not compacted")
         (self.replacement, self.replaced) = (replacement, completion)
         self.step()
     }
@@ -101,6 +105,7 @@ final class TierLeader: @unchecked Sendable {
             self.writer?.isTakingOver == true ? .takeover : self.purpose == .cloud ? .cloud : .tiered
         let bytes = min(upload.byteCount, Int64(RemoteSegment.batchBytesMax))
         self.tier.uploads.add(kind, byteCount: bytes, for: scope) { ticket in
+            precondition(self.ticket == nil, "the upload of the last round has ended")
             self.ticket = ticket
             // Retention may have changed the log meanwhile.
             guard let upload = self.nextUpload() else { return self.uploadEnded(byteCount: 0) }
@@ -213,6 +218,8 @@ final class TierLeader: @unchecked Sendable {
 
     /// Ends the round with a manifest, if anything has changed.
     private func writeManifest(mayContinue: Bool = false) {
+        precondition(self.isBusy, "only a round writes a manifest")
+        precondition(self.ticket == nil, "a manifest follows the upload of its round")
         self.storing = nil
         let (id, image, topic) = (self.partition.id, self.tier.image, self.partition.topicPartition.topic)
         guard case (var log, let policy)? = self.view else {
@@ -228,6 +235,11 @@ final class TierLeader: @unchecked Sendable {
                 topic: topic, configs: image.configuration(of: .topic(topic)), metadataOffset: image.lastOffset),
             time: self.tier.loop.clock.wall, number: &self.tier.nextNumber)
         guard let (manifest, pages) = next else { return self.endRound(isConfirmed: true, mayContinue: mayContinue) }
+        precondition(
+            self.writer.map { $0.current.id < manifest.id } == true, "a new manifest is listed after the current one")
+        precondition(
+            (manifest.writeAheadLog != nil) == (self.purpose == .cloud),
+            "exactly the manifests of cloud partitions name a write-ahead log")
         let puts = pages.map { (key: ObjectKeys.key(.page, $0.id, of: id), parts: Manifest.Page.encode($0.entries)) }
         self.tier.objects.put(puts, lane: self.lane, for: self.scope) {
             self.tier.objects.put(manifest.key, manifest.encoded(), lane: self.lane, for: self.scope) {
@@ -241,6 +253,7 @@ final class TierLeader: @unchecked Sendable {
 
     private func confirmed(_ manifest: Manifest, policy: TierPolicy) {
         guard let (old, isEstablished) = self.writer.map({ ($0.current, $0.isEstablished) }) else { return }
+        precondition(self.writer?.draft.id == manifest.id, "the draft stays while its manifest is on its way")
         let now = self.tier.loop.now
         let dropped = self.writer?.manifestConfirmed(policy: policy, now: now) ?? 0
         if manifest.logStartOffset > old.logStartOffset, dropped > 0 {
@@ -266,6 +279,7 @@ final class TierLeader: @unchecked Sendable {
     }
 
     private func endRound(isConfirmed: Bool, mayContinue: Bool) {
+        precondition(self.isBusy, "a round ends once")
         self.isBusy = false
         if self.replacement == nil { self.replaced.take()?(isConfirmed) }
         if mayContinue || self.replacement != nil { self.step() }

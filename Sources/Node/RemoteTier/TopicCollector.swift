@@ -83,6 +83,7 @@ final class TopicCollector: @unchecked Sendable {
     }
 
     private func listed(_ folders: [String], marks: [TopicMark]) {
+        precondition(self.isListing, "a pass has one listing")
         self.isListing = false
         let image = self.fence.image
         let absent = folders.compactMap(ObjectKeys.topicID(ofFolder:)).filter { image.topic(id: $0) == nil }
@@ -109,6 +110,7 @@ final class TopicCollector: @unchecked Sendable {
     }
 
     private func deleteNextTopic() {
+        precondition(self.isDeleting, "one topic is deleted at a time")
         guard let topic = self.garbage.popLast() else { return self.deleteNotices() }
         self.objects.folders(prefix: ObjectKeys.topic(topic), for: self.scope) { partitions in
             self.proceed(with: Deletion(topic: topic, partitions: partitions.reversed()), after: nil)

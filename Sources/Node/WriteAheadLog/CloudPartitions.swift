@@ -132,6 +132,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     private func rebuilt(_ takeover: Takeover, problem: String?) {
         let (id, epoch) = (takeover.term.partition, takeover.term.epoch)
+        precondition(self.terms[id]?.epoch == epoch, "the takeover of an ended term is cancelled")
         let text = problem.map { "partition \(takeover.partition.topicPartition): cannot take it over: \($0)" }
         self.tier.problems.report(text, of: .takeover(id))
         guard problem != nil else {

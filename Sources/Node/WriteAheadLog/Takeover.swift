@@ -66,6 +66,7 @@ final class TakeoverGroup: @unchecked Sendable {
         mayGiveBack: Bool = true,
         completion: @escaping @Sendable (Takeover, _ problem: String?) -> Void
     ) {
+        precondition(!takeovers.isEmpty, "a group has a takeover")
         self.takeovers = takeovers
         self.restartingCount = takeovers.count
         self.tier = tier
@@ -170,6 +171,7 @@ final class TakeoverGroup: @unchecked Sendable {
 
     /// The write-ahead logs are listed after the last manifest was read, so that each is read once.
     private func endStep() {
+        precondition(self.restartingCount > 0, "each takeover ends step 2 once")
         self.restartingCount -= 1
         guard self.restartingCount == 0 else { return }
         self.giveBack()

@@ -46,6 +46,8 @@ final class WriteAheadLog: @unchecked Sendable {
     ///
     /// - Returns: false if the replica no longer waits for this epoch.
     func begin(_ partition: Partition, after manifest: Manifest) -> Bool {
+        precondition(manifest.partition == partition.id, "a term begins after a manifest of its partition")
+        precondition(self.led[partition.id] == nil, "the last term of the partition has ended")
         let epoch = manifest.id.epoch
         partition.beginWriteAhead(in: epoch, inbox: self.inbox)
         guard partition.release(epoch, now: self.now) else { return false }
@@ -106,6 +108,7 @@ final class WriteAheadLog: @unchecked Sendable {
     }
 
     private func put(_ chunks: [WriteAheadRange], as number: Int64) {
+        precondition(!chunks.isEmpty, "a write-ahead object has records")
         let sources = chunks.map { (chunk: $0, partition: self.partition(of: $0.term)) }
         let metadataOffset = self.tier.image.lastOffset
         self.tier.offLoop(for: self.scope) {

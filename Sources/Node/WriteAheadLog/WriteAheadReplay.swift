@@ -91,6 +91,7 @@ final class WriteAheadReplay: @unchecked Sendable {
             self.reader.chunks(of: self.objects[index]) { entry in
                 self.members[entry.partition]?.tail.needs(entry) ?? false
             } completion: { result in
+                precondition(index >= self.appendedEnd && self.fetched[index] == nil, "an object is read once")
                 self.fetched[index] = result
                 self.advance()
             }
@@ -98,6 +99,8 @@ final class WriteAheadReplay: @unchecked Sendable {
     }
 
     private func append(_ batches: [(takeover: Takeover, bytes: ByteSlice)], upTo end: Int) {
+        precondition(!self.isAppending, "objects are appended in the order of their numbers")
+        precondition(self.appendedEnd < end && end <= self.requestedEnd, "each requested object is appended once")
         self.isAppending = true
         let time = self.reader.tier.loop.clock.wall
         self.reader.tier.offLoop(for: self.reader.scope) {
