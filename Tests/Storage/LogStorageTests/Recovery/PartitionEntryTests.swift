@@ -5,7 +5,7 @@ import KafkaPrimitives
 import LogStorage
 import Testing
 
-/// The table of `docs/operating.md` for the entries of a partition directory, on the real file system.
+/// The table of `docs/recovery.md` for the entries of a partition directory, on the real file system.
 @Suite("An entry of a partition directory that is not what it should be")
 struct PartitionEntryTests {
     enum Fault: CaseIterable, Sendable {
