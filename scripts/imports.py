@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Checks the imports of every target against the manifest, and the manifest against the order of its targets.
 
-A target must import exactly the targets that it lists as dependencies. Dependencies must be declared before the target,
+A target must import exactly the targets that it lists as dependencies, and of other folders of `Sources` only what the README
+of its own folder allows. Dependencies must be declared before the target,
 and targets without I/O must not import I/O modules. `apus` must not contain Foundation, because that would double the size
 of the release program; `FoundationEssentials` is sufficient. Prints one line for each violation and exits with 1 if there are any.
 """
@@ -23,6 +24,23 @@ WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch"}
 IMPORT = re.compile(r"^(?:@\w+(?:\(\w+\))? )?(?:(?:public|package|internal|fileprivate|private) )?import (?:\w+ )?(\w+)", re.M)
 
 
+def check_folders(targets: list[dict], dependencies: dict[str, set[str]]) -> list[str]:
+    """Dependencies that the line "May import" of a folder does not name, either as a target or by their folder."""
+    paths = {target["name"]: Path(target.get("path") or "").parts for target in targets}
+    folders = {name: parts[1] for name, parts in paths.items() if len(parts) == 3 and parts[0] == "Sources"}
+    found = []
+    for name, folder in folders.items():
+        readme = f"Sources/{folder}/README.md"
+        # The list ends with its clause, and "`SASL` of `Node`" does not allow the rest of `Node`.
+        clause = re.search(r"\*\*May import:\*\*([^;.]*)|\Z", (ROOT / readme).read_text(encoding="utf-8"))[1] or ""
+        if clause.strip() == "everything":
+            continue
+        allowed = {folder, *re.findall(r"`(\w+)`", re.sub(r"\bof\s+`\w+`", "", clause))}
+        refused = sorted(module for module in dependencies[name] if not {module, folders.get(module)} & allowed)
+        found += [f'{readme}: {name} depends on {module}, which "May import" does not allow' for module in refused]
+    return found
+
+
 def main() -> int:
     dump = subprocess.run(["swift", "package", "dump-package"], cwd=ROOT, check=True, capture_output=True, text=True)
     targets = json.loads(dump.stdout)["targets"]
@@ -37,7 +55,7 @@ def main() -> int:
     for name in sorted(order, key=order.get, reverse=True):
         if name in released:
             released |= dependencies[name]
-    found = []
+    found = check_folders(targets, dependencies)
     for target in targets:
         name = target["name"]
         if target["type"] == "system":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks repository rules: sizes, names, wording, forbidden constructs, and required files of every target.
+"""Checks repository rules: sizes, names, wording, links, forbidden constructs, and required files of every target.
 
 Prints one line for each violation and exits with 1 if there are any. Generated files may have any size.
 """
@@ -24,6 +24,8 @@ FORBIDDEN = [
     (re.compile(r"\bcatch \{\s*\}"), "an empty catch hides an error"),
 ]
 VAGUE = re.compile(r"\b(?:nobody|somebody|whoever)\b|(?<!there) is no (?!longer\b|more\b)", re.I)
+CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
+LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 UNNAMED_TEST = re.compile(r'^ *@Test\b(?!\(\s*")', re.M)
 
 
@@ -127,6 +129,30 @@ def check_python_tests() -> list[str]:
     return found
 
 
+def prose(page: Path) -> str:
+    """The text of a page, with empty lines in place of its blocks of code."""
+    return CODE_BLOCK.sub(lambda block: "\n" * block[0].count("\n"), page.read_text(encoding="utf-8"))
+
+
+def anchors(page: Path) -> set[str]:
+    """The anchors that GitHub gives the headings of a page."""
+    headings = re.findall(r"^#+ (.*)", prose(page), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def check_links() -> list[str]:
+    """Links to files or headings that do not exist."""
+    found = []
+    for path in tracked("*.md"):
+        text = prose(ROOT / path)
+        for link in LINK.finditer(text):
+            target = (ROOT / path).parent / link[1] if link[1] else ROOT / path
+            if not target.exists() or (link[2] and target.suffix == ".md" and link[2] not in anchors(target)):
+                number = text.count("\n", 0, link.start()) + 1
+                found.append(f"{path}:{number}: the target of the link {link[0][1:]} does not exist")
+    return found
+
+
 def check_merges() -> list[str]:
     """Merges that were committed with their conflicts."""
     command = ["git", "grep", "-nIE", "^(<<<<<<<|>>>>>>>) "]
@@ -142,6 +168,7 @@ def main() -> int:
     swift = [path for path in tracked("*.swift") if "/Generated/" not in path]
     found = [violation for path in swift for violation in check_swift(path, allowed)]
     found += check_allow_list(swift, allowed) + check_targets() + check_wording() + check_python_tests() + check_merges()
+    found += check_links()
     print("\n".join(found) if found else f"{len(swift)} files comply with the rules")
     return 1 if found else 0
 
