@@ -1,0 +1,65 @@
+"""The changelog, the chart and the released data agree with the version, and the static checks find false documents."""
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+RELEASES = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
+
+
+def test_the_changelog_and_the_chart_have_the_version_of_the_program():
+    [version] = re.findall(r'current = "(.*)"', (ROOT / "Sources/ApusCore/ApusVersion.swift").read_text())
+    chart = re.findall(r"^(?:version|appVersion): (.*)", (ROOT / "packaging/helm/apus/Chart.yaml").read_text(), re.MULTILINE)
+    assert [RELEASES[0], *chart] == [version] * 3
+
+
+def test_every_earlier_release_has_its_data_among_the_fixtures():
+    # The first release had no object store.
+    wanted = {f"apus-{release}.tar.xz" for release in RELEASES[1:]} | {f"store-{release}.tar.xz" for release in RELEASES[1:-1]}
+    assert wanted <= {archive.name for archive in (ROOT / "Tests/Compatibility/ReleasedData").iterdir()}
+
+
+def violations(script, folder, files):
+    """What a script of `make check` finds in a repository with these files. Programs in its `bin` come first."""
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+        (folder / name).chmod(0o755)
+    for name in "scripts", "Sources":
+        (folder / name).mkdir(exist_ok=True)
+    shutil.copy(ROOT / "scripts" / script, folder / "scripts")
+    subprocess.run(["git", "init", "-q"], cwd=folder, check=True)
+    done = subprocess.run([sys.executable, folder / "scripts" / script], capture_output=True, text=True, check=False,
+                          env=os.environ | {"PATH": f"{folder / 'bin'}:{os.environ['PATH']}"})
+    assert done.stderr == ""
+    return done.stdout.splitlines() if done.returncode else []
+
+
+@pytest.mark.parametrize("link, exists", [
+    ("docs/a.md", True), ("docs", True), ("docs/a.md#kafkas-metaproperties", True), ("#top", True),
+    ("https://example.com/b.md", True), ("docs/b.md", False), ("docs/a.md#top", False), ("#kafkas-metaproperties", False),
+    ("docs/a.md#a-comment", False)])
+def test_a_link_needs_its_file_and_its_heading(tmp_path, link, exists):
+    found = violations("tidy.py", tmp_path, {
+        "README.md": f"# Top\n```\n[code](missing.md)\n```\n[text]({link})\n",
+        "docs/a.md": "## Kafka's `meta.properties`\n```\n# A comment\n```\n"})
+    assert found == ([] if exists else [f"README.md:5: the target of the link ({link}) does not exist"])
+
+
+@pytest.mark.parametrize("clause, is_allowed", [
+    ("`Low`.", True), ("`Log` of `Low`.", True), ("everything.", True), ("`Other` of\n`Low`.", False),
+    ("`ApusCore`; not `Low`.", False)])
+def test_a_target_imports_only_what_the_readme_of_its_folder_allows(tmp_path, clause, is_allowed):
+    targets = [{"name": "Log", "type": "regular", "path": "Sources/Low/Log", "dependencies": []},
+               {"name": "Tool", "type": "regular", "path": "Sources/High/Tool", "dependencies": [{"byName": ["Log", None]}]}]
+    found = violations("imports.py", tmp_path, {
+        "bin/swift": f"#!/bin/sh\necho '{json.dumps({'targets': targets})}'\n", "Sources/High/Tool/Tool.swift": "import Log\n",
+        "Sources/Low/README.md": "", "Sources/High/README.md": f"**May import:** {clause}\n"})
+    assert found == ([] if is_allowed else ['Sources/High/README.md: Tool depends on Log, which "May import" does not allow'])
