@@ -12,6 +12,13 @@ ROOT = Path(__file__).resolve().parent.parent
 FILE_LINES = {"Sources": 600, "Tests": 900, "Benchmarks": 600}
 FUNCTION_LINES = 70
 BANNED_WORDS = {"Manager", "Helper", "Utils", "Util", "Impl", "Base", "Data", "Info", "Common"}
+# Metaphors and synonyms that the names of types do without, each with the word to use.
+RETIRED_WORDS = {
+    "Census": "Counts", "Checkup": "Checks", "Courier": "Scheduler", "Errand": "Request", "Mail": "Notifications",
+    "Notebook": "SavedState", "Office": "Sender", "Outlook": "Assessment", "Parcel": "Attempt", "Pulse": "Totals",
+    "Sighting": "Observation", "Survey": "Sample or Report", "Vitals": "Sample",
+}
+TYPES_WITH_RETIRED_WORDS = re.compile(r"(?:Group|Metadata|Partition|ZoneRisk)Census(?:Tests)?|ZoneSurvey(?:Tests)?")
 ALLOW_LIST = ROOT / "scripts" / "unchecked-sendable.txt"
 
 TYPE = re.compile(r"^\s*(?:[a-z@]+(?:\([a-z]+\))? )*(?:struct|class|enum|actor|protocol|typealias) ([A-Z]\w*)")
@@ -74,6 +81,9 @@ def check_swift(path: str, allowed: set[str]) -> list[str]:
         match = TYPE.match(code)
         if match and BANNED_WORDS & set(words(match.group(1))):
             found.append(f"{path}:{number}: {match.group(1)}: name the job, not {', '.join(sorted(BANNED_WORDS & set(words(match.group(1)))))}")
+        if match and not TYPES_WITH_RETIRED_WORDS.fullmatch(match.group(1)):
+            for word in sorted(RETIRED_WORDS.keys() & words(match.group(1))):
+                found.append(f"{path}:{number}: {match.group(1)}: write {RETIRED_WORDS[word]}, not {word}")
         if top != "Sources":
             continue
         if UNCHECKED.search(code):

@@ -16,17 +16,17 @@ package struct BrokerFigures: Sendable {
     /// The last report, also if the broker is silent now, and the time of its round.
     package var report: BrokerReport?
     package var reportedAt: Timestamp?
-    /// The pulses of the last seconds, the oldest first. Empty unless the broker is reporting.
-    private var pulses: [BrokerPulse] = []
+    /// The totals of the last seconds, the oldest first. Empty unless the broker is reporting.
+    private var samples: [BrokerTotals] = []
 
-    /// Rates are averages over at least this many milliseconds, if the pulses reach back that far.
+    /// Rates are averages over at least this many milliseconds, if the samples reach back that far.
     private static let window: Int64 = 2000
-    /// Limits the pulses if the broker's clock stands still.
-    private static let pulsesMax = 16
+    /// Limits the samples if the broker's clock stands still.
+    private static let samplesMax = 16
 
     package init() {}
 
-    package var pulse: BrokerPulse? { self.pulses.last }
+    package var totals: BrokerTotals? { self.samples.last }
 
     package var rates: Rates? {
         self.span.flatMap { Rates(from: $0.first.traffic, to: $0.last.traffic, milliseconds: $0.milliseconds) }
@@ -37,50 +37,53 @@ package struct BrokerFigures: Sendable {
     }
 
     /// - Parameter time: the middle of the call, by our clock.
-    package mutating func responded(_ pulse: BrokerPulse, at time: Timestamp) {
+    package mutating func responded(_ totals: BrokerTotals, at time: Timestamp) {
         self.status = .reporting
-        self.clockOffset = pulse.time.rawValue.subtractingClamped(time.rawValue)
+        self.clockOffset = totals.time.rawValue.subtractingClamped(time.rawValue)
         // The broker has restarted, or its clock was set back.
-        if let last = self.pulses.last, pulse.requests < last.requests || pulse.time < last.time { self.pulses = [] }
-        self.pulses = self.pulses.suffix(Self.pulsesMax - 1) + [pulse]
-        while self.pulses.count > 2, pulse.time.rawValue.subtractingClamped(self.pulses[1].time.rawValue) >= Self.window
+        if let last = self.samples.last, totals.requests < last.requests || totals.time < last.time {
+            self.samples = []
+        }
+        self.samples = self.samples.suffix(Self.samplesMax - 1) + [totals]
+        while self.samples.count > 2,
+            totals.time.rawValue.subtractingClamped(self.samples[1].time.rawValue) >= Self.window
         {
-            self.pulses.removeFirst()
+            self.samples.removeFirst()
         }
     }
 
     package mutating func failed(_ status: Status) {
         self.status = status
         self.clockOffset = nil
-        self.pulses = []
+        self.samples = []
     }
 
-    private var span: (first: BrokerPulse, last: BrokerPulse, milliseconds: Int64)? {
-        guard let first = self.pulses.first, let last = self.pulses.last else { return nil }
+    private var span: (first: BrokerTotals, last: BrokerTotals, milliseconds: Int64)? {
+        guard let first = self.samples.first, let last = self.samples.last else { return nil }
         return (first, last, last.time.rawValue.subtractingClamped(first.time.rawValue))
     }
 }
 
-/// The last survey, and the current state of each registered broker. It is not filtered by ACLs.
+/// The last cluster report, and the current state of each registered broker. It is not filtered by ACLs.
 package struct ClusterFigures: Sendable {
-    package let survey: Survey
+    package let report: ClusterReport
     package let brokers: [NodeID: BrokerFigures]
 
-    package init(survey: Survey, brokers: [NodeID: BrokerFigures]) {
+    package init(report: ClusterReport, brokers: [NodeID: BrokerFigures]) {
         var brokers = brokers
-        for (id, last) in survey.reports {
+        for (id, last) in report.reports {
             brokers[id]?.report = last.report
             brokers[id]?.reportedAt = last.time
         }
-        self.survey = survey
+        self.report = report
         self.brokers = brokers
     }
 
-    /// When the survey was made.
-    package var time: Timestamp { self.survey.time }
-    package var groups: [GroupSummary] { self.survey.groups }
+    /// When the cluster report was made.
+    package var time: Timestamp { self.report.time }
+    package var groups: [GroupSummary] { self.report.groups }
 
-    package func partition(_ id: TopicIDPartition) -> PartitionReport? { self.survey.partition(id) }
+    package func partition(_ id: TopicIDPartition) -> PartitionReport? { self.report.partition(id) }
 
-    package func topic(_ id: TopicID) -> TopicFigures? { self.survey.topic(id) }
+    package func topic(_ id: TopicID) -> TopicFigures? { self.report.topic(id) }
 }

@@ -25,11 +25,11 @@ package struct TopicQuery: Hashable, Sendable {
 
     package init() {}
 
-    /// Whether the list changes with each survey.
+    /// Whether the list changes with each report.
     package var usesFigures: Bool { self.order != .name && self.order != .partitions }
 
     /// Topics without the figure come last. Equal ones are in the order of their names.
-    package func list(_ image: MetadataImage, _ survey: Survey, mayDescribe: (String) -> Bool) -> [TopicImage] {
+    package func list(_ image: MetadataImage, _ report: ClusterReport, mayDescribe: (String) -> Bool) -> [TopicImage] {
         let search = NameSearch(self.search)
         var topics: [TopicImage] = []
         for (_, topic) in image.topics where search.matches(topic.name) && self.admits(topic) {
@@ -40,10 +40,10 @@ package struct TopicQuery: Hashable, Sendable {
         switch self.order {
         case .name: return self.isDescending ? topics.reversed() : topics
         case .partitions: return sorted { Double($0.partitions.count) }
-        case .bytes: return sorted { survey.topic($0.id).map { Double($0.bytes) } }
-        case .records: return sorted { survey.topic($0.id).map { Double($0.records) } }
-        case .bytesIn: return sorted { survey.topic($0.id)?.rates?.bytesIn }
-        case .bytesOut: return sorted { survey.topic($0.id)?.rates?.bytesOut }
+        case .bytes: return sorted { report.topic($0.id).map { Double($0.bytes) } }
+        case .records: return sorted { report.topic($0.id).map { Double($0.records) } }
+        case .bytesIn: return sorted { report.topic($0.id)?.rates?.bytesIn }
+        case .bytesOut: return sorted { report.topic($0.id)?.rates?.bytesOut }
         }
     }
 
@@ -77,7 +77,7 @@ package struct GroupQuery: Hashable, Sendable {
 
     /// The groups that the viewer may describe, with their offsets and lag in the topics that it may describe.
     package func list(
-        _ survey: Survey, mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool
+        _ report: ClusterReport, mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool
     ) -> [GroupSummary] {
         let search = NameSearch(self.search)
         var decisions: [String: Bool] = [:]
@@ -88,7 +88,7 @@ package struct GroupQuery: Hashable, Sendable {
             return isShown
         }
         var groups: [GroupSummary] = []
-        for var group in survey.groups where search.matches(group.id) && mayDescribeGroup(group.id) {
+        for var group in report.groups where search.matches(group.id) && mayDescribeGroup(group.id) {
             if !group.positions.allSatisfy({ isShown($0.partition.topic) }) {
                 group.positions.removeAll { !isShown($0.partition.topic) }
                 group.lag = PartitionLag(total: group.positions.lazy.map(\.lag))

@@ -101,7 +101,7 @@ package final class Node: @unchecked Sendable {
     /// The health of the node. Thread-safe.
     package var health: NodeHealth {
         let snapshot = self.parts.metadata.current
-        let leader = self.parts.quorum.standing.leader
+        let leader = self.parts.quorum.status.leader
         return NodeHealth(
             nodeID: self.configuration.nodeID, isServing: self.isServing(snapshot, leader: leader), controller: leader,
             metadataOffset: snapshot.endOffset)

@@ -44,9 +44,9 @@ struct BrokerPolling: Sendable {
     }
 
     /// One round of reports.
-    func answers(of brokers: [NodeID], _ image: MetadataImage) async -> Survey.Answers {
+    func answers(of brokers: [NodeID], _ image: MetadataImage) async -> ClusterReport.Answers {
         async let reports: [NodeID: BrokerReport] = self.ask(.report, of: brokers)
-        var answers = Survey.Answers()
+        var answers = ClusterReport.Answers()
         answers.groups = await self.ask(.groups, of: brokers)
         answers.reports = await reports
         let places = answers.groups.values.joined().flatMap { $0.commits ?? [] }.map(\.position)

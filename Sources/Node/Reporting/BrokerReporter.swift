@@ -14,7 +14,7 @@ package import Serving
 import Synchronization
 
 extension NodeCallKind {
-    static let pulse = NodeCallKind(1, "pulse")
+    static let totals = NodeCallKind(1, "pulse")
     static let report = NodeCallKind(2, "report")
     static let groups = NodeCallKind(3, "groups")
     static let lag = NodeCallKind(4, "lag")
@@ -45,7 +45,7 @@ package final class BrokerReporter: NodeComponent {
         self.coordinators = coordinators
         self.network = platform.dataNetwork
         self.computing = platform.computing
-        calls.serve(.pulse) { _, reply in reply(.success(self.pulse(listeners()).payload)) }
+        calls.serve(.totals) { _, reply in reply(.success(self.totals(listeners()).payload)) }
         calls.serve(.report) { _, reply in self.compute(reply) { self.report().payload } }
         calls.serve(.groups) { _, reply in self.groups(reply) }
         calls.serve(.clients) { _, reply in self.clients(reply) }
@@ -79,9 +79,9 @@ package final class BrokerReporter: NodeComponent {
 
     // MARK: - Replicas
 
-    private func pulse(_ listeners: [RequestMetrics]) -> BrokerPulse {
+    private func totals(_ listeners: [RequestMetrics]) -> BrokerTotals {
         let loads = listeners.map(\.load)
-        return BrokerPulse(
+        return BrokerTotals(
             time: self.services.clock.wall, traffic: Traffic(self.services.traffic.totals),
             requests: loads.reduce(0) { $0 + Int64($1.requests) }, connections: loads.reduce(0) { $0 + $1.connections })
     }

@@ -33,30 +33,30 @@ extension ReportKeeper {
         let figures = await self.figures()
         let image = self.metadata.current.image
         let key = ListingCache.Key(viewer: viewer.key, query: .topics(query))
-        let survey = query.usesFigures ? figures.survey : nil
-        if case .topics(let topics) = self.listings.listing(key, survey) { return (topics, figures) }
-        let topics = query.list(image, figures.survey) { viewer.mayDescribe(.topic, $0) }
-        self.listings.add(.topics(topics), key, survey, image)
+        let report = query.usesFigures ? figures.report : nil
+        if case .topics(let topics) = self.listings.listing(key, report) { return (topics, figures) }
+        let topics = query.list(image, figures.report) { viewer.mayDescribe(.topic, $0) }
+        self.listings.add(.topics(topics), key, report, image)
         return (topics, figures)
     }
 
-    /// The groups that the viewer may describe, from the last survey.
+    /// The groups that the viewer may describe, from the last report.
     package func groups(
         _ query: GroupQuery, for viewer: Viewer
     ) async -> (groups: [GroupSummary], figures: ClusterFigures) {
         let figures = await self.figures()
         let image = self.metadata.current.image
         let key = ListingCache.Key(viewer: viewer.key, query: .groups(query))
-        if case .groups(let groups) = self.listings.listing(key, figures.survey) { return (groups, figures) }
+        if case .groups(let groups) = self.listings.listing(key, figures.report) { return (groups, figures) }
         let groups = query.list(
-            figures.survey, mayDescribeGroup: { viewer.mayDescribe(.group, $0) },
+            figures.report, mayDescribeGroup: { viewer.mayDescribe(.group, $0) },
             mayDescribeTopic: { viewer.mayDescribe(.topic, $0) })
-        self.listings.add(.groups(groups), key, figures.survey, image)
+        self.listings.add(.groups(groups), key, figures.report, image)
         return (groups, figures)
     }
 }
 
-/// The lists that were made last. A list is valid until topics or ACLs change, or until the survey that it used is
+/// The lists that were made last. A list is valid until topics or ACLs change, or until the report that it used is
 /// replaced.
 final class ListingCache: Sendable {
     fileprivate struct Key: Hashable {
@@ -76,7 +76,7 @@ final class ListingCache: Sendable {
 
     private struct State {
         /// The oldest first.
-        var entries: [(key: Key, survey: Survey?, listing: Listing)] = []
+        var entries: [(key: Key, report: ClusterReport?, listing: Listing)] = []
         /// The last offset of the metadata that changed topics or ACLs.
         var changedAt: Offset = -1
     }
@@ -98,15 +98,15 @@ final class ListingCache: Sendable {
 
     func removeAll() { self.state.withLock { $0.entries = [] } }
 
-    fileprivate func listing(_ key: Key, _ survey: Survey?) -> Listing? {
-        self.state.withLock { $0.entries.first { $0.key == key && $0.survey === survey }?.listing }
+    fileprivate func listing(_ key: Key, _ report: ClusterReport?) -> Listing? {
+        self.state.withLock { $0.entries.first { $0.key == key && $0.report === report }?.listing }
     }
 
-    fileprivate func add(_ listing: Listing, _ key: Key, _ survey: Survey?, _ image: MetadataImage) {
+    fileprivate func add(_ listing: Listing, _ key: Key, _ report: ClusterReport?, _ image: MetadataImage) {
         self.state.withLock { state in
             guard image.lastOffset >= state.changedAt else { return }
-            state.entries.removeAll { $0.key == key || (survey != nil && $0.survey != nil && $0.survey !== survey) }
-            state.entries = state.entries.suffix(Self.entriesMax - 1) + [(key, survey, listing)]
+            state.entries.removeAll { $0.key == key || (report != nil && $0.report != nil && $0.report !== report) }
+            state.entries = state.entries.suffix(Self.entriesMax - 1) + [(key, report, listing)]
         }
     }
 }

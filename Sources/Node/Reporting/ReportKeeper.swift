@@ -9,9 +9,9 @@ import Synchronization
 
 /// Collects the reports of all brokers while they are asked for, and keeps the last ones. Thread-safe.
 ///
-/// There are two kinds of rounds. A pulse asks for totals, costs next to nothing and shows who responds. A survey asks
-/// for all partitions, groups and lags. A caller starts a round if the last one is too old, and waits for it only if the
-/// last one is useless.
+/// There are two kinds of rounds. One asks for totals, costs next to nothing and shows who responds. The other asks for
+/// all partitions, groups and lags, and makes a `ClusterReport`. A caller starts a round if the last one is too old, and
+/// waits for it only if the last one is useless.
 package final class ReportKeeper: NodeComponent {
     /// A round that has begun. `settled` opens at its end, `patience` then or after a short time.
     private struct Round {
@@ -22,11 +22,11 @@ package final class ReportKeeper: NodeComponent {
 
     private struct State {
         var brokers: [NodeID: BrokerFigures] = [:]
-        var pulse: Round?
-        var round: Round?
-        /// The last survey, when its round began, and when the next one is due.
-        var last: (survey: Survey, began: Instant, due: Instant)?
-        /// Surveys that began before this time lack a change that a caller has made.
+        var totalsRound: Round?
+        var reportRound: Round?
+        /// The last report, when its round began, and when the next one is due.
+        var last: (report: ClusterReport, began: Instant, due: Instant)?
+        /// Reports that began before this time lack a change that a caller has made.
         var outdatedAt: Instant?
         var clients: (began: Instant, task: Task<[NodeID: ClientsReport], Never>)?
         /// Nil while nothing is kept.
@@ -39,14 +39,14 @@ package final class ReportKeeper: NodeComponent {
     private let loop: EventLoop
     private let state = Mutex(State())
 
-    private static let pulseInterval = Interval.milliseconds(500)
-    private static let pulseTimeout = Interval.seconds(1)
-    private static let pulsePatience = Interval.milliseconds(200)
-    private static let surveyPatience = Interval.seconds(4)
-    /// A survey that is overdue by more than this is not shown.
+    private static let totalsInterval = Interval.milliseconds(500)
+    private static let totalsTimeout = Interval.seconds(1)
+    private static let totalsPatience = Interval.milliseconds(200)
+    private static let reportPatience = Interval.seconds(4)
+    /// A report that is overdue by more than this is not shown.
     private static let overdueMax = Interval.seconds(5)
     private static let clientsAgeMax = Interval.seconds(2)
-    /// Longer than the interval of the inspection, whose rates and times without lag need the previous survey.
+    /// Longer than the interval of the inspection, whose rates and times without lag need the previous report.
     private static let idleMax = Interval.seconds(180)
 
     package init(metadata: PublishedMetadata, calls: NodeCalls, loop: EventLoop) {
@@ -57,16 +57,16 @@ package final class ReportKeeper: NodeComponent {
 
     /// The last figures. Waits for at most some seconds if there are no recent ones.
     package func figures() async -> ClusterFigures {
-        await self.pulse().patience.wait()
-        await self.awaitSurvey()
+        await self.totalsRound().patience.wait()
+        await self.awaitReport()
         return self.current
     }
 
-    /// The figures of a survey that begins after the call.
+    /// The figures of a report that begins after the call.
     package func collect() async -> ClusterFigures {
-        await self.pulse().settled.wait()
-        await self.state.withLock { $0.round }?.settled.wait()
-        await self.state.withLock { self.beginSurvey(&$0) }.settled.wait()
+        await self.totalsRound().settled.wait()
+        await self.state.withLock { $0.reportRound }?.settled.wait()
+        await self.state.withLock { self.beginReport(&$0) }.settled.wait()
         return self.current
     }
 
@@ -85,7 +85,7 @@ package final class ReportKeeper: NodeComponent {
                 offset: offset >= 0 ? offset : Offset(.max))
         }
         let logs = await self.polling.logs(at: Set(places.values), image, among: Set(await self.respondingBrokers()))
-        let caughtUp = self.state.withLock { $0.last?.survey }?.caughtUpTimes(of: group) ?? [:]
+        let caughtUp = self.state.withLock { $0.last?.report }?.caughtUpTimes(of: group) ?? [:]
         let now = self.loop.clock.wall
         var lags: [TopicPartition: MeasuredLag] = [:]
         for (name, offset) in offsets {
@@ -124,41 +124,42 @@ package final class ReportKeeper: NodeComponent {
     package func replicasUpdated(_ publication: MetadataPublication) { self.listings.metadataChanged(publication) }
 
     private var current: ClusterFigures {
-        let (survey, brokers) = self.state.withLock { ($0.last?.survey, $0.brokers) }
+        let (report, brokers) = self.state.withLock { ($0.last?.report, $0.brokers) }
         let image = self.metadata.current.image
         return ClusterFigures(
-            survey: survey ?? Survey(Survey.Answers(), image: image, time: self.loop.clock.wall, previous: nil),
+            report: report
+                ?? ClusterReport(ClusterReport.Answers(), image: image, time: self.loop.clock.wall, previous: nil),
             brokers: Dictionary(uniqueKeysWithValues: image.brokerIDs.map { ($0, brokers[$0] ?? BrokerFigures()) }))
     }
 
-    // MARK: - Pulses
+    // MARK: - Totals
 
-    /// The current round of pulses. Begins a new one if it is due.
-    private func pulse() -> Round {
+    /// The current round of totals. Begins a new one if it is due.
+    private func totalsRound() -> Round {
         let now = self.loop.clock.monotonic
         return self.state.withLock { state in
             if state.askedAt == nil { self.after(Self.idleMax) { self.forgetIfIdle() } }
             state.askedAt = now
-            if let round = state.pulse, now - round.began < Self.pulseInterval { return round }
-            let round = self.begin(patience: Self.pulsePatience) {
+            if let round = state.totalsRound, now - round.began < Self.totalsInterval { return round }
+            let round = self.begin(patience: Self.totalsPatience) {
                 await withTaskGroup(of: Void.self) { tasks in
                     for broker in self.metadata.current.image.brokerIDs { tasks.addTask { await self.ping(broker) } }
                 }
             }
-            state.pulse = round
+            state.totalsRound = round
             return round
         }
     }
 
     private func ping(_ broker: NodeID) async {
         let sent = self.loop.clock.wall
-        let result: Result<BrokerPulse, NodeCallError> = await self.polling.ask(
-            .pulse, of: broker, timeout: Self.pulseTimeout)
+        let result: Result<BrokerTotals, NodeCallError> = await self.polling.ask(
+            .totals, of: broker, timeout: Self.totalsTimeout)
         let middle = sent + (self.loop.clock.wall - sent) / 2
         self.state.withLock { state in
             var figures = state.brokers[broker] ?? BrokerFigures()
             switch result {
-            case .success(let pulse): figures.responded(pulse, at: middle)
+            case .success(let totals): figures.responded(totals, at: middle)
             case .failure(.unsupported): figures.failed(.notInspected)
             case .failure(let error): figures.failed(.silent(error.description))
             }
@@ -166,25 +167,25 @@ package final class ReportKeeper: NodeComponent {
         }
     }
 
-    /// The brokers whose last pulse has arrived. Waits for the outcome of the first pulse of each.
+    /// The brokers whose last totals have arrived. Waits for the outcome of the first call to each.
     private func respondingBrokers() async -> [NodeID] {
-        let (round, brokers) = (self.pulse(), self.metadata.current.image.brokerIDs)
+        let (round, brokers) = (self.totalsRound(), self.metadata.current.image.brokerIDs)
         let areKnown = self.state.withLock { state in brokers.allSatisfy { state.brokers[$0] != nil } }
         await (areKnown ? round.patience : round.settled).wait()
         return self.state.withLock { state in brokers.filter { state.brokers[$0]?.status == .reporting } }
     }
 
-    // MARK: - Surveys
+    // MARK: - Reports
 
-    private func awaitSurvey() async {
+    private func awaitReport() async {
         // The first round may have begun before the change of a caller.
         for _ in 0..<2 {
             let now = self.loop.clock.monotonic
             let awaited = self.state.withLock { state -> Round? in
                 guard let last = state.last, state.outdatedAt.map({ $0 < last.began }) ?? true,
                     now < last.due + Self.overdueMax
-                else { return self.beginSurvey(&state) }
-                if now >= last.due { _ = self.beginSurvey(&state) }
+                else { return self.beginReport(&state) }
+                if now >= last.due { _ = self.beginReport(&state) }
                 return nil
             }
             guard let awaited else { return }
@@ -192,20 +193,20 @@ package final class ReportKeeper: NodeComponent {
         }
     }
 
-    /// The running survey, or else a new one.
-    private func beginSurvey(_ state: inout State) -> Round {
-        if let round = state.round, !round.settled.isOpen { return round }
+    /// The running round of reports, or else a new one.
+    private func beginReport(_ state: inout State) -> Round {
+        if let round = state.reportRound, !round.settled.isOpen { return round }
         let began = self.loop.clock.monotonic
-        let round = self.begin(patience: Self.surveyPatience) {
+        let round = self.begin(patience: Self.reportPatience) {
             let brokers = await self.respondingBrokers()
             let image = self.metadata.current.image
             let answers = await self.polling.answers(of: brokers, image)
-            let previous = self.state.withLock { $0.last?.survey }
-            let survey = Survey(answers, image: image, time: self.loop.clock.wall, previous: previous)
-            let due = self.loop.clock.monotonic + survey.pause
-            self.state.withLock { $0.last = (survey, began, due) }
+            let previous = self.state.withLock { $0.last?.report }
+            let report = ClusterReport(answers, image: image, time: self.loop.clock.wall, previous: previous)
+            let due = self.loop.clock.monotonic + report.pause
+            self.state.withLock { $0.last = (report, began, due) }
         }
-        state.round = round
+        state.reportRound = round
         return round
     }
 

@@ -54,7 +54,7 @@ package final class SimulatedObjectStore: Sendable {
         case overwritten(key: String, client: Int)
     }
 
-    private enum Fate { case works, fails, losesResponse, isLate(Interval) }
+    private enum Behavior { case works, fails, losesResponse, isLate(Interval) }
 
     private struct State {
         var random: SeededRandom
@@ -154,15 +154,17 @@ package final class SimulatedObjectStore: Sendable {
     package func set(_ key: String, to bytes: ByteSlice?) { self.state.withLock { _ = $0.set(key, to: bytes) } }
 
     private func send(_ request: ObjectRequest, from client: Int, completion: @escaping @Sendable (Outcome) -> Void) {
-        let (fate, there, back) = self.state.withLock { state in
+        let (behavior, there, back) = self.state.withLock { state in
             let delay = state.faults.delay
             let total = Int64.random(
                 in: delay.lowerBound.nanoseconds...delay.upperBound.nanoseconds, using: &state.random)
             let there = Int64.random(in: 0...total, using: &state.random)
-            return (Self.fate(of: client, &state), Interval(nanoseconds: there), Interval(nanoseconds: total - there))
+            return (
+                Self.behavior(of: client, &state), Interval(nanoseconds: there), Interval(nanoseconds: total - there)
+            )
         }
         let failure = Outcome.failure(ObjectStoreError(.retriable, key: request.subject, "the store did not respond"))
-        switch fate {
+        switch behavior {
         case .works:
             return self.schedule(there) { self.respond(to: request, from: client, after: back, completion) }
         case .fails: break
@@ -172,7 +174,7 @@ package final class SimulatedObjectStore: Sendable {
         self.schedule(there + back) { completion(failure) }
     }
 
-    private static func fate(of client: Int, _ state: inout State) -> Fate {
+    private static func behavior(of client: Int, _ state: inout State) -> Behavior {
         let faults = state.faults
         if faults.isDown || state.unreachable.contains(client) { return .fails }
         let draw = Double.random(in: 0..<1, using: &state.random)

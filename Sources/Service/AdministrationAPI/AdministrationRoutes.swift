@@ -5,14 +5,15 @@ package import Reporting
 package enum AdministrationRoutes {
     /// - Parameter notes: nil without inspection.
     package static func all(reports: ReportKeeper, notes: (any TopicNoteStore)?) -> [Route] {
-        let censuses = TopicCensusCache()
+        let topicCounts = TopicCountsCache()
         let lists: [[Route]] = [
-            OverviewRoutes(reports: reports, censuses: censuses).all, TopicRoutes(reports: reports, notes: notes).all,
+            OverviewRoutes(reports: reports, topicCounts: topicCounts).all,
+            TopicRoutes(reports: reports, notes: notes).all,
             PartitionRoutes(reports: reports).all, ConfigRoutes.all, BrokerRoutes.all, LogDirectoryRoutes.all,
             ReassignmentRoutes.all, BalancerRoutes.all, QuorumRoutes.all, TransactionRoutes.all, UserRoutes.all,
-            AccountRoutes.all, ACLRoutes.all, QuotaRoutes.all, V3ClusterRoutes(censuses: censuses).all,
-            V3TopicRoutes(censuses: censuses).all, V3PartitionRoutes(censuses: censuses).all,
-            V3ConfigRoutes(censuses: censuses).all, V3ACLRoutes.all, V3GroupRoutes.all,
+            AccountRoutes.all, ACLRoutes.all, QuotaRoutes.all, V3ClusterRoutes(topicCounts: topicCounts).all,
+            V3TopicRoutes(topicCounts: topicCounts).all, V3PartitionRoutes(topicCounts: topicCounts).all,
+            V3ConfigRoutes(topicCounts: topicCounts).all, V3ACLRoutes.all, V3GroupRoutes.all,
         ]
         return Array(lists.joined())
     }

@@ -91,8 +91,8 @@ enum Shapes {
             report.findings.map { ShownFinding(finding: $0, now: report.end) }
         }
         o.field("omitted_findings", .int) { $0.omittedFindings }
-        o.field("disks", Self.disk.list) { $0.outlook.disks }
-        o.field("lags", Self.lag.list, "The groups with the largest lag of the day.") { $0.outlook.lags }
-        o.field("advice", Self.advice.list) { $0.outlook.advice }
+        o.field("disks", Self.disk.list) { $0.assessment.disks }
+        o.field("lags", Self.lag.list, "The groups with the largest lag of the day.") { $0.assessment.lags }
+        o.field("advice", Self.advice.list) { $0.assessment.advice }
     }
 }

@@ -14,20 +14,20 @@ final class BrokerWatch: @unchecked Sendable {
     private let prober: Prober
     private let history: HistoryLog
     private let network: Network
-    private var checkup: NodeCheckup
+    private var checks: NodeHealthChecks
     private var latest: BrokerHealth?
-    private var others = Sighting()
+    private var others = CheckResults()
     /// The advertised addresses that did not answer.
     private var addresses: [Observation] = []
     private var isProbingAddresses = false
-    private var traffic = BrokerVitals.Totals()
+    private var totals = NodeSample.Totals()
 
     init(_ parts: InspectorParts, prober: Prober, history: HistoryLog, network: Network) {
         self.parts = parts
         self.prober = prober
         self.history = history
         self.network = network
-        self.checkup = NodeCheckup(broker: parts.configuration.nodeID, pace: parts.pace)
+        self.checks = NodeHealthChecks(broker: parts.configuration.nodeID, pace: parts.pace)
     }
 
     /// The answer to the inspector. It is ready at once, so that a disk which hangs cannot delay it.
@@ -46,21 +46,21 @@ final class BrokerWatch: @unchecked Sendable {
     /// Called once in each interval.
     func examine() {
         let loop = self.parts.loop
-        self.parts.surroundings.measure { vitals in loop.execute { self.measured(vitals) } }
+        self.parts.environment.measure { sample in loop.execute { self.measured(sample) } }
         self.others = self.sources.observe(at: loop.clock.wall)
         self.probeAddresses()
     }
 
-    private func measured(_ vitals: BrokerVitals) {
+    private func measured(_ sample: NodeSample) {
         let time = self.parts.loop.clock.wall
-        self.latest = self.checkup.examine(vitals, now: self.parts.loop.now, time: time)
-        let sample = TrafficSample(
-            bytesIn: vitals.totals.bytesIn - self.traffic.bytesIn,
-            bytesOut: vitals.totals.bytesOut - self.traffic.bytesOut)
-        self.traffic = vitals.totals
-        guard sample.bytesIn > 0 || sample.bytesOut > 0 else { return }
+        self.latest = self.checks.examine(sample, now: self.parts.loop.now, time: time)
+        let traffic = TrafficSample(
+            bytesIn: sample.totals.bytesIn - self.totals.bytesIn,
+            bytesOut: sample.totals.bytesOut - self.totals.bytesOut)
+        self.totals = sample.totals
+        guard traffic.bytesIn > 0 || traffic.bytesOut > 0 else { return }
         self.history.keep(
-            HistoryRecord(kind: .traffic, time: time, key: "\(self.parts.configuration.nodeID)", value: sample.json))
+            HistoryRecord(kind: .traffic, time: time, key: "\(self.parts.configuration.nodeID)", value: traffic.json))
     }
 
     private func probeAddresses() {

@@ -8,16 +8,16 @@ import Synchronization
 
 /// Examines a node that is only a controller when the inspector asks. It does nothing in between.
 package final class ControllerWatch: NodeComponent {
-    private let checkup: Mutex<NodeCheckup>
+    private let checks: Mutex<NodeHealthChecks>
 
     /// - Parameter loop: not the control loop, on which the quorum runs.
-    package init(configuration: BrokerConfiguration, meter: VitalsMeter, calls: NodeCalls, loop: EventLoop) {
-        self.checkup = Mutex(
-            NodeCheckup(controller: configuration.nodeID, pace: Pace(interval: configuration.inspection.interval)))
+    package init(configuration: BrokerConfiguration, sampler: NodeSampler, calls: NodeCalls, loop: EventLoop) {
+        self.checks = Mutex(
+            NodeHealthChecks(controller: configuration.nodeID, pace: Pace(interval: configuration.inspection.interval)))
         calls.serve(.health) { _, reply in
             loop.execute {
-                meter.measure(on: loop) { vitals in
-                    let health = self.checkup.withLock { $0.examine(vitals, now: loop.now, time: loop.clock.wall) }
+                sampler.measure(on: loop) { sample in
+                    let health = self.checks.withLock { $0.examine(sample, now: loop.now, time: loop.clock.wall) }
                     reply(.success(ByteSlice(health.stored)))
                 }
             }

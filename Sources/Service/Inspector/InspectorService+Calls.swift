@@ -193,7 +193,7 @@ extension InspectorService {
         let notification = Notification(
             receiver: destination.receiver.name, findings: [Finding(seen, since: self.now)], createdAt: self.now)
         return await awaitCompletion(ifDropped: PostOutcome.failed(reason: Self.stopped.message)) {
-            self.parts.surroundings.post(notification, destination, $0)
+            self.parts.environment.post(notification, destination, $0)
         }
     }
 }

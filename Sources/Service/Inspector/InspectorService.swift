@@ -50,7 +50,7 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
         self.prober = Prober(
             configuration: parts.configuration, requests: requests[2], history: self.history, metrics: parts.metrics)
         self.reports = ReportMaker(
-            calendar: parts.surroundings.calendar, history: self.history, loop: parts.loop, clusterID: parts.clusterID,
+            calendar: parts.environment.calendar, history: self.history, loop: parts.loop, clusterID: parts.clusterID,
             probeInterval: parts.configuration.inspection.probeInterval)
         self.watch = BrokerWatch(parts, prober: self.prober, history: self.history, network: clients.runtime.network)
         self.caller = HelpCaller(parts)

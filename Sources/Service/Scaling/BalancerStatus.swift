@@ -5,7 +5,7 @@ package import KafkaClient
 
 /// What the balancer is doing, as far as a client can tell.
 package struct BalancerStatus: Sendable {
-    package var survey: ScalingSurvey
+    package var sample: ScalingSample
     /// All reassignments, also those of operators.
     package var running: [Running] = []
     /// What the balancer will do in its mode. It does not include the rebuilding of brokers that turn out to be dead.
@@ -19,21 +19,21 @@ package struct BalancerStatus: Sendable {
         package var missingBytes: Int64
         /// Why it cannot end; nil if it can.
         package var stall: String?
-        /// Whether `stall` may only be the first moment of the move, because no earlier survey has shown it.
+        /// Whether `stall` may only be the first moment of the move, because no earlier sample has shown it.
         var isStallNew = false
     }
 
-    /// - Parameter earlier: a survey from `elapsed` before, which shows how fast the moving partitions grow.
-    package init(_ survey: ScalingSurvey, earlier: ScalingSurvey? = nil, elapsed: Interval = .zero) {
-        self.survey = survey
+    /// - Parameter earlier: a sample from `elapsed` before, which shows how fast the moving partitions grow.
+    package init(_ sample: ScalingSample, earlier: ScalingSample? = nil, elapsed: Interval = .zero) {
+        self.sample = sample
         let scope: BalancePlan.Scope =
-            switch survey.configuration.mode {
+            switch sample.configuration.mode {
             case .off: .decommissions
-            case .membership: survey.pending.isEmpty ? .departures : .newMembership
+            case .membership: sample.pending.isEmpty ? .departures : .newMembership
             case .continuous: .imbalance
             }
-        self.waiting = survey.plan(scope: scope)
-        self.running = Self.running(in: survey)
+        self.waiting = sample.plan(scope: scope)
+        self.running = Self.running(in: sample)
         let before = Dictionary(
             (earlier.map(Self.running) ?? []).map { ($0.partition, $0) }, uniquingKeysWith: { first, _ in first })
         for (index, move) in self.running.enumerated() where before[move.partition]?.stall == move.stall {
@@ -44,8 +44,8 @@ package struct BalancerStatus: Sendable {
             let bytes = max(0, move.bytes - (before[move.partition]?.bytes ?? move.bytes))
             for broker in move.adding { growth[broker, default: 0] += Double(bytes) }
         }
-        guard survey.configuration.mode != .off || !survey.decommissioned.isEmpty, elapsed > .zero else { return }
-        let limit = Double(survey.configuration.bytesPerSecond) * elapsed.seconds
+        guard sample.configuration.mode != .off || !sample.decommissioned.isEmpty, elapsed > .zero else { return }
+        let limit = Double(sample.configuration.bytesPerSecond) * elapsed.seconds
         for (index, move) in self.running.enumerated() where move.stall == nil && move.missingBytes > 0 {
             guard let broker = move.adding.first(where: { growth[$0, default: 0] >= limit }) else { continue }
             self.running[index].stall =
@@ -53,13 +53,13 @@ package struct BalancerStatus: Sendable {
         }
     }
 
-    /// Asks the cluster. If replicas are moving, it asks again after `sample` to find those that cannot catch up.
-    package static func take(_ admin: Admin, sample: Interval) async throws(ClientError) -> BalancerStatus {
-        let first = try await ScalingSurvey.take(admin)
+    /// Asks the cluster. If replicas are moving, it asks again after `period` to find those that cannot catch up.
+    package static func take(_ admin: Admin, period: Interval) async throws(ClientError) -> BalancerStatus {
+        let first = try await ScalingSample.take(admin)
         let start = ContinuousClock.now
-        guard sample > .zero, !Self.running(in: first).isEmpty else { return BalancerStatus(first) }
-        try await Self.pause(sample)
-        let second = try await ScalingSurvey.take(admin)
+        guard period > .zero, !Self.running(in: first).isEmpty else { return BalancerStatus(first) }
+        try await Self.pause(period)
+        let second = try await ScalingSample.take(admin)
         return BalancerStatus(second, earlier: first, elapsed: Interval(ContinuousClock.now - start))
     }
 
@@ -72,8 +72,8 @@ package struct BalancerStatus: Sendable {
         }
     }
 
-    private static func running(in survey: ScalingSurvey) -> [Running] {
-        survey.reassignments.map { name, partition, obstacle in
+    private static func running(in sample: ScalingSample) -> [Running] {
+        sample.reassignments.map { name, partition, obstacle in
             Running(
                 partition: name, adding: partition.adding, removing: partition.removing, bytes: partition.bytes,
                 missingBytes: partition.missingBytes, stall: obstacle?.description,
@@ -85,11 +85,11 @@ package struct BalancerStatus: Sendable {
     package var remainingBytes: Int64 { self.running.reduce(self.waiting.bytes) { $0.addingClamped($1.missingBytes) } }
 
     /// How long the moves take if nothing holds them up.
-    package var timeLeft: Interval { self.survey.duration(of: self.waiting) }
+    package var timeLeft: Interval { self.sample.duration(of: self.waiting) }
 
     /// Whether a move is stalled, or replicas cannot leave a broker.
     package var isHeldUp: Bool {
-        !self.stalls.isEmpty || !self.waiting.obstacles(of: Set(self.survey.load.brokers.map(\.id))).isEmpty
+        !self.stalls.isEmpty || !self.waiting.obstacles(of: Set(self.sample.load.brokers.map(\.id))).isEmpty
     }
 
     private var stalls: [(partition: TopicPartition, cause: String)] {
@@ -98,7 +98,7 @@ package struct BalancerStatus: Sendable {
 
     /// What holds up running moves, and what keeps the plan from its goals.
     package var obstacles: [String] {
-        ScalingSurvey.summary(of: self.stalls) + self.waiting.obstacles.map(\.description)
+        ScalingSample.summary(of: self.stalls) + self.waiting.obstacles.map(\.description)
     }
 
     /// Whether nothing moves or waits to move.
@@ -113,10 +113,10 @@ package struct BalancerStatus: Sendable {
             ])
         }
         return .object([
-            "mode": .string(self.survey.configuration.mode.rawValue),
-            "broker": self.survey.balancer.map { .broker($0) } ?? .null,
-            "bytesPerSecond": .integer(self.survey.configuration.bytesPerSecond),
-            "decommissioned": .brokers(self.survey.decommissioned), "pending": .brokers(self.survey.pending),
+            "mode": .string(self.sample.configuration.mode.rawValue),
+            "broker": self.sample.balancer.map { .broker($0) } ?? .null,
+            "bytesPerSecond": .integer(self.sample.configuration.bytesPerSecond),
+            "decommissioned": .brokers(self.sample.decommissioned), "pending": .brokers(self.sample.pending),
             "idle": .boolean(self.isIdle), "running": .array(running), "waitingMoves": .count(self.waiting.moves.count),
             "waitingLeaderChanges": .count(self.waiting.leaderChanges.count + self.waiting.elections.count),
             "remainingBytes": .integer(self.remainingBytes),

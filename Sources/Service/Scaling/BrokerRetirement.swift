@@ -8,7 +8,7 @@ import KafkaProtocol
 package struct BrokerRetirement: Sendable {
     private let admin: Admin
 
-    /// The shortest pause between two surveys. In a large cluster the pause is longer than a survey.
+    /// The shortest pause between two samples. In a large cluster the pause is longer than a sample.
     private static let pauseMin = Interval.milliseconds(200)
     private static let key = BrokerListConfig.decommissioned.rawValue
 
@@ -21,31 +21,31 @@ package struct BrokerRetirement: Sendable {
     /// - Parameter force: skips `refusal`.
     /// - Throws: a refusal, or the errors of requests. After a timeout the brokers may be decommissioned.
     package func decommission(_ brokers: Set<NodeID>, force: Bool = false) async throws(ClientError) -> DrainProgress {
-        let survey = try await ScalingSurvey.take(self.admin, includesLeaderZones: false)
-        try survey.checkKnows(brokers)
-        guard survey.balancer != nil else {
+        let sample = try await ScalingSample.take(self.admin, includesLeaderZones: false)
+        try sample.checkKnows(brokers)
+        guard sample.balancer != nil else {
             throw .refusal(
                 "the broker with the lowest id has no balancer to move the replicas; upgrade it to Apus first")
         }
-        if !brokers.isSubset(of: survey.decommissioned) {
-            if !force, let refusal = Self.refusal(toDecommission: brokers, survey) { throw .refusal(refusal) }
+        if !brokers.isSubset(of: sample.decommissioned) {
+            if !force, let refusal = Self.refusal(toDecommission: brokers, sample) { throw .refusal(refusal) }
             try await self.admin.alter(
                 .allBrokers, [SettingChange(.append, Self.key, BrokerListConfig.text(of: brokers))])
         }
         var progress = DrainProgress(brokers: brokers)
-        progress.update(survey, elapsed: .zero)
+        progress.update(sample, elapsed: .zero)
         return progress
     }
 
     /// Why the replication factor, the spread over zones or the limit of the disks would not hold without the brokers;
     /// nil if they would.
-    package static func refusal(toDecommission brokers: Set<NodeID>, _ survey: ScalingSurvey) -> String? {
-        let leaving = brokers.union(survey.decommissioned)
-        guard survey.load.brokers.contains(where: { $0.isRegistered && !leaving.contains($0.id) }) else {
+    package static func refusal(toDecommission brokers: Set<NodeID>, _ sample: ScalingSample) -> String? {
+        let leaving = brokers.union(sample.decommissioned)
+        guard sample.load.brokers.contains(where: { $0.isRegistered && !leaving.contains($0.id) }) else {
             return "no broker would remain; add a broker first"
         }
-        let before = survey.plan(scope: .decommissions)
-        let plan = survey.plan(decommissioning: brokers, scope: .decommissions)
+        let before = sample.plan(scope: .decommissions)
+        let plan = sample.plan(decommissioning: brokers, scope: .decommissions)
         let known = Set(before.obstacles(of: leaving))
         if let obstacle = plan.obstacles(of: leaving).first(where: { !known.contains($0) }) { return obstacle }
         let narrowed = Set(plan.narrowed).subtracting(before.narrowed)
@@ -56,7 +56,7 @@ package struct BrokerRetirement: Sendable {
 
     /// Returns when the brokers have no replicas. There is no time limit, but the task can be cancelled.
     ///
-    /// - Parameter show: called after each survey.
+    /// - Parameter show: called after each sample.
     /// - Throws: a refusal if a broker is recommissioned meanwhile, or the errors of requests. The moves continue then.
     package func waitUntilEmpty(
         _ first: DrainProgress, show: @Sendable (DrainProgress) -> Void
@@ -67,12 +67,12 @@ package struct BrokerRetirement: Sendable {
         show(progress)
         while true {
             let began = ContinuousClock.now
-            let survey = try await ScalingSurvey.take(self.admin, includesLeaderZones: false)
-            progress.update(survey, elapsed: Interval(ContinuousClock.now - start))
+            let sample = try await ScalingSample.take(self.admin, includesLeaderZones: false)
+            progress.update(sample, elapsed: Interval(ContinuousClock.now - start))
             show(progress)
             if progress.isDone { return progress }
             // The broker that responds may not know of the decommission yet.
-            let missing = progress.brokers.subtracting(survey.decommissioned).filter { survey.load.broker($0) != nil }
+            let missing = progress.brokers.subtracting(sample.decommissioned).filter { sample.load.broker($0) != nil }
             if let broker = missing.min(), wasListed { throw .refusal("broker \(broker) was recommissioned") }
             wasListed = missing.isEmpty
             try await BalancerStatus.pause(max(Self.pauseMin, Interval((ContinuousClock.now - began) * 2)))
@@ -97,10 +97,10 @@ package struct BrokerRetirement: Sendable {
     ///
     /// - Throws: a refusal, or the errors of requests. It can be repeated after them.
     package func unregister(_ broker: NodeID) async throws(ClientError) {
-        let survey = try await ScalingSurvey.take(self.admin, includesLeaderZones: false)
-        let isListed = survey.decommissioned.contains(broker)
-        try survey.checkKnows(isListed ? [] : [broker])
-        if let refusal = Self.refusal(toUnregister: broker, survey) { throw .refusal(refusal) }
+        let sample = try await ScalingSample.take(self.admin, includesLeaderZones: false)
+        let isListed = sample.decommissioned.contains(broker)
+        try sample.checkKnows(isListed ? [] : [broker])
+        if let refusal = Self.refusal(toUnregister: broker, sample) { throw .refusal(refusal) }
         var request = UnregisterBrokerRequest()
         request.brokerId = broker
         let response = try await self.admin.cluster.request(request, timeout: self.admin.timeout)
@@ -114,14 +114,14 @@ package struct BrokerRetirement: Sendable {
     }
 
     /// Nil if the broker is stopped and has no replica of any topic, including the internal ones.
-    package static func refusal(toUnregister broker: NodeID, _ survey: ScalingSurvey) -> String? {
-        let topics = survey.load.topics.filter { $0.partitions.contains { $0.replicas.contains(broker) } }
+    package static func refusal(toUnregister broker: NodeID, _ sample: ScalingSample) -> String? {
+        let topics = sample.load.topics.filter { $0.partitions.contains { $0.replicas.contains(broker) } }
         if !topics.isEmpty {
             let names = topics.prefix(3).map(\.name).joined(separator: ", ") + (topics.count > 3 ? " and others" : "")
-            return "broker \(broker) still has \(survey.load.holdings[broker]?.replicas ?? 0) replica(s), of \(names); "
+            return "broker \(broker) still has \(sample.load.holdings[broker]?.replicas ?? 0) replica(s), of \(names); "
                 + "'apus brokers decommission \(broker)' moves them and waits"
         }
-        guard survey.endpoints[broker] != nil, !survey.fenced.contains(broker) else { return nil }
+        guard sample.endpoints[broker] != nil, !sample.fenced.contains(broker) else { return nil }
         return "broker \(broker) is still running; stop it first"
     }
 

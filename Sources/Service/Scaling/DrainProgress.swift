@@ -3,7 +3,7 @@ import Balancing
 import Configuration
 import KafkaClient
 
-/// How far the replicas of some decommissioned brokers have moved since the first survey.
+/// How far the replicas of some decommissioned brokers have moved since the first sample.
 package struct DrainProgress: Equatable, Sendable {
     package let brokers: Set<NodeID>
     /// The replicas that are still on the brokers, and the bytes of them that are still to be copied.
@@ -39,11 +39,11 @@ package struct DrainProgress: Equatable, Sendable {
         Double(bytes) + Double(replicas) * Self.bytesPerReplica
     }
 
-    /// - Parameter elapsed: the time since the first survey.
-    package mutating func update(_ survey: ScalingSurvey, elapsed: Interval) {
+    /// - Parameter elapsed: the time since the first sample.
+    package mutating func update(_ sample: ScalingSample, elapsed: Interval) {
         let before = (share: self.share, replicas: self.replicasLeft)
         (self.replicasLeft, self.bytesLeft) = (0, 0)
-        for topic in survey.load.topics {
+        for topic in sample.load.topics {
             for partition in topic.partitions {
                 for broker in partition.replicas where self.brokers.contains(broker) {
                     self.replicasLeft += 1
@@ -56,18 +56,18 @@ package struct DrainProgress: Equatable, Sendable {
         self.byteCount = max(self.byteCount, self.bytesLeft)
         if self.share > before.share || self.replicasLeft != before.replicas { self.advancedAt = elapsed }
 
-        let plan = survey.plan(decommissioning: self.brokers, scope: .decommissions)
-        // The first survey is the only one of a status, which must not hide an obstacle.
+        let plan = sample.plan(decommissioning: self.brokers, scope: .decommissions)
+        // The first sample is the only one of a status, which must not hide an obstacle.
         let isAdvancing = elapsed > .zero && elapsed - self.advancedAt < Self.warmUp
-        let stalls = survey.reassignments.compactMap { name, partition, obstacle -> (TopicPartition, String)? in
+        let stalls = sample.reassignments.compactMap { name, partition, obstacle -> (TopicPartition, String)? in
             guard let obstacle, !self.brokers.isDisjoint(with: partition.replicas) else { return nil }
             return isAdvancing && obstacle.mayBeBrief ? nil : (name, obstacle.description)
         }
-        self.problems = plan.obstacles(of: self.brokers) + ScalingSurvey.summary(of: stalls)
-        if !self.isDone, self.problems.isEmpty, elapsed - self.advancedAt >= survey.configuration.stalledAfter {
+        self.problems = plan.obstacles(of: self.brokers) + ScalingSample.summary(of: stalls)
+        if !self.isDone, self.problems.isEmpty, elapsed - self.advancedAt >= sample.configuration.stalledAfter {
             self.problems = ["the moves are stalled; 'apus balancer status' shows why"]
         }
-        let atLimit = survey.duration(of: plan)
+        let atLimit = sample.duration(of: plan)
         let isPaced = elapsed >= Self.warmUp && self.share > 0
         let atPace = isPaced ? Interval.estimate(seconds: elapsed.seconds * (1 - self.share) / self.share) : .zero
         self.timeLeft = self.isDone ? .zero : self.problems.isEmpty ? max(atLimit, atPace) : nil

@@ -10,7 +10,7 @@ import Telemetry
 
 extension InspectorService: TopicNoteStore {
     /// Inspection on a real or a simulated broker.
-    convenience init(on host: ServiceHost, clients: ServiceClients, surroundings: InspectorParts.Surroundings) {
+    convenience init(on host: ServiceHost, clients: ServiceClients, environment: InspectorParts.Environment) {
         let parts = InspectorParts(
             configuration: host.configuration, clusterID: host.clusterID, loop: clients.loop, metadata: host.metadata,
             calls: host.calls, authorizer: host.access.authorizer, log: host.logs.logger("inspection"),
@@ -19,7 +19,7 @@ extension InspectorService: TopicNoteStore {
                 incarnationID: host.incarnationID,
                 isRegistered: { [broker = host.broker] in broker.brokerEpoch != .unknown },
                 readOutline: host.readOutline),
-            surroundings: surroundings)
+            environment: environment)
         self.init(
             parts, clients: clients, coordinator: host.coordinators.management, topicCreation: host.broker.topicCreation
         )

@@ -22,24 +22,24 @@ package struct ServiceAssembly {
     private let host: ServiceHost
     private let makeLoop: (_ name: String) throws(SystemError) -> EventLoop
     /// Nil in a real process.
-    private let makeSurroundings: (() -> InspectorParts.Surroundings)?
+    private let makeEnvironment: (() -> InspectorParts.Environment)?
     /// In the order of their start. They stop in the reverse order.
     private var components: [any NodeComponent] = []
     private var sharedClients: ServiceClients?
 
     /// The components for a process, whose loops have threads.
     package static func components(for host: ServiceHost) throws(StartError) -> [any NodeComponent] {
-        try self.components(for: host, makeLoop: EventLoop.init(name:), makeSurroundings: nil)
+        try self.components(for: host, makeLoop: EventLoop.init(name:), makeEnvironment: nil)
     }
 
     /// The components on the loops that `makeLoop` creates.
     ///
-    /// - Parameter makeSurroundings: replaces what inspection needs of a real host.
+    /// - Parameter makeEnvironment: replaces what inspection needs of a real host.
     package static func components(
         for host: ServiceHost, makeLoop: @escaping (_ name: String) throws(SystemError) -> EventLoop,
-        makeSurroundings: (() -> InspectorParts.Surroundings)?
+        makeEnvironment: (() -> InspectorParts.Environment)?
     ) throws(StartError) -> [any NodeComponent] {
-        var assembly = ServiceAssembly(host: host, makeLoop: makeLoop, makeSurroundings: makeSurroundings)
+        var assembly = ServiceAssembly(host: host, makeLoop: makeLoop, makeEnvironment: makeEnvironment)
         do {
             try assembly.assemble()
         } catch {
@@ -51,11 +51,12 @@ package struct ServiceAssembly {
 
     /// The components for a process that is only a controller. It cannot know whether the brokers inspect the cluster.
     package static func components(forController host: ControllerHost) throws(StartError) -> [any NodeComponent] {
-        let meter = try VitalsMeter(
+        let sampler = try NodeSampler(
             configuration: host.configuration, platform: host.platform, metrics: host.metrics, broker: nil)
         return [
             ControllerWatch(
-                configuration: host.configuration, meter: meter, calls: host.calls, loop: host.platform.largeRequests)
+                configuration: host.configuration, sampler: sampler, calls: host.calls,
+                loop: host.platform.largeRequests)
         ]
     }
 
@@ -91,18 +92,18 @@ package struct ServiceAssembly {
 
     private mutating func addInspector() throws(StartError) -> InspectorService {
         let (host, clients) = (self.host, try self.clients())
-        if let surroundings = self.makeSurroundings?() {
-            return self.add(InspectorService(on: host, clients: clients, surroundings: surroundings))
+        if let environment = self.makeEnvironment?() {
+            return self.add(InspectorService(on: host, clients: clients, environment: environment))
         }
-        let meter = try VitalsMeter(
+        let sampler = try NodeSampler(
             configuration: host.configuration, platform: host.platform, metrics: host.metrics,
-            broker: BrokerMeter(
+            broker: BrokerSampler(
                 broker: host.broker, coordinators: host.coordinators, store: host.store, reports: host.reports,
                 metrics: host.metrics))
-        let surroundings = try InspectorParts.Surroundings(
-            configuration: host.configuration, clusterID: host.clusterID, meter: meter, reports: host.reports,
+        let environment = try InspectorParts.Environment(
+            configuration: host.configuration, clusterID: host.clusterID, sampler: sampler, reports: host.reports,
             metadata: host.metadata, platform: host.platform, loop: clients.loop, log: host.logs.logger("inspection"))
-        let inspector = self.add(InspectorService(on: host, clients: clients, surroundings: surroundings))
+        let inspector = self.add(InspectorService(on: host, clients: clients, environment: environment))
         if let store = host.platform.objectStore {
             let pace = Pace(interval: host.configuration.inspection.interval)
             inspector.add(

@@ -46,7 +46,7 @@ package final class PartitionExport {
 
     /// Writes the partitions, whose directories must not exist. They survive a power loss when this returns. After an
     /// error, they are incomplete.
-    package func export(_ partitions: [StoreSurvey.Partition]) throws(StoreFailure) -> [Exported] {
+    package func export(_ partitions: [StoreInventory.Partition]) throws(StoreFailure) -> [Exported] {
         try StoreFailure.catching {
             let folders = try partitions.map { try self.folder(for: $0.manifest) }
             var targets = try zip(folders, partitions).map { try self.begin($0, $1.manifest) }
@@ -96,7 +96,7 @@ package final class PartitionExport {
     }
 
     private func refresh(_ target: inout Target) throws {
-        let current = try StoreSurvey.partition(target.manifest.partition, self.session)?.get().manifest
+        let current = try StoreInventory.partition(target.manifest.partition, self.session)?.get().manifest
         // A new leader may have replaced records of the write-ahead log that were never acknowledged.
         guard let current,
             current.id.epoch == target.manifest.id.epoch || target.log.logEndOffset <= target.manifest.endOffset
@@ -111,7 +111,7 @@ package final class PartitionExport {
                 let key = segment.key(of: target.manifest.partition)
                 guard self.skipped[key] == nil else { continue }
                 guard let object = try self.session.get(key) else {
-                    let current = try StoreSurvey.partition(target.manifest.partition, self.session)?.get().manifest
+                    let current = try StoreInventory.partition(target.manifest.partition, self.session)?.get().manifest
                     guard current?.segments.contains(where: { $0.id == segment.id }) == true else { return key }
                     self.skipped[key] = DamagedObject(key: key, reason: "it is missing")
                     continue
@@ -140,7 +140,7 @@ package final class PartitionExport {
         }
         // The writer may have freed a tail before the listing, because a newer manifest has it.
         for target in targets {
-            let current = try StoreSurvey.partition(target.manifest.partition, self.session)?.get().manifest
+            let current = try StoreInventory.partition(target.manifest.partition, self.session)?.get().manifest
             guard current?.id == target.manifest.id else { return target.manifest.key }
         }
         for group in StoreCheck.groups(of: entries, size: \.size) {

@@ -15,19 +15,19 @@ package struct StoreCheck: Sendable {
     private static let groupBytesMax = 128 << 20
 
     /// - Parameters:
-    ///   - topics: those of `survey` that are checked.
+    ///   - topics: those of `inventory` that are checked.
     ///   - isQuick: whether only the existence and the sizes of segments are checked.
     package init(
-        _ topics: [StoreSurvey.Topic], of survey: StoreSurvey, isQuick: Bool, _ session: StoreSession
+        _ topics: [StoreInventory.Topic], of inventory: StoreInventory, isQuick: Bool, _ session: StoreSession
     ) throws(StoreFailure) {
-        self.damage = survey.damage
+        self.damage = inventory.damage
         let partitions = topics.flatMap(\.partitions)
         for partition in partitions { try self.check(partition, isQuick: isQuick, session) }
-        for subject in survey.backups.keys { self.damage += try survey.backup(of: subject, session).damage }
+        for subject in inventory.backups.keys { self.damage += try inventory.backup(of: subject, session).damage }
         if !isQuick {
             let members = Dictionary(grouping: partitions.map(\.manifest), by: \.writeAheadLog)
             for case (let writeAheadLog?, let manifests) in members {
-                try self.check(survey.writeAheadLogs[writeAheadLog] ?? [], continuing: manifests, session)
+                try self.check(inventory.writeAheadLogs[writeAheadLog] ?? [], continuing: manifests, session)
             }
         }
         self.damage.sort { ($0.key, $0.reason) < ($1.key, $1.reason) }
@@ -47,7 +47,7 @@ package struct StoreCheck: Sendable {
         return groups
     }
 
-    private mutating func check(_ partition: StoreSurvey.Partition, isQuick: Bool, _ session: StoreSession)
+    private mutating func check(_ partition: StoreInventory.Partition, isQuick: Bool, _ session: StoreSession)
         throws(StoreFailure)
     {
         let (manifest, id) = (partition.manifest, partition.manifest.partition)
@@ -69,8 +69,8 @@ package struct StoreCheck: Sendable {
                 }
             }
         }
-        // Retention or compaction may have removed them since the survey.
-        guard !missing.isEmpty, case .success(let current) = try StoreSurvey.partition(id, session) else { return }
+        // Retention or compaction may have removed them since the inventory.
+        guard !missing.isEmpty, case .success(let current) = try StoreInventory.partition(id, session) else { return }
         let named = Set(current.manifest.segments.map(\.id))
         self.damage += missing.filter { named.contains($0.id) }.map {
             DamagedObject(
@@ -103,7 +103,7 @@ package struct StoreCheck: Sendable {
         guard readCount == entries.count else { return }
         for manifest in manifests {
             guard let loss = tails[manifest.partition]?.loss(topic: manifest.topic),
-                try StoreSurvey.partition(manifest.partition, session) != nil
+                try StoreInventory.partition(manifest.partition, session) != nil
             else { continue }
             self.damage.append(loss)
         }

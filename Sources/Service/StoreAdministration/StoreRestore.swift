@@ -160,13 +160,13 @@ package struct StoreRestore {
     private func plan(
         brokers: [NodeID], now: Timestamp, metadataOffset: (Offset) -> Offset
     ) throws(StoreFailure) -> (plan: Backup, backupTime: Timestamp, skipped: [DamagedObject]) {
-        let survey = try StoreSurvey(self.session)
-        if let damage = survey.damage.first {
+        let inventory = try StoreInventory(self.session)
+        if let damage = inventory.damage.first {
             throw StoreFailure("\(damage); repair it or delete it, and see apus cloud check")
         }
-        var (metadata, skipped) = try survey.backup(of: .metadata, self.session)
+        var (metadata, skipped) = try inventory.backup(of: .metadata, self.session)
         // A restored cluster may have died before its first backup.
-        if let earlier = try survey.backup(of: .restore, self.session).backup,
+        if let earlier = try inventory.backup(of: .restore, self.session).backup,
             earlier.metadataOffset > metadata?.metadataOffset ?? .unknown
         {
             metadata = earlier
@@ -181,9 +181,9 @@ package struct StoreRestore {
                     + "export for the records")
         }
         var offsets: [Backup] = []
-        for subject in survey.backups.keys.sorted(by: { $0.prefix < $1.prefix }) {
+        for subject in inventory.backups.keys.sorted(by: { $0.prefix < $1.prefix }) {
             guard case .offsets = subject else { continue }
-            let found = try survey.backup(of: subject, self.session)
+            let found = try inventory.backup(of: subject, self.session)
             if found.backup == nil, let damage = found.damage.first {
                 throw StoreFailure(
                     "\(damage); repair it, or delete \(subject.prefix) to give up the offsets of its groups")
@@ -193,7 +193,7 @@ package struct StoreRestore {
         }
         return try StoreFailure.catching {
             let planner = try RestorePlanner(
-                metadata: metadata, manifests: survey.topics.flatMap(\.partitions).map(\.manifest), brokers: brokers)
+                metadata: metadata, manifests: inventory.topics.flatMap(\.partitions).map(\.manifest), brokers: brokers)
             let plan = try planner.plan(
                 metadataOffset: metadataOffset(metadata.metadataOffset), offsets: offsets, time: now,
                 writer: self.configuration.nodeID)

@@ -7,28 +7,28 @@ import Testing
 struct DeliveryTests {
     private static func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
 
-    private static func mail(_ receivers: [Receiver], subject: String = "s") -> Mail {
+    private static func pending(_ receivers: [Receiver], subject: String = "s") -> PendingNotifications {
         let finding = Finding(
             Observation(check: "disk", subject: subject, severity: .warning, value: "v", cause: "c", remedy: "r"),
             since: 0)
-        var mail = Mail()
+        var pending = PendingNotifications()
         for receiver in receivers {
-            mail.next[receiver.name] = Notification(receiver: receiver.name, findings: [finding], createdAt: 0)
+            pending.next[receiver.name] = Notification(receiver: receiver.name, findings: [finding], createdAt: 0)
         }
-        return mail
+        return pending
     }
 
     @Test("doubles its pauses, follows Retry-After, and is not delayed by a receiver that hangs")
     func retries() throws {
         let receivers = ["hangs", "fails"].map { Receiver(name: $0, format: .webhook, isDefault: true) }
-        var (courier, now, pauses) = (Courier(), Self.at(0), [Int64]())
-        for attempt in 0..<11 {
-            let parcels = courier.dispatch(Self.mail(receivers), to: receivers, now: now, time: 0).parcels
-            #expect(parcels.map(\.receiver.name) == (attempt == 0 ? ["hangs", "fails"] : ["fails"]))
-            courier.finished(
-                try #require(parcels.last), .failed(reason: "", retryAfter: attempt == 1 ? .seconds(77) : nil), now: now
+        var (scheduler, now, pauses) = (NotificationScheduler(), Self.at(0), [Int64]())
+        for round in 0..<11 {
+            let attempts = scheduler.dispatch(Self.pending(receivers), to: receivers, now: now, time: 0).attempts
+            #expect(attempts.map(\.receiver.name) == (round == 0 ? ["hangs", "fails"] : ["fails"]))
+            scheduler.finished(
+                try #require(attempts.last), .failed(reason: "", retryAfter: round == 1 ? .seconds(77) : nil), now: now
             )
-            let next = courier.dispatch(Self.mail(receivers), to: receivers, now: now, time: 0).next
+            let next = scheduler.dispatch(Self.pending(receivers), to: receivers, now: now, time: 0).next
             pauses.append((next - now).milliseconds / 1000)
             now = next
         }
@@ -40,14 +40,14 @@ struct DeliveryTests {
         for (format, pause) in [(Receiver.Format.alertmanager, Interval.seconds(60)), (.dingtalk, .milliseconds(3100))]
         {
             let receivers = [Receiver(name: "r", format: format, isDefault: true)]
-            var mails = ["first", "second"].map { Self.mail(receivers, subject: $0) }
-            for index in mails.indices where format == .alertmanager {
-                (mails[index].firing, mails[index].next) = (["r": []], [:])
+            var waiting = ["first", "second"].map { Self.pending(receivers, subject: $0) }
+            for index in waiting.indices where format == .alertmanager {
+                (waiting[index].firing, waiting[index].next) = (["r": []], [:])
             }
-            var courier = Courier()
-            let parcels = courier.dispatch(mails[0], to: receivers, now: Self.at(0), time: 0).parcels
-            courier.finished(try #require(parcels.first), .delivered, now: Self.at(0))
-            #expect(courier.dispatch(mails[1], to: receivers, now: Self.at(1), time: 0).next == Self.at(0) + pause)
+            var scheduler = NotificationScheduler()
+            let attempts = scheduler.dispatch(waiting[0], to: receivers, now: Self.at(0), time: 0).attempts
+            scheduler.finished(try #require(attempts.first), .delivered, now: Self.at(0))
+            #expect(scheduler.dispatch(waiting[1], to: receivers, now: Self.at(1), time: 0).next == Self.at(0) + pause)
         }
     }
 
@@ -55,23 +55,23 @@ struct DeliveryTests {
     func passing() throws {
         let receivers = [Receiver(name: "r", format: .webhook, isDefault: true)]
         func attempts(status: Int) throws -> [Int] {
-            var all = try ["a", "a", "b"].map { try #require(Self.mail(receivers, subject: $0).next["r"]) }
+            var all = try ["a", "a", "b"].map { try #require(Self.pending(receivers, subject: $0).next["r"]) }
             all[1].findings[0].resolvedAt = 1
-            var (queue, courier, attempts) = (all, Courier(), [Int]())
+            var (queue, scheduler, order) = (all, NotificationScheduler(), [Int]())
             for hour in 0..<5 as Range<Int64> {
-                var mail = Mail()
-                (mail.next["r"], mail.later["r"]) = (queue.first, Array(queue.dropFirst()))
+                var pending = PendingNotifications()
+                (pending.next["r"], pending.later["r"]) = (queue.first, Array(queue.dropFirst()))
                 let now = Self.at(3600 * hour)
-                for parcel in courier.dispatch(mail, to: receivers, now: now, time: 0).parcels {
-                    let isTaken = parcel.notification != all[0] || hour == 3
-                    courier.finished(
-                        parcel, PostOutcome(.webhook, status: isTaken ? 200 : status, body: [], retryAfter: nil),
+                for attempt in scheduler.dispatch(pending, to: receivers, now: now, time: 0).attempts {
+                    let isTaken = attempt.notification != all[0] || hour == 3
+                    scheduler.finished(
+                        attempt, PostOutcome(.webhook, status: isTaken ? 200 : status, body: [], retryAfter: nil),
                         now: now)
-                    queue.removeAll { isTaken && $0 == parcel.notification }
-                    attempts.append(all.firstIndex(of: parcel.notification) ?? -1)
+                    queue.removeAll { isTaken && $0 == attempt.notification }
+                    order.append(all.firstIndex(of: attempt.notification) ?? -1)
                 }
             }
-            return attempts
+            return order
         }
         #expect(try attempts(status: 413) == [0, 2, 0, 0, 1])
         #expect(try attempts(status: 503) == [0, 0, 0, 0, 1])
@@ -103,8 +103,9 @@ struct DeliveryTests {
 
     @Test("keeps a name on its line and without markup in Slack")
     func slack() {
-        let mail = Self.mail([Receiver(name: "r", format: .slack, isDefault: true)], subject: "<!here>\n[RESOLVED] &")
-        let text = mail.next["r"]?.body(.slack, clusterID: "c", at: 0)["text"]?.string
+        let pending = Self.pending(
+            [Receiver(name: "r", format: .slack, isDefault: true)], subject: "<!here>\n[RESOLVED] &")
+        let text = pending.next["r"]?.body(.slack, clusterID: "c", at: 0)["text"]?.string
         #expect(text?.split(separator: "\n")[1] == "[WARNING] &lt;!here&gt;\u{FFFD}[RESOLVED] &amp;: v")
     }
 }

@@ -40,10 +40,10 @@ struct HelpCallTests {
         return BrokerHealth(stored: health.stored) ?? health
     }
 
-    /// Delivers all mail, and returns its events.
+    /// Delivers all pending notifications, and returns their events.
     private static func drain(_ call: inout HelpCall) -> [String] {
         var events: [String] = []
-        while let next = call.mail.next.values.first {
+        while let next = call.pending.next.values.first {
             events += next.findings.map { "\(next.receiver) \($0.state) \($0.since)" }
             call.delivered(next)
         }
@@ -71,7 +71,7 @@ struct HelpCallTests {
             calls[index].heard(healths[1 - index], now: Self.at(90))
             #expect(Self.look(&calls[index], at: 270) == [true])
         }
-        #expect(calls[0].mail.next.mapValues(\.id) == calls[1].mail.next.mapValues(\.id))
+        #expect(calls[0].pending.next.mapValues(\.id) == calls[1].pending.next.mapValues(\.id))
     }
 
     @Test("is made by a restarted broker before its registration times out, with the id of the others")
@@ -80,7 +80,7 @@ struct HelpCallTests {
         var call = try Self.restarted(other)
         #expect(Self.look(&call, at: 29, 30) == [false, true])
         Self.look(&other, at: 180)
-        #expect(call.mail.next.mapValues(\.id) == other.mail.next.mapValues(\.id))
+        #expect(call.pending.next.mapValues(\.id) == other.pending.next.mapValues(\.id))
     }
 
     @Test("is left to the brokers that serve by one that starts")

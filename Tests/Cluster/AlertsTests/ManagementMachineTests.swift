@@ -41,7 +41,7 @@ private struct Harness {
         for _ in 0..<times {
             self.time += 60_000
             var step = self.run {
-                $0.inspect(Sighting(observations), progress: InspectionProgress(), receivers: receivers, $1)
+                $0.inspect(CheckResults(observations), progress: InspectionProgress(), receivers: receivers, $1)
             }
             while step.hasMore { step = self.run { $0.proceed(receivers: receivers, $1) } }
         }
@@ -61,7 +61,7 @@ private struct Harness {
 
     mutating func next(_ receiver: String = "ops") -> Notification? {
         let receivers = self.receivers
-        return self.run { $0.pickUp(receivers: receivers, $1) }.mail.next[receiver]
+        return self.run { $0.readPending(receivers: receivers, $1) }.pending.next[receiver]
     }
 
     /// Delivers all that waits, and returns each message as text.

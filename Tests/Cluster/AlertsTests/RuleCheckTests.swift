@@ -45,10 +45,10 @@ struct RuleCheckTests {
         let rule = AlertRule(name: "r", owner: Self.owner, group: "g", measure: measure, threshold: threshold)
         return steps.enumerated().map { minute, position in
             let view = GroupsView([GroupsView.Group(id: "g", positions: [position])], isComplete: true)
-            let sighting = check.sighting(
+            let results = check.results(
                 [rule], of: view, Context(retention: retention), at: Self.time(minute))
-            return sighting.observations.first.map { String($0.severity.rawValue.prefix(1)) }
-                ?? (sighting.unknownKeys.isEmpty ? "." : "?")
+            return results.observations.first.map { String($0.severity.rawValue.prefix(1)) }
+                ?? (results.unknownKeys.isEmpty ? "." : "?")
         }.joined()
     }
 
@@ -111,8 +111,8 @@ struct RuleCheckTests {
         group.positions[0].unread?.openTransaction = 2
         let rule = AlertRule(name: "r", owner: Self.owner, group: "g", measure: .records, threshold: 0)
         var check = RuleCheck(pace: Self.pace)
-        let sighting = check.sighting([rule], of: GroupsView([group], isComplete: true), Context(), at: 0)
-        #expect(sighting.observations.map(\.remedy) == ["Find it with apus transactions list."])
+        let results = check.results([rule], of: GroupsView([group], isComplete: true), Context(), at: 0)
+        #expect(results.observations.map(\.remedy) == ["Find it with apus transactions list."])
     }
 
     @Test("groups beyond the limit of a rule, and those whose offsets are not reported, keep their findings")
@@ -125,9 +125,9 @@ struct RuleCheckTests {
         var rule = AlertRule(name: "r", owner: Self.owner, group: "g", measure: .records, threshold: 0)
         rule.isPrefix = true
         var check = RuleCheck(pace: Self.pace)
-        let sighting = check.sighting([rule], of: GroupsView(groups, isComplete: true), Context(), at: 0)
-        #expect(sighting.observations.count == RuleCheck.groupsMax)
-        #expect(sighting.unknownKeys.map(\.subject.text).sorted() == ["group g2000", "group giant"])
+        let results = check.results([rule], of: GroupsView(groups, isComplete: true), Context(), at: 0)
+        #expect(results.observations.count == RuleCheck.groupsMax)
+        #expect(results.unknownKeys.map(\.subject.text).sorted() == ["group g2000", "group giant"])
     }
 
     @Test("finds a stall, but not on an idle topic or while the group moves, and does not end one after a failover")
@@ -167,11 +167,11 @@ struct RuleCheckTests {
         var check = RuleCheck(pace: Self.pace)
         let found = [false, true].map { isPrefix in
             rule.isPrefix = isPrefix
-            return check.sighting([rule], of: GroupsView(groups, isComplete: true), Context(), at: 0).observations.map(
+            return check.results([rule], of: GroupsView(groups, isComplete: true), Context(), at: 0).observations.map(
                 \.group)
         }
         #expect(found == [["g"], ["g", "g.a"]])
         #expect(
-            check.sighting([rule], of: GroupsView([], isComplete: false), Context(), at: 0).unknownChecks == ["lag"])
+            check.results([rule], of: GroupsView([], isComplete: false), Context(), at: 0).unknownChecks == ["lag"])
     }
 }

@@ -36,7 +36,7 @@ private func summary(_ observations: [Observation]) -> [String] {
     observations.map { "\($0.check) \($0.subject) \($0.severity) \($0.after.milliseconds / 60_000)" }
 }
 
-private func check(_ view: ClusterView) -> [String] { summary(ClusterChecks(view, pace: pace).sighting.observations) }
+private func check(_ view: ClusterView) -> [String] { summary(ClusterChecks(view, pace: pace).results.observations) }
 
 @Suite("The checks of a cluster")
 struct ClusterChecksTests {
@@ -48,14 +48,14 @@ struct ClusterChecksTests {
             Observation(check: "probe", subject: "broker 2", severity: .critical, value: "", cause: "", remedy: "")
         ]
         view.answers[0] = .health(health, asked: 0, answered: 0)
-        let sighting = ClusterChecks(view, pace: pace).sighting
-        #expect(summary(sighting.observations) == ["broker broker 2 critical 1"])
+        let results = ClusterChecks(view, pace: pace).results
+        #expect(summary(results.observations) == ["broker broker 2 critical 1"])
         #expect(
-            sighting.observations.first?.consequences == [
+            results.observations.first?.consequences == [
                 "1,000 partitions are under-replicated: 't'[0], 't'[1], 't'[2] and 997 more",
                 "the quorum has no spare voter: 2 of 3 voters are in sync",
             ])
-        #expect(sighting.silentBrokers == [2])
+        #expect(results.silentBrokers == [2])
     }
 
     @Test("do not blame other brokers for the probes of one that was cut off")
@@ -129,7 +129,7 @@ struct ClusterChecksTests {
             try view.image.apply(record, at: view.image.lastOffset + 1, epoch: 1)
         }
         #expect(
-            ClusterChecks(view, pace: pace).sighting.observations.map(\.value) == [
+            ClusterChecks(view, pace: pace).results.observations.map(\.value) == [
                 "3 partitions are under-replicated: 't'[0], 't'[1] and '__apus_history'[0]"
             ])
     }
@@ -148,15 +148,15 @@ struct ClusterChecksTests {
 
     @Test("take the findings and the clock of a controller, and keep them while it is silent")
     func controllers() throws {
-        var (view, vitals, checkup) = (try view(), BrokerVitals(), NodeCheckup(controller: 9, pace: pace))
-        vitals.directories = [BrokerVitals.Directory(path: "/m", volume: (100, 5))]
-        let health = checkup.examine(vitals, now: Instant(nanoseconds: 0), time: 3000)
+        var (view, sample, checks) = (try view(), NodeSample(), NodeHealthChecks(controller: 9, pace: pace))
+        sample.directories = [NodeSample.Directory(path: "/m", volume: (100, 5))]
+        let health = checks.examine(sample, now: Instant(nanoseconds: 0), time: 3000)
         view.controllers = [9: .health(health, asked: 0, answered: 0), 8: .notInspected]
-        let seen = ClusterChecks(view, pace: pace).sighting.observations
+        let seen = ClusterChecks(view, pace: pace).results.observations
         #expect(summary(seen) == ["clock controller 9 warning 0", "disk controller 9 directory /m critical 0"])
         view.controllers[9] = .silent(reason: "")
-        let sighting = ClusterChecks(view, pace: pace).sighting
-        #expect(sighting.observations == [] && seen.allSatisfy(sighting.isBlind))
+        let results = ClusterChecks(view, pace: pace).results
+        #expect(results.observations == [] && seen.allSatisfy(results.isBlind))
     }
 
     @Test("count the removals of a running follower, each once however many partitions it has")
@@ -183,7 +183,7 @@ struct ClusterChecksTests {
             return group
         }
         #expect(
-            summary(ClusterChecks.sighting(of: GroupsView(groups, isComplete: true)).observations) == [
+            summary(ClusterChecks.results(of: GroupsView(groups, isComplete: true)).observations) == [
                 "group group g5 warning 0"
             ])
     }
@@ -210,22 +210,22 @@ struct ClusterChecksTests {
 }
 
 @Suite("The checks of one broker")
-struct NodeCheckupTests {
-    private func check(_ change: (inout BrokerVitals) -> Void) -> [String] {
-        var (vitals, checkup) = (BrokerVitals(), NodeCheckup(broker: 1, pace: pace))
-        vitals.directories = [BrokerVitals.Directory(path: "/d", volume: (100, 21))]
-        change(&vitals)
-        return checkup.examine(vitals, now: Instant(nanoseconds: 0), time: 0).observations.map {
+struct NodeHealthChecksTests {
+    private func check(_ change: (inout NodeSample) -> Void) -> [String] {
+        var (sample, checks) = (NodeSample(), NodeHealthChecks(broker: 1, pace: pace))
+        sample.directories = [NodeSample.Directory(path: "/d", volume: (100, 21))]
+        change(&sample)
+        return checks.examine(sample, now: Instant(nanoseconds: 0), time: 0).observations.map {
             "\($0.check) \($0.severity)"
         }
     }
 
     @Test("fire at their thresholds")
     func thresholds() {
-        let late = BrokerVitals.Transaction(
+        let late = NodeSample.Transaction(
             partition: TopicPartition(topic: "t", partition: 0), producer: 1, firstOffset: 2, lastWrittenAt: 0,
             isHanging: true)
-        let cases: [(String?, (inout BrokerVitals) -> Void)] = [
+        let cases: [(String?, (inout NodeSample) -> Void)] = [
             (nil, { $0.connections = .init(79, of: 100) }),
             ("connections warning", { $0.connections = .init(80, of: 100) }),
             ("descriptors critical", { $0.descriptors = .init(95, of: 100) }),
@@ -246,29 +246,29 @@ struct NodeCheckupTests {
 
     @Test("report a transaction with old records only when the same one has stayed open")
     func transactions() {
-        var checkup = NodeCheckup(broker: 1, pace: pace)
+        var checks = NodeHealthChecks(broker: 1, pace: pace)
         let steps: [(minute: Int64, firstOffset: Offset)] = [(0, 1), (15, 2), (29, 2), (30, 2)]
         let seen = steps.map { step in
-            var vitals = BrokerVitals()
-            vitals.transactions = [
-                BrokerVitals.Transaction(
+            var sample = NodeSample()
+            sample.transactions = [
+                NodeSample.Transaction(
                     partition: TopicPartition(topic: "t", partition: 0), producer: 1, firstOffset: step.firstOffset,
                     lastWrittenAt: 0, isHanging: false)
             ]
             let now = Instant(nanoseconds: 0) + .seconds(60 * step.minute)
-            return summary(checkup.examine(vitals, now: now, time: 0).observations)
+            return summary(checks.examine(sample, now: now, time: 0).observations)
         }
         #expect(seen == [[], [], [], ["transaction partition 't'[0] warning 0"]])
     }
 
     @Test("forecast a full disk after half an hour, and name the growing topic")
     func forecast() {
-        var checkup = NodeCheckup(broker: 1, pace: pace)
+        var checks = NodeHealthChecks(broker: 1, pace: pace)
         let seen = (0...30).map { (minute: Int64) in
-            var vitals = BrokerVitals()
-            vitals.directories = [BrokerVitals.Directory(path: "/d", volume: (1000, 630 - minute))]
-            vitals.topicBytes = ["large": 300, "growing": minute]
-            return checkup.examine(vitals, now: Instant(nanoseconds: 0) + .seconds(60 * minute), time: 0).observations
+            var sample = NodeSample()
+            sample.directories = [NodeSample.Directory(path: "/d", volume: (1000, 630 - minute))]
+            sample.topicBytes = ["large": 300, "growing": minute]
+            return checks.examine(sample, now: Instant(nanoseconds: 0) + .seconds(60 * minute), time: 0).observations
         }
         #expect(seen.dropLast().allSatisfy { $0.isEmpty })
         #expect(

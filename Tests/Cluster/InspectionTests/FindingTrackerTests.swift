@@ -19,9 +19,9 @@ struct FindingTrackerTests {
                 check: "disk", subject: "s", severity: letter == "c" ? .critical : .warning, value: "", cause: "",
                 remedy: "",
                 after: .seconds(120))
-            var sighting = Sighting(letter == "w" || letter == "c" ? [seen] : [])
-            if letter == "?" { sighting.unknownChecks = ["disk"] }
-            let changed = tracker.take(sighting, open: open, at: Timestamp(Int64(minute) * 60_000)).first
+            var results = CheckResults(letter == "w" || letter == "c" ? [seen] : [])
+            if letter == "?" { results.unknownChecks = ["disk"] }
+            let changed = tracker.take(results, open: open, at: Timestamp(Int64(minute) * 60_000)).first
             if let changed { open[changed.key] = changed.resolvedAt == nil ? changed : nil }
             output += changed.map { $0.resolvedAt == nil ? $0.severity.rawValue.prefix(1) : "r" } ?? "."
         }

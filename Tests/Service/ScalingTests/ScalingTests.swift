@@ -8,49 +8,49 @@ import Testing
 
 struct ScalingTests {
     /// Brokers from 0 with one letter for each zone, and one partition of 100 MB on the first three. They copy 1 MB/s.
-    private static func survey(zones: String, topic: String = "t") -> ScalingSurvey {
+    private static func sample(zones: String, topic: String = "t") -> ScalingSample {
         var partition = ClusterLoad.Partition(replicas: [0, 1, 2], isr: [0, 1, 2], leader: 0)
         partition.bytes = 100_000_000
         let load = ClusterLoad(
             brokers: zones.enumerated().map { .init(id: NodeID(Int32($0)), zone: "\($1)", isUp: true) },
             topics: [.init(name: topic, id: .zero, preference: LeaderPreference(), partitions: [partition])],
             decommissioned: [])
-        var survey = ScalingSurvey(
+        var sample = ScalingSample(
             load: load,
             configuration: BalancerConfiguration { $0 == "apus.balancer.bytes.per.second" ? "1000000" : nil })
-        for broker in load.brokers { survey.endpoints[broker.id] = BrokerEndpoint(node: broker.id, host: "h", port: 1) }
-        return survey
+        for broker in load.brokers { sample.endpoints[broker.id] = BrokerEndpoint(node: broker.id, host: "h", port: 1) }
+        return sample
     }
 
     /// The partition moves from broker 2 to broker 3.
-    private static func moving(bytes: Int64 = 100_000_000, missing: Int64) -> ScalingSurvey {
-        var survey = Self.survey(zones: "abcc")
-        survey.decommissioned = [2]
-        survey.load.decommission([2])
-        survey.load.topics[0].partitions[0].replicas = [0, 1, 3, 2]
-        survey.load.topics[0].partitions[0].adding = [3]
-        survey.load.topics[0].partitions[0].removing = [2]
-        survey.load.topics[0].partitions[0].bytes = bytes
-        survey.load.topics[0].partitions[0].missingBytes = missing
-        return survey
+    private static func moving(bytes: Int64 = 100_000_000, missing: Int64) -> ScalingSample {
+        var sample = Self.sample(zones: "abcc")
+        sample.decommissioned = [2]
+        sample.load.decommission([2])
+        sample.load.topics[0].partitions[0].replicas = [0, 1, 3, 2]
+        sample.load.topics[0].partitions[0].adding = [3]
+        sample.load.topics[0].partitions[0].removing = [2]
+        sample.load.topics[0].partitions[0].bytes = bytes
+        sample.load.topics[0].partitions[0].missingBytes = missing
+        return sample
     }
 
     @Test(
         "A decommission is refused if a partition would lose a replica or a zone",
         arguments: [("abcc", nil), ("abc", "too few brokers"), ("abcb", "fewer zones")] as [(String, String?)])
     func decommission(zones: String, reason: String?) {
-        let refusal = BrokerRetirement.refusal(toDecommission: [2], Self.survey(zones: zones))
+        let refusal = BrokerRetirement.refusal(toDecommission: [2], Self.sample(zones: zones))
         #expect(reason.map { refusal?.contains($0) == true } ?? (refusal == nil))
     }
 
     @Test("Only a stopped broker without replicas is unregistered")
     func unregister() {
-        var survey = Self.survey(zones: "abcc", topic: "__consumer_offsets")
-        #expect(BrokerRetirement.refusal(toUnregister: 3, survey) == "broker 3 is still running; stop it first")
-        survey.fenced = [2, 3]
-        #expect(BrokerRetirement.refusal(toUnregister: 3, survey) == nil)
+        var sample = Self.sample(zones: "abcc", topic: "__consumer_offsets")
+        #expect(BrokerRetirement.refusal(toUnregister: 3, sample) == "broker 3 is still running; stop it first")
+        sample.fenced = [2, 3]
+        #expect(BrokerRetirement.refusal(toUnregister: 3, sample) == nil)
         #expect(
-            BrokerRetirement.refusal(toUnregister: 2, survey)
+            BrokerRetirement.refusal(toUnregister: 2, sample)
                 == "broker 2 still has 1 replica(s), of __consumer_offsets; 'apus brokers decommission 2' moves them and waits"
         )
     }
@@ -58,7 +58,7 @@ struct ScalingTests {
     @Test("The time left comes from the limit, or from the pace if that is slower")
     func timeLeft() {
         var progress = DrainProgress(brokers: [2])
-        progress.update(Self.survey(zones: "abcc"), elapsed: .zero)
+        progress.update(Self.sample(zones: "abcc"), elapsed: .zero)
         #expect(progress.timeLeft == .seconds(100) && progress.share == 0)
         progress.update(Self.moving(missing: 50_000_000), elapsed: .seconds(200))
         #expect(progress.timeLeft.map { $0.milliseconds / 1000 } == 200)
@@ -72,17 +72,17 @@ struct ScalingTests {
             MoveObstacle.noLeader, .brokerDown(3), .offlineDirectory(3), .missingReplica(3),
         ])
     func obstacles(obstacle: MoveObstacle) {
-        var survey = Self.moving(missing: 1000)
-        if obstacle == .noLeader { survey.load.topics[0].partitions[0].leader = .none }
-        survey.load.brokers[3].isUp = obstacle != .brokerDown(3)
-        survey.load.brokers[3].hasOfflineDirectory = obstacle == .offlineDirectory(3)
-        survey.load.topics[0].partitions[0].unreported = [3]
+        var sample = Self.moving(missing: 1000)
+        if obstacle == .noLeader { sample.load.topics[0].partitions[0].leader = .none }
+        sample.load.brokers[3].isUp = obstacle != .brokerDown(3)
+        sample.load.brokers[3].hasOfflineDirectory = obstacle == .offlineDirectory(3)
+        sample.load.topics[0].partitions[0].unreported = [3]
         let sentence = "1 move(s), such as that of t-0, wait: \(obstacle)"
-        let status = BalancerStatus(survey, earlier: survey)
+        let status = BalancerStatus(sample, earlier: sample)
         #expect(status.isHeldUp && status.obstacles == [sentence])
-        #expect(BalancerStatus(survey).obstacles == (obstacle.mayBeBrief ? [] : [sentence]))
+        #expect(BalancerStatus(sample).obstacles == (obstacle.mayBeBrief ? [] : [sentence]))
         var progress = DrainProgress(brokers: [2])
-        progress.update(survey, elapsed: .zero)
+        progress.update(sample, elapsed: .zero)
         #expect(progress.timeLeft == nil && progress.problems == [sentence])
     }
 

@@ -120,13 +120,13 @@ package struct HelpCall: Sendable {
         return true
     }
 
-    package var mail: Mail {
-        var mail = Mail()
-        mail.next = Dictionary(self.memory.unsent.map { ($0.receiver, $0) }) { first, _ in first }
+    package var pending: PendingNotifications {
+        var pending = PendingNotifications()
+        pending.next = Dictionary(self.memory.unsent.map { ($0.receiver, $0) }) { first, _ in first }
         if let finding = self.finding {
-            for receiver in finding.receivers { mail.firing[receiver] = [finding] }
+            for receiver in finding.receivers { pending.firing[receiver] = [finding] }
         }
-        return mail
+        return pending
     }
 
     package mutating func delivered(_ notification: Notification) {

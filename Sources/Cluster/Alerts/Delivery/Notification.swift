@@ -62,7 +62,7 @@ extension Notification: StoredValue {
 }
 
 /// What waits to be sent.
-package struct Mail: Equatable, Sendable {
+package struct PendingNotifications: Equatable, Sendable {
     /// The oldest notification of each receiver.
     package var next: [String: Notification] = [:]
     /// The notifications that follow it, for the case that the receiver refuses it.

@@ -12,8 +12,8 @@ extension ManagementMachine {
     }
 
     /// What waits to be sent, and the notifications that were given up.
-    package struct Pickup: Equatable, Sendable {
-        package var mail = Mail()
+    package struct PendingRead: Equatable, Sendable {
+        package var pending = PendingNotifications()
         package var dropped: [Notification] = []
     }
 
@@ -32,11 +32,11 @@ extension ManagementMachine {
     /// Takes the result of an inspection. A transition and its notifications are in one batch, so that neither exists
     /// without the other.
     package mutating func inspect(
-        _ sighting: Sighting, progress: InspectionProgress, receivers: [Receiver], _ context: MachineContext
+        _ results: CheckResults, progress: InspectionProgress, receivers: [Receiver], _ context: MachineContext
     ) -> Outcome<Step> {
         var changed = Dictionary(
-            uniqueKeysWithValues: self.tracker.take(sighting, open: self.open, at: context.time).map { ($0.key, $0) })
-        let observed = Dictionary(sighting.observations.map { ($0.key, $0.severity) }, uniquingKeysWith: max)
+            uniqueKeysWithValues: self.tracker.take(results, open: self.open, at: context.time).map { ($0.key, $0) })
+        let observed = Dictionary(results.observations.map { ($0.key, $0.severity) }, uniquingKeysWith: max)
         for (key, stored) in self.open {
             var finding = changed[key] ?? self.tracker.refreshed(stored)
             if self.isOrphan(finding) { finding.resolvedAt = max(finding.since, context.time) }
@@ -118,32 +118,32 @@ extension ManagementMachine {
         return names.isEmpty || self.isSilenced(finding, at: now) ? [] : names
     }
 
-    // MARK: - Mail
+    // MARK: - Notifications
 
-    /// The mail to send. The response waits until all notifications in it are committed.
-    package func pickUp(receivers: [Receiver], _ context: MachineContext) -> Outcome<Pickup> {
-        var (pickup, renewed) = (Pickup(), [Notification]())
+    /// The notifications to send. The response waits until all of them are committed.
+    package func readPending(receivers: [Receiver], _ context: MachineContext) -> Outcome<PendingRead> {
+        var (read, renewed) = (PendingRead(), [Notification]())
         for (receiver, queue) in self.queues.sorted(by: { $0.key < $1.key }) {
             let exists = receivers.contains { $0.name == receiver }
             let newest = queue.suffix(exists ? Self.queueMax : 0)
             let expired = newest.prefix { context.time - $0.createdAt > Self.notificationAgeMax }
             let renewals = expired.compactMap { self.renewal(of: $0, at: context.time) }
             let kept = Array(newest.dropFirst(expired.count)) + renewals
-            pickup.dropped += queue.dropLast(newest.count - expired.count)
+            read.dropped += queue.dropLast(newest.count - expired.count)
             renewed += renewals
-            pickup.mail.next[receiver] = kept.first
-            pickup.mail.later[receiver] = kept.count > 1 ? Array(kept.dropFirst().prefix(Self.passingMax)) : nil
+            read.pending.next[receiver] = kept.first
+            read.pending.later[receiver] = kept.count > 1 ? Array(kept.dropFirst().prefix(Self.passingMax)) : nil
         }
         let repeating = Set(receivers.filter { $0.format == .alertmanager }.map(\.name))
         for finding in repeating.isEmpty ? [] : self.findings where !self.isSilenced(finding, at: context.time) {
             for receiver in finding.receivers where repeating.contains(receiver) {
-                pickup.mail.firing[receiver, default: []].append(finding)
+                read.pending.firing[receiver, default: []].append(finding)
             }
         }
         let records =
-            pickup.dropped.map { Record(deleting: .notification, $0.storedID) }
+            read.dropped.map { Record(deleting: .notification, $0.storedID) }
             + renewed.map { Record(.notification, $0.storedID, $0) }
-        return Outcome(records: records, response: pickup, isAtomic: false)
+        return Outcome(records: records, response: read, isAtomic: false)
     }
 
     /// The part of an expired notification that is still the latest news of a firing finding; nil if there is none.

@@ -4,7 +4,7 @@ package import StateMachine
 
 /// The state of the inspector: findings, rules, silences, unsent notifications and the notes of topics.
 ///
-/// It has no timers. Its driver runs the inspections and sends the mail.
+/// It has no timers. Its driver runs the inspections and sends the notifications.
 package struct ManagementMachine: CoordinatorMachine {
     package typealias Record = ManagementRecord
     package typealias Failure = Never

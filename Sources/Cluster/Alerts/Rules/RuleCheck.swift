@@ -42,10 +42,10 @@ package struct RuleCheck: Sendable {
 
     package init(pace: Pace) { self.pace = pace }
 
-    package mutating func sighting(
+    package mutating func results(
         _ rules: [AlertRule], of view: GroupsView, _ context: some RuleContext, at now: Timestamp
-    ) -> Sighting {
-        var sighting = Sighting()
+    ) -> CheckResults {
+        var results = CheckResults()
         var trails: [Place: OffsetTrail] = [:]
         for rule in rules {
             var count = 0
@@ -67,18 +67,18 @@ package struct RuleCheck: Sendable {
                 switch verdict {
                 case .clear where group.hasAllPositions: break
                 case .met(let seen) where count < Self.groupsMax:
-                    sighting.observations.append(seen)
+                    results.observations.append(seen)
                     count += 1
                 case .clear, .met, .unknown:
-                    sighting.unknownKeys.insert(
+                    results.unknownKeys.insert(
                         FindingKey(check: AlertRule.check, rule: rule.name, subject: "group \(group.id)"))
                 }
             }
         }
         // Without a coordinator, its groups are missing from the view.
         self.trails = view.isComplete ? trails : self.trails.merging(trails) { $1 }
-        if !view.isComplete { sighting.unknownChecks = [AlertRule.check] }
-        return sighting
+        if !view.isComplete { results.unknownChecks = [AlertRule.check] }
+        return results
     }
 
     private static func met(

@@ -11,7 +11,7 @@ struct CloudOwners {
     private let decommissioned: Set<NodeID>
 
     /// How suitable a broker is, apart from what it owns. Lower is better.
-    struct Standing: Comparable {
+    struct Rank: Comparable {
         /// A decommissioned or cordoned broker gets a partition only if no other broker can take it.
         let isClosed: Bool
         let zoneRank: Int
@@ -36,17 +36,17 @@ struct CloudOwners {
         self.counts[topic, default: [:]][owner, default: 0] += change
     }
 
-    func standing(of broker: BrokerRegistration, _ preference: LeaderPreference) -> Standing {
-        Standing(
+    func rank(of broker: BrokerRegistration, _ preference: LeaderPreference) -> Rank {
+        Rank(
             isClosed: broker.isCordoned || self.decommissioned.contains(broker.id),
             zoneRank: preference.rank(ofZone: broker.rack))
     }
 
-    /// The brokers with the best standing among those that can own a partition, in ascending order.
+    /// The brokers with the best rank among those that can own a partition, in ascending order.
     func candidates(_ eligibility: LeaderEligibility, _ preference: LeaderPreference) -> [NodeID] {
         let able = eligibility.brokers.values.filter { eligibility.acceptsAsOwner($0.id) }
-        let best = able.map { self.standing(of: $0, preference) }.min()
-        return able.filter { self.standing(of: $0, preference) == best }.map(\.id).sorted()
+        let best = able.map { self.rank(of: $0, preference) }.min()
+        return able.filter { self.rank(of: $0, preference) == best }.map(\.id).sorted()
     }
 
     /// The broker with the fewest partitions of the topic, and then the fewest of all cloud topics.

@@ -7,7 +7,7 @@ package struct ClusterChecks {
     private let pace: Pace
     private let partitions: PartitionTally
 
-    /// The checks of this type and of `NodeCheckup`.
+    /// The checks of this type and of `NodeHealthChecks`.
     package static let names = [
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
@@ -27,39 +27,39 @@ package struct ClusterChecks {
         self.partitions = PartitionTally(view.image, minInsyncReplicas: view.minInsyncReplicas)
     }
 
-    package var sighting: Sighting {
+    package var results: CheckResults {
         let (image, healths) = (self.view.image, self.view.healths)
-        var sighting = Sighting()
-        sighting.silentBrokers = Set(image.brokers.keys).subtracting(healths.map(\.broker)).subtracting(
+        var results = CheckResults()
+        results.silentBrokers = Set(image.brokers.keys).subtracting(healths.map(\.broker)).subtracting(
             self.view.notInspected)
-        sighting.unknownChecks = Set(healths.flatMap(\.health.unknownChecks))
+        results.unknownChecks = Set(healths.flatMap(\.health.unknownChecks))
         let fenced = image.brokerIDs.filter { image.brokers[$0]?.isFenced == true }
         // A broker that was emptied may be stopped, and is then no longer a witness.
         let retired = image.brokers(in: .decommissioned).subtracting(self.partitions.replicaHolders).intersection(
             fenced)
-        sighting.silentBrokers.subtract(retired)
+        results.silentBrokers.subtract(retired)
         let down = fenced.filter { !retired.contains($0) }
         let isBlocked = down.contains { self.partitions.damage[$0]?.isBlocking == true }
-        sighting.observations = healths.flatMap { report in
+        results.observations = healths.flatMap { report in
             report.health.observations.filter { seen in
                 seen.check != ProbeCheck.name
                     || !isBlocked && !self.isExplained(seen, by: report.broker, fenced: fenced, down: down)
             }
         }
         let (quorum, isExplained) = self.quorum(down: down)
-        if let quorum, !isExplained { sighting.observations.append(quorum) }
-        sighting.observations += down.map { self.fenced($0, quorum: isExplained ? quorum : nil) }
+        if let quorum, !isExplained { results.observations.append(quorum) }
+        results.observations += down.map { self.fenced($0, quorum: isExplained ? quorum : nil) }
         let hurt = Set(
-            sighting.observations.filter { $0.check == "disk" && $0.severity == .critical }.compactMap(\.witness))
+            results.observations.filter { $0.check == "disk" && $0.severity == .critical }.compactMap(\.witness))
         for broker in image.brokerIDs where image.isActive(broker) {
-            sighting.observations += [
+            results.observations += [
                 self.silence(of: broker), self.missingReplicas(on: broker, hasBadDisk: hurt.contains(broker)),
                 self.shrinks(of: broker),
             ].compactMap(\.self)
         }
-        sighting.observations += self.clocks + [self.zoneRisk].compactMap(\.self)
-        sighting.add(self.controllers)
-        return sighting
+        results.observations += self.clocks + [self.zoneRisk].compactMap(\.self)
+        results.add(self.controllers)
+        return results
     }
 
     /// Whether a fenced broker, or a recent absence of the prober itself, explains a failed probe.
@@ -76,20 +76,20 @@ package struct ClusterChecks {
     }
 
     /// What the controllers say of themselves. One that is down is a finding of `quorum`.
-    private var controllers: Sighting {
-        var sighting = Sighting()
+    private var controllers: CheckResults {
+        var results = CheckResults()
         // Without the list of voters, no controller was asked.
         if self.view.voters == nil {
-            sighting.silentBrokers = Set(self.view.image.controllers.keys).subtracting(self.view.image.brokers.keys)
+            results.silentBrokers = Set(self.view.image.controllers.keys).subtracting(self.view.image.brokers.keys)
         }
         for (id, answer) in self.view.controllers.sorted(by: { $0.key < $1.key }) {
             switch answer {
-            case .health(let health, _, _): sighting.observations += health.observations
-            case .silent: sighting.silentBrokers.insert(id)
+            case .health(let health, _, _): results.observations += health.observations
+            case .silent: results.silentBrokers.insert(id)
             case .notInspected: break
             }
         }
-        return sighting
+        return results
     }
 
     private func fenced(_ broker: NodeID, quorum: Observation?) -> Observation {
@@ -224,9 +224,9 @@ package struct ClusterChecks {
     }
 
     /// The groups that rebalance too often. The start of a group takes one rebalance for each member, which is not a problem.
-    package static func sighting(of view: GroupsView) -> Sighting {
+    package static func results(of view: GroupsView) -> CheckResults {
         let restless = view.groups.filter { $0.rebalances >= Self.rebalancesMax && $0.rebalances > $0.members }
-        var sighting = Sighting(
+        var results = CheckResults(
             restless.map { group in
                 var seen = Observation(
                     check: "group", subject: "group \(group.id)", severity: .warning,
@@ -238,7 +238,7 @@ package struct ClusterChecks {
                 seen.group = group.id
                 return seen
             })
-        if !view.isComplete { sighting.unknownChecks = ["group"] }
-        return sighting
+        if !view.isComplete { results.unknownChecks = ["group"] }
+        return results
     }
 }

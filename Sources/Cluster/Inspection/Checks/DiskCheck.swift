@@ -19,22 +19,22 @@ struct DiskCheck: Sendable {
     private static let silenceMax = Interval.seconds(30)
     private static let hour: Int64 = 3_600_000
 
-    mutating func take(_ vitals: BrokerVitals, now: Instant) {
+    mutating func take(_ sample: NodeSample, now: Instant) {
         if self.samples.last.map({ now - $0.time >= Self.spacing }) ?? true {
-            let usable = vitals.directories.compactMap { directory in
+            let usable = sample.directories.compactMap { directory in
                 directory.volume.map { (directory.path, $0.usable) }
             }
             self.samples.append(Sample(time: now, usable: Dictionary(usable) { $1 }))
             self.samples.removeAll { now - $0.time > Self.longWindow }
         }
         if self.topicSizes.last.map({ now - $0.time >= Self.shortWindow }) ?? true {
-            self.topicSizes = self.topicSizes.suffix(1) + [(now, vitals.topicBytes)]
+            self.topicSizes = self.topicSizes.suffix(1) + [(now, sample.topicBytes)]
         }
     }
 
     /// The milliseconds until a directory is full, at the lower of its recent and its long-term growth; nil if it does not
     /// grow, or was not watched for long enough.
-    func timeLeft(of directory: BrokerVitals.Directory, now: Instant) -> Int64? {
+    func timeLeft(of directory: NodeSample.Directory, now: Instant) -> Int64? {
         guard let usable = directory.volume?.usable, let oldest = self.samples.first,
             let recent = self.samples.last(where: { now - $0.time >= Self.shortWindow })
         else { return nil }
@@ -47,7 +47,7 @@ struct DiskCheck: Sendable {
     }
 
     func observation(
-        of directory: BrokerVitals.Directory, on node: String, _ vitals: BrokerVitals, now: Instant, pace: Pace
+        of directory: NodeSample.Directory, on node: String, _ sample: NodeSample, now: Instant, pace: Pace
     ) -> Observation? {
         let subject = "\(node) directory \(directory.path)"
         if directory.hasFailed {
@@ -67,7 +67,7 @@ struct DiskCheck: Sendable {
         guard let (total, usable) = directory.volume, total > 0 else { return nil }
         let (share, left) = (1 - Double(usable) / Double(total), self.timeLeft(of: directory, now: now) ?? .max)
         guard share >= 0.8 || left <= 24 * Self.hour else { return nil }
-        let sizes = directory.hasReplicas ? vitals.topicBytes : [:]
+        let sizes = directory.hasReplicas ? sample.topicBytes : [:]
         let before = self.topicSizes.first?.bytes ?? [:]
         let growing = Self.largest(sizes.map { ($0.key, $0.value - (before[$0.key] ?? 0)) })
         let named = growing.isEmpty ? Self.largest(sizes.map { ($0.key, $0.value) }) : growing

@@ -38,18 +38,18 @@ package struct FindingTracker: Sendable {
     /// Takes an inspection, and returns the findings that are new, have another severity or are resolved, by key.
     ///
     /// - Parameter open: the stored findings. A transition that was not stored is returned again by the next inspection.
-    package mutating func take(_ sighting: Sighting, open: [FindingKey: Finding], at now: Timestamp) -> [Finding] {
-        let observed = Dictionary(sighting.observations.map { ($0.key, $0.clipped) }) {
+    package mutating func take(_ results: CheckResults, open: [FindingKey: Finding], at now: Timestamp) -> [Finding] {
+        let observed = Dictionary(results.observations.map { ($0.key, $0.clipped) }) {
             $1.severity > $0.severity ? $1 : $0
         }
         self.traces = self.traces.filter { key, trace in
-            observed[key] != nil || open[key] != nil || trace.seen.map(sighting.isBlind) == true
+            observed[key] != nil || open[key] != nil || trace.seen.map(results.isBlind) == true
         }
         var changed: [Finding] = []
         for (key, seen) in observed {
             if let finding = self.observe(seen, key, open[key], at: now) { changed.append(finding) }
         }
-        for (key, finding) in open where observed[key] == nil && !sighting.isBlind(to: finding.observation) {
+        for (key, finding) in open where observed[key] == nil && !results.isBlind(to: finding.observation) {
             var trace = self.traces[key] ?? Trace(since: finding.since)
             if trace.seen != nil { trace.milder = 0 }
             if trace.milder == 0 { trace.milderSince = now }

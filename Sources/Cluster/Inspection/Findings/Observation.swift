@@ -117,7 +117,7 @@ extension Observation: StoredValue {
 }
 
 /// All that one inspection has seen, and what it could not see.
-package struct Sighting: Equatable, Sendable {
+package struct CheckResults: Equatable, Sendable {
     package var observations: [Observation]
     /// Checks without data.
     package var unknownChecks: Set<String> = []
@@ -134,7 +134,7 @@ package struct Sighting: Equatable, Sendable {
             || earlier.witness.map(self.silentBrokers.contains) == true
     }
 
-    package mutating func add(_ other: Sighting) {
+    package mutating func add(_ other: CheckResults) {
         self.observations += other.observations
         self.unknownChecks.formUnion(other.unknownChecks)
         self.silentBrokers.formUnion(other.silentBrokers)

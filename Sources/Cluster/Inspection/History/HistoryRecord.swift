@@ -10,8 +10,8 @@ package struct HistoryKind: RawRepresentable, Hashable, Sendable {
     package static let round = HistoryKind(rawValue: 1)
     /// A `TrafficSample` of a broker.
     package static let traffic = HistoryKind(rawValue: 2)
-    /// An `Outlook` of the inspector.
-    package static let outlook = HistoryKind(rawValue: 3)
+    /// An `Assessment` of the inspector.
+    package static let assessment = HistoryKind(rawValue: 3)
     /// A resolved `Finding`, under the time of its end.
     package static let finding = HistoryKind(rawValue: 8)
     /// A `DailyReport`, under the start of its day.

@@ -38,7 +38,7 @@ package struct DailyReport: Hashable, Sendable {
     /// The most important of the findings that were open at some time of the day, as they were at its end.
     package var findings: [Finding] = []
     package var omittedFindings = 0
-    package var outlook = Outlook()
+    package var assessment = Assessment()
 
     static let findingsMax = 100
 
@@ -48,8 +48,8 @@ package struct DailyReport: Hashable, Sendable {
         shown.findings = self.findings.compactMap {
             $0.redacted(mayDescribeGroup: mayDescribeGroup, mayDescribeTopic: mayDescribeTopic)
         }
-        shown.outlook.lags.removeAll { !mayDescribeGroup($0.group) }
-        shown.outlook.advice = self.outlook.advice.map { advice in
+        shown.assessment.lags.removeAll { !mayDescribeGroup($0.group) }
+        shown.assessment.advice = self.assessment.advice.map { advice in
             Advice(
                 kind: advice.kind,
                 text: Wording.hiding(Set(advice.topics.filter { !mayDescribeTopic($0) }), in: advice.text))
@@ -65,7 +65,7 @@ extension DailyReport: StoredValue {
             "start": Stored.time(self.start), "end": Stored.time(self.end), "complete": .boolean(self.isComplete),
             "target": self.target?.json ?? .null, "availability": self.availability.json, "zones": self.zones.json,
             "points": self.points.json, "traffic": self.traffic.json, "findings": self.findings.json,
-            "omitted": Stored.count(self.omittedFindings), "outlook": self.outlook.json,
+            "omitted": Stored.count(self.omittedFindings), "outlook": self.assessment.json,
         ])
     }
 
@@ -85,7 +85,7 @@ extension DailyReport: StoredValue {
         )
         self.traffic = json.value("traffic") ?? self.traffic
         self.omittedFindings = json.count("omitted") ?? 0
-        self.outlook = json.value("outlook") ?? self.outlook
+        self.assessment = json.value("outlook") ?? self.assessment
     }
 }
 

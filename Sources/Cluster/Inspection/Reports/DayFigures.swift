@@ -65,7 +65,7 @@ package struct DayFigures: Sendable {
     /// By the number of the round since 1970, and by prober.
     private var rounds: [Int64: [(prober: String, summary: RoundSummary)]] = [:]
     private var traffic: [Source: TrafficSample] = [:]
-    private var outlook: (time: Timestamp, value: Outlook)?
+    private var assessment: (time: Timestamp, value: Assessment)?
     private var lags: [GroupBacklog] = []
 
     /// A round has this long to end and to be stored before its absence counts.
@@ -91,9 +91,9 @@ package struct DayFigures: Sendable {
             }
         } else if record.kind == .traffic {
             self.traffic[Source(time: record.time, key: record.key)] = TrafficSample(json: record.value)
-        } else if record.kind == .outlook, let outlook = Outlook(json: record.value) {
-            self.lags = GroupBacklog.largest(self.lags + outlook.lags)
-            if self.outlook.map({ $0.time <= record.time }) ?? true { self.outlook = (record.time, outlook) }
+        } else if record.kind == .assessment, let assessment = Assessment(json: record.value) {
+            self.lags = GroupBacklog.largest(self.lags + assessment.lags)
+            if self.assessment.map({ $0.time <= record.time }) ?? true { self.assessment = (record.time, assessment) }
         }
     }
 
@@ -124,8 +124,8 @@ package struct DayFigures: Sendable {
         .sorted { ($1.peak, $0.since, $0.key) < ($0.peak, $1.since, $1.key) }
         report.findings = Array(relevant.prefix(DailyReport.findingsMax))
         report.omittedFindings = relevant.count - report.findings.count
-        report.outlook = self.outlook?.value ?? Outlook()
-        report.outlook.lags = self.lags
+        report.assessment = self.assessment?.value ?? Assessment()
+        report.assessment.lags = self.lags
         return report
     }
 

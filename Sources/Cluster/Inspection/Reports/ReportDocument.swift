@@ -157,7 +157,7 @@ package struct ReportDocument {
     private var disks: String {
         Self.table(
             ["Broker", "Log directory", "Used", "Free", "Full in"],
-            self.report.outlook.disks.map { disk in
+            self.report.assessment.disks.map { disk in
                 let tone = disk.usedShare >= 0.9 ? "critical" : disk.usedShare >= 0.8 ? "warning" : "plain"
                 return [
                     "\(disk.broker)", Self.text(disk.path),
@@ -169,10 +169,10 @@ package struct ReportDocument {
     }
 
     private var lags: String {
-        let most = Double(max(1, self.report.outlook.lags.map(\.records).max() ?? 0))
+        let most = Double(max(1, self.report.assessment.lags.map(\.records).max() ?? 0))
         return Self.table(
             ["Group", "Unread records"],
-            self.report.outlook.lags.map {
+            self.report.assessment.lags.map {
                 [
                     Self.text($0.group),
                     "<time>\(Self.bar(Double($0.records) / most, "plain"))\(Wording.digits($0.records))</time>",
@@ -181,7 +181,7 @@ package struct ReportDocument {
     }
 
     private var advice: String {
-        let items = self.report.outlook.advice.map { "<li>\(Self.text($0.text))</li>" }
+        let items = self.report.assessment.advice.map { "<li>\(Self.text($0.text))</li>" }
         return items.isEmpty ? "" : "<ul>\(items.joined())</ul>"
     }
 

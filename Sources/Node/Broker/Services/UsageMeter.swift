@@ -23,7 +23,7 @@ package final class UsageMeter: Sendable {
         let counts = Mutex(UsageCounts())
     }
 
-    private struct Doubt {
+    private struct UnacknowledgedBatch {
         var batch: AppendedBatch
         var user: String
         var readingsLeft = 10
@@ -31,10 +31,10 @@ package final class UsageMeter: Sendable {
 
     private let isOn = Atomic(false)
     private let shards: [Shard]
-    private let doubts = Mutex<[Doubt]>([])
+    private let unacknowledged = Mutex<[UnacknowledgedBatch]>([])
 
     /// A change of leaders fails five requests for each producer and partition. Further batches are not counted.
-    private static let doubtCountMax = 100_000
+    private static let unacknowledgedMax = 100_000
 
     init(loopCount: Int) { self.shards = (0..<loopCount).map { _ in Shard() } }
 
@@ -59,25 +59,27 @@ package final class UsageMeter: Sendable {
         if isAcknowledged {
             self.count(Usage(bytesIn: Int64(batch.byteCount)), of: batch.partition, user: user, on: loop)
         } else if batch.isIdempotent {
-            self.doubts.withLock { if $0.count < Self.doubtCountMax { $0.append(Doubt(batch: batch, user: user)) } }
+            self.unacknowledged.withLock {
+                if $0.count < Self.unacknowledgedMax { $0.append(UnacknowledgedBatch(batch: batch, user: user)) }
+            }
         }
     }
 
     /// Everything that was counted since the previous call.
     package func takeCounts() -> [UsageCounts] {
-        var (settled, open) = (UsageCounts(), [Doubt]())
-        for var doubt in self.doubts.withLock({ exchange(&$0, with: []) }) {
-            let (batch, replica) = (doubt.batch, doubt.batch.partition.figures)
-            doubt.readingsLeft -= 1
+        var (settled, open) = (UsageCounts(), [UnacknowledgedBatch]())
+        for var entry in self.unacknowledged.withLock({ exchange(&$0, with: []) }) {
+            let (batch, replica) = (entry.batch, entry.batch.partition.figures)
+            entry.readingsLeft -= 1
             if replica.highWatermark <= batch.baseOffset {
-                if doubt.readingsLeft > 0 { open.append(doubt) }
+                if entry.readingsLeft > 0 { open.append(entry) }
             } else if replica.epochs.last(where: { $0.startOffset <= batch.baseOffset })?.epoch == batch.epoch {
                 settled.add(
-                    Usage(bytesIn: Int64(batch.byteCount)), to: UsageKey(user: doubt.user, topicID: replica.id.topicID),
+                    Usage(bytesIn: Int64(batch.byteCount)), to: UsageKey(user: entry.user, topicID: replica.id.topicID),
                     topic: replica.name.topic)
             }
         }
-        self.doubts.withLock { $0 += open }
+        self.unacknowledged.withLock { $0 += open }
         return self.shards.map { $0.counts.withLock { exchange(&$0, with: UsageCounts()) } } + [settled]
     }
 }

@@ -42,7 +42,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private(set) var leaderEpoch: LeaderEpoch = .unknown
     private var stopped: (() -> Void)?
     private var hasFailed = false
-    private let publishedStanding = Mutex(QuorumStanding())
+    private let publishedStatus = Mutex(QuorumStatus())
 
     /// The first records of a new cluster, from the `bootstrap.checkpoint` file that `apus storage format` wrote.
     let bootstrapRecords: [MetadataRecord]
@@ -86,7 +86,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     }
 
     /// Thread-safe.
-    package var standing: QuorumStanding { self.publishedStanding.withLock { $0 } }
+    package var status: QuorumStatus { self.publishedStatus.withLock { $0 } }
 
     private static func logConfiguration(_ configuration: BrokerConfiguration) -> LogStorage.LogConfiguration {
         var log = LogStorage.LogConfiguration()
@@ -326,8 +326,8 @@ extension QuorumRuntime {
     func membershipChanged() {
         self.publishVoters()
         let state = self.driver.state
-        let standing = QuorumStanding(state.standing, of: state.configuration.local.id)
-        self.publishedStanding.withLock { $0 = standing }
+        let status = QuorumStatus(state.status, of: state.configuration.local.id)
+        self.publishedStatus.withLock { $0 = status }
         if let leader = state.leaderID, let endpoint = state.endpoint(of: leader),
             self.location.setLeader(leader, host: endpoint.host, port: endpoint.port)
         {

@@ -7,14 +7,14 @@ import Synchronization
 /// The place for the state machine of an internal topic whose type a later target defines. Until `host` is called, the
 /// topic's leadership has no effect.
 package final class HostedCoordinator: Sendable {
-    private struct Guest {
+    private struct Hosted {
         let observer: any LeadershipObserver
         let abandon: @Sendable () -> Void
     }
 
     private let topic: String
     private let services: CoordinatorServices
-    private let guest = Mutex<Guest?>(nil)
+    private let hosted = Mutex<Hosted?>(nil)
 
     init(topic: String, services: CoordinatorServices) {
         self.topic = topic
@@ -27,25 +27,25 @@ package final class HostedCoordinator: Sendable {
     ) -> CoordinatorShards<Machine> {
         let shards = CoordinatorShards<Machine>(
             topic: self.topic, services: self.services, makeMachine: { _ in makeMachine() }, noteMetadata: { _, _ in })
-        self.guest.withLock { $0 = Guest(observer: shards) { shards.abandon() } }
+        self.hosted.withLock { $0 = Hosted(observer: shards) { shards.abandon() } }
         return shards
     }
 
     /// The loops were stopped. Releases the state machines.
-    func abandon() { self.guest.withLock { $0.take() }?.abandon() }
+    func abandon() { self.hosted.withLock { $0.take() }?.abandon() }
 
     var observer: any LeadershipObserver { Relay(host: self) }
 
     private struct Relay: LeadershipObserver {
         let host: HostedCoordinator
 
-        private var guest: (any LeadershipObserver)? { self.host.guest.withLock { $0?.observer } }
+        private var hosted: (any LeadershipObserver)? { self.host.hosted.withLock { $0?.observer } }
 
         func leadershipChanged(of partition: Partition, isLeader: Bool, epoch: LeaderEpoch) {
-            self.guest?.leadershipChanged(of: partition, isLeader: isLeader, epoch: epoch)
+            self.hosted?.leadershipChanged(of: partition, isLeader: isLeader, epoch: epoch)
         }
 
-        func removed(_ partition: Partition) { self.guest?.removed(partition) }
+        func removed(_ partition: Partition) { self.hosted?.removed(partition) }
 
         func metadataChanged(_ publication: MetadataPublication) {}
     }

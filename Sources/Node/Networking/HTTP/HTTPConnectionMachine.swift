@@ -34,13 +34,13 @@ package struct HTTPConnectionMachine: Sendable {
         /// - Parameter deadline: nil between two requests.
         case awaiting(deadline: Instant?)
         case serving(Serving)
-        case flushing(then: Sequel)
+        case flushing(then: NextStep)
         /// Closing a socket with unread input resets it, which can destroy the response before the client reads it.
         case discarding(until: Instant, bytesLeft: Int)
         case closed
     }
 
-    private enum Sequel { case nextRequest, discard, close }
+    private enum NextStep { case nextRequest, discard, close }
 
     fileprivate struct Serving {
         let isHead: Bool
@@ -114,8 +114,8 @@ package struct HTTPConnectionMachine: Sendable {
 
     /// All output was written to the socket.
     package mutating func outputDrained(now: Instant) -> [Effect] {
-        guard case .flushing(let sequel) = self.state else { return [] }
-        switch sequel {
+        guard case .flushing(let step) = self.state else { return [] }
+        switch step {
         case .nextRequest:
             return self.awaitHead(until: self.parser.hasInput ? now + self.rules.headMax : nil)
         case .discard:
@@ -156,8 +156,8 @@ package struct HTTPConnectionMachine: Sendable {
         }
     }
 
-    private mutating func refuse(_ error: HTTPSyntaxError, then sequel: Sequel) -> [Effect] {
-        self.state = .flushing(then: sequel)
+    private mutating func refuse(_ error: HTTPSyntaxError, then step: NextStep) -> [Effect] {
+        self.state = .flushing(then: step)
         let body = HTTPResponseHead.errorBody(code: error.status, message: error.message)
         let head = HTTPResponseHead(
             error.status,

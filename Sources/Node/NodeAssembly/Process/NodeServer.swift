@@ -23,7 +23,7 @@ package final class NodeServer: Sendable {
     private let objectStore: ObjectStore?
     private let node: Node
     private let ending: NodeEnding
-    private let watch: StandingWatch
+    private let watch: StatusWatch
 
     package var metrics: MetricRegistry { self.node.metrics }
 
@@ -82,7 +82,7 @@ package final class NodeServer: Sendable {
         }
         // Simulated nodes have neither threads nor an operator.
         let components = self.node.parts.components
-        self.watch = components.add(StandingWatch(self.node, platform: platform, log: self.log))
+        self.watch = components.add(StatusWatch(self.node, platform: platform, log: self.log))
         let sizing = components.add(
             ThreadSizing(configuration, counts: counts, loops: self.dataLoops, pool: pool, log: self.log))
         self.node.metrics.gauge("apus_event_loops", "Event loops that get new connections.") {
@@ -158,7 +158,7 @@ package final class NodeServer: Sendable {
     /// code.
     package func waitUntilEnded() -> Int32 {
         let clean = self.ending.wait()
-        if !clean, let cause = self.watch.standing.joinProblem {
+        if !clean, let cause = self.watch.status.joinProblem {
             self.log.error("cannot join the cluster", ["cause": LogValue(cause)])
         }
         let stopped = ThreadSignal()
@@ -182,7 +182,7 @@ package final class NodeServer: Sendable {
     package var health: NodeHealth { self.node.health }
 
     /// Why the node is not healthy or not ready. Thread-safe.
-    package var standing: NodeStanding { self.watch.standing }
+    package var status: NodeStatus { self.watch.status }
 
     /// Why the broker's object store does not work; empty if it does, or if there is none. Thread-safe.
     package var storeProblems: [String] { self.node.storeProblems }

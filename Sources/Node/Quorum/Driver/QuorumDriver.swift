@@ -28,7 +28,7 @@ package final class QuorumDriver {
     /// The parameters of pending requests.
     var inquiries: [InboundRequestID: (kind: QuorumTranslator.Inquiry, listenerName: String)] = [:]
     /// What the port knows from `membershipChanged`.
-    private var membership: (voters: VoterSet, standing: RaftStanding, leaderEndpoint: QuorumEndpoint?)?
+    private var membership: (voters: VoterSet, status: RaftStatus, leaderEndpoint: QuorumEndpoint?)?
     /// The bytes of the response that `RaftNode` is processing.
     var payload = ByteSlice.empty
     private var isFlushing = false
@@ -245,7 +245,7 @@ package final class QuorumDriver {
 
     private func reportMembership() {
         let (voters, endpoint) = (self.raft.voters, self.raft.leaderID.flatMap { self.raft.endpoint(of: $0) })
-        let membership = (voters, self.raft.standing, endpoint)
+        let membership = (voters, self.raft.status, endpoint)
         if let known = self.membership, known == membership { return }
         self.membership = membership
         self.port.membershipChanged()

@@ -38,7 +38,7 @@ package protocol QuorumPort: AnyObject {
     /// The new leader known to this node; nil if there is none.
     func leaderChanged(to leader: NodeID?, epoch: LeaderEpoch)
 
-    /// `QuorumDriver.state` has other voters, another standing, or another endpoint for the leader. Also called after the
+    /// `QuorumDriver.state` has other voters, another status, or another endpoint for the leader. Also called after the
     /// start.
     func membershipChanged()
 

@@ -61,20 +61,20 @@ enum CloudCommand {
 
     private static func showStatus(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let session = try self.session(parsed)
-        let survey = try StoreSurvey(session)
+        let inventory = try StoreInventory(session)
         let report = StoreReport(
-            name: session.store.name, survey: survey, topics: try self.topics(of: survey, parsed),
-            backupTime: try survey.backup(of: .metadata, session).backup?.time)
+            name: session.store.name, inventory: inventory, topics: try self.topics(of: inventory, parsed),
+            backupTime: try inventory.backup(of: .metadata, session).backup?.time)
         AdminOutput.show(report.json, or: report.lines(byPartition: parsed.has("--partitions")), parsed, terminal)
-        for damage in survey.damage { terminal.complain("\(damage)") }
-        return survey.damage.isEmpty ? 0 : 1
+        for damage in inventory.damage { terminal.complain("\(damage)") }
+        return inventory.damage.isEmpty ? 0 : 1
     }
 
     private static func runCheck(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let session = try self.session(parsed)
-        let survey = try StoreSurvey(session)
-        let topics = try self.topics(of: survey, parsed)
-        let check = try StoreCheck(topics, of: survey, isQuick: parsed.has("--quick"), session)
+        let inventory = try StoreInventory(session)
+        let topics = try self.topics(of: inventory, parsed)
+        let check = try StoreCheck(topics, of: inventory, isQuick: parsed.has("--quick"), session)
         let partitionCount = topics.reduce(0) { $0 + $1.partitions.count }
         let verdict =
             check.damage.isEmpty
@@ -93,16 +93,16 @@ enum CloudCommand {
 
     private static func runExport(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let session = try self.session(parsed)
-        let survey = try StoreSurvey(session)
-        let newest = Dictionary(try self.topics(of: survey, parsed).map { ($0.newest.topic, $0) }) { $1 }
+        let inventory = try StoreInventory(session)
+        let newest = Dictionary(try self.topics(of: inventory, parsed).map { ($0.newest.topic, $0) }) { $1 }
         let topics = newest.sorted { $0.key < $1.key }.map(\.value)
         let export = try PartitionExport(
             to: parsed.required("--output"), files: PosixFileSystem(), session: session, now: WallClock.now())
         let exported = try export.export(topics.flatMap(\.partitions))
-        // A partition whose manifest is damaged is not in the survey.
+        // A partition whose manifest is damaged is not in the inventory.
         let damage =
             export.losses
-            + survey.damage.filter { damage in
+            + inventory.damage.filter { damage in
                 !parsed.has("--topic") || topics.contains { damage.key.hasPrefix(ObjectKeys.topic($0.id)) }
             }
         let partitions = exported.map {
@@ -132,17 +132,18 @@ enum CloudCommand {
         return try StoreSession(try ObjectStore.open(configuration))
     }
 
-    private static func topics(of survey: StoreSurvey, _ parsed: ParsedCommand) throws(CommandFailure) -> [StoreSurvey
+    private static func topics(of inventory: StoreInventory, _ parsed: ParsedCommand) throws(CommandFailure)
+        -> [StoreInventory
         .Topic]
     {
         let wanted = parsed.values("--topic")
-        let topics = survey.topics.filter {
+        let topics = inventory.topics.filter {
             wanted.isEmpty || wanted.contains($0.newest.topic) || wanted.contains("\($0.id)")
         }
         if let unknown = wanted.first(where: { name in
             !topics.contains { name == $0.newest.topic || name == "\($0.id)" }
         }) {
-            let damage = survey.damage.first.map { "; \($0)" } ?? "; it has only tiered and cloud topics"
+            let damage = inventory.damage.first.map { "; \($0)" } ?? "; it has only tiered and cloud topics"
             throw CommandFailure("the store has no manifest of the topic \(unknown)\(damage)")
         }
         return topics

@@ -7,18 +7,18 @@ import StoredObjects
 /// The output of `apus cloud status`.
 struct StoreReport {
     let name: String
-    let survey: StoreSurvey
-    let topics: [StoreSurvey.Topic]
+    let inventory: StoreInventory
+    let topics: [StoreInventory.Topic]
     /// Of the metadata; nil if there is none.
     let backupTime: Timestamp?
 
     func lines(byPartition: Bool) -> [String] {
-        let writeAheadLogs = self.survey.writeAheadLogs.values.joined()
+        let writeAheadLogs = self.inventory.writeAheadLogs.values.joined()
         let head = [
             "Store:       \(self.name)", "Cluster:     \(self.clusterIDs.joined(separator: ", "))",
-            "Objects:     \(self.survey.objectCount), \(AdminOutput.size(self.survey.byteCount))",
+            "Objects:     \(self.inventory.objectCount), \(AdminOutput.size(self.inventory.byteCount))",
             "Write-ahead: \(AdminOutput.counted(writeAheadLogs.count, "object")) in "
-                + "\(AdminOutput.counted(self.survey.writeAheadLogs.count, "stream")), \(AdminOutput.size(self.writeAheadBytes))",
+                + "\(AdminOutput.counted(self.inventory.writeAheadLogs.count, "stream")), \(AdminOutput.size(self.writeAheadBytes))",
             "Last backup: \(self.backupTime.map { "\(UTCTime($0))" } ?? "none")",
         ]
         guard !self.topics.isEmpty else { return head }
@@ -31,11 +31,11 @@ struct StoreReport {
     var json: JSONValue {
         .object([
             "store": .string(self.name), "clusterIds": .array(self.clusterIDs.map { .string($0) }),
-            "objects": AdminOutput.json(count: self.survey.objectCount), "bytes": .integer(self.survey.byteCount),
-            "streams": AdminOutput.json(count: self.survey.writeAheadLogs.count),
+            "objects": AdminOutput.json(count: self.inventory.objectCount), "bytes": .integer(self.inventory.byteCount),
+            "streams": AdminOutput.json(count: self.inventory.writeAheadLogs.count),
             "streamBytes": .integer(self.writeAheadBytes),
             "lastBackup": AdminOutput.json(text: self.backupTime.map { "\(UTCTime($0))" }),
-            "topics": .array(self.topics.map(Self.json)), "damage": Self.json(self.survey.damage),
+            "topics": .array(self.topics.map(Self.json)), "damage": Self.json(self.inventory.damage),
         ])
     }
 
@@ -43,10 +43,10 @@ struct StoreReport {
         .array(damage.map { .object(["key": .string($0.key), "reason": .string($0.reason)]) })
     }
 
-    private var clusterIDs: [String] { Set(self.survey.identities.map(\.clusterID)).sorted() }
+    private var clusterIDs: [String] { Set(self.inventory.identities.map(\.clusterID)).sorted() }
 
     private var writeAheadBytes: Int64 {
-        self.survey.writeAheadLogs.values.joined().reduce(0) { $0.addingClamped(Int64($1.size)) }
+        self.inventory.writeAheadLogs.values.joined().reduce(0) { $0.addingClamped(Int64($1.size)) }
     }
 
     private var topicTable: TextTable {
@@ -80,9 +80,9 @@ struct StoreReport {
         return table
     }
 
-    private static func kind(of topic: StoreSurvey.Topic) -> String { topic.isCloud ? "cloud" : "tiered" }
+    private static func kind(of topic: StoreInventory.Topic) -> String { topic.isCloud ? "cloud" : "tiered" }
 
-    private static func json(_ topic: StoreSurvey.Topic) -> JSONValue {
+    private static func json(_ topic: StoreInventory.Topic) -> JSONValue {
         let partitions = topic.partitions.map(\.manifest).map { manifest in
             JSONValue.object([
                 "partition": AdminOutput.json(manifest.partition.partition),

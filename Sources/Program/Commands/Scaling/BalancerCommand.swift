@@ -67,11 +67,11 @@ enum BalancerCommand {
         let words = parsed.value("--decommission")?.split(separator: ",", omittingEmptySubsequences: false) ?? []
         let brokers = words.compactMap(BrokersCommand.broker)
         guard brokers.count == words.count else { throw parsed.invalid("--decommission", "broker ids, such as 4,5") }
-        let survey = try ClientSession.administer(parsed) { try await ScalingSurvey.take($0) }
-        try survey.checkKnows(Set(brokers))
-        let plan = survey.plan(decommissioning: Set(brokers))
+        let sample = try ClientSession.administer(parsed) { try await ScalingSample.take($0) }
+        try sample.checkKnows(Set(brokers))
+        let plan = sample.plan(decommissioning: Set(brokers))
         if parsed.has("--json") {
-            terminal.write(survey.json(of: plan).indentedText + "\n")
+            terminal.write(sample.json(of: plan).indentedText + "\n")
             return 0
         }
         var table = TextTable([
@@ -92,11 +92,11 @@ enum BalancerCommand {
         } else {
             terminal.line(
                 "\(plan.moves.count) move(s) copy \(GroupReport.size(plan.bytes)) in about "
-                    + "\(self.text(survey.duration(of: plan))); "
+                    + "\(self.text(sample.duration(of: plan))); "
                     + "\(plan.leaderChanges.count + plan.elections.count) more leader change(s) copy nothing.")
         }
         for obstacle in plan.obstacles { terminal.line("Note: \(obstacle).") }
-        if !plan.isEmpty, brokers.isEmpty, survey.configuration.mode == .off {
+        if !plan.isEmpty, brokers.isEmpty, sample.configuration.mode == .off {
             terminal.line(
                 "The balancer is off. 'apus balancer set --mode membership' fills brokers that join; "
                     + "'--mode continuous' makes all these changes, and keeps correcting any imbalance.")
@@ -105,28 +105,28 @@ enum BalancerCommand {
     }
 
     private static func status(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let sample = Interval.seconds(Int64(try parsed.integer("--sample", most: 3600) ?? 2))
-        let status = try ClientSession.administer(parsed) { try await BalancerStatus.take($0, sample: sample) }
+        let period = Interval.seconds(Int64(try parsed.integer("--sample", most: 3600) ?? 2))
+        let status = try ClientSession.administer(parsed) { try await BalancerStatus.take($0, period: period) }
         if parsed.has("--json") {
             terminal.write(status.json.indentedText + "\n")
             return 0
         }
-        let survey = status.survey
-        guard let broker = survey.balancer else {
+        let sample = status.sample
+        guard let broker = sample.balancer else {
             throw CommandFailure("the broker with the lowest id has no balancer")
         }
         terminal.line(
-            "Mode \(survey.configuration.mode.rawValue), on broker \(broker). Each broker copies up to "
-                + "\(GroupReport.size(survey.configuration.bytesPerSecond))/s.")
-        if !survey.decommissioned.isEmpty {
-            terminal.line("Decommissioned brokers: \(BrokersCommand.text(survey.decommissioned)).")
+            "Mode \(sample.configuration.mode.rawValue), on broker \(broker). Each broker copies up to "
+                + "\(GroupReport.size(sample.configuration.bytesPerSecond))/s.")
+        if !sample.decommissioned.isEmpty {
+            terminal.line("Decommissioned brokers: \(BrokersCommand.text(sample.decommissioned)).")
         }
-        if survey.configuration.mode == .off {
+        if sample.configuration.mode == .off {
             terminal.line("Only decommissioned brokers are emptied. 'apus balancer plan' shows what else could move.")
-        } else if !survey.pending.isEmpty {
+        } else if !sample.pending.isEmpty {
             terminal.line(
-                "Brokers that joined or left: \(BrokersCommand.text(survey.pending)). Evening out starts "
-                    + "\(self.text(survey.configuration.stableAfter)) after the last change of a broker.")
+                "Brokers that joined or left: \(BrokersCommand.text(sample.pending)). Evening out starts "
+                    + "\(self.text(sample.configuration.stableAfter)) after the last change of a broker.")
         }
         var table = TextTable([
             .init("Partition"), .init("From"), .init("To"), .init("Copied", .right), .init("Size", .right),

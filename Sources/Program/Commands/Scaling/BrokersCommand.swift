@@ -55,19 +55,19 @@ enum BrokersCommand {
         options: BalancerCommand.options, operands: [BrokersCommand.operand])
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let survey = try ClientSession.administer(parsed) {
-            try await ScalingSurvey.take($0, includesLeaderZones: false)
+        let sample = try ClientSession.administer(parsed) {
+            try await ScalingSample.take($0, includesLeaderZones: false)
         }
-        if survey.hasHiddenTopics { terminal.complain("topics that this user may not describe are not counted") }
+        if sample.hasHiddenTopics { terminal.complain("topics that this user may not describe are not counted") }
         if parsed.has("--json") {
-            terminal.write(JSONValue.array(survey.brokers.map(\.json)).indentedText + "\n")
+            terminal.write(JSONValue.array(sample.brokers.map(\.json)).indentedText + "\n")
             return 0
         }
         var table = TextTable([
             .init("Broker", .right), .init("State"), .init("Zone"), .init("Address"), .init("Replicas", .right),
             .init("Leaders", .right), .init("Size", .right), .init("Disk", .right),
         ])
-        for broker in survey.brokers {
+        for broker in sample.brokers {
             table.add([
                 "\(broker.id)", broker.state.rawValue + (broker.isFenced && broker.state != .down ? " (down)" : ""),
                 broker.zone ?? "-", broker.address ?? "-", "\(broker.holding.replicas)", "\(broker.holding.leaders)",

@@ -35,13 +35,13 @@ struct ImageStart {
     ///
     /// - Throws: if a directory belongs to another cluster or node.
     func format(_ configuration: BrokerConfiguration) throws {
-        let survey = DirectorySurvey(configuration)
+        let scan = DirectoryScan(configuration)
         // The node takes an unreadable directory offline, or refuses to start on it.
-        guard survey.unreadable.isEmpty || survey.formatted.isEmpty else { return try self.checkCluster(survey) }
-        var quorum = try self.quorum(configuration, survey)
-        try self.checkCluster(survey)
+        guard scan.unreadable.isEmpty || scan.formatted.isEmpty else { return try self.checkCluster(scan) }
+        var quorum = try self.quorum(configuration, scan)
+        try self.checkCluster(scan)
         let metadata = configuration.metadataLog.directory
-        if configuration.roles.contains(.controller), survey.unformatted.contains(metadata),
+        if configuration.roles.contains(.controller), scan.unformatted.contains(metadata),
             try !FormattedDirectories.hasQuorumState(metadata, fileSystem: PosixFileSystem())
         {
             let controller = EmptyController(configuration: configuration, image: self.image, terminal: self.terminal)
@@ -59,21 +59,21 @@ struct ImageStart {
 
     /// Throws if `format` would reject the variables.
     func check(_ configuration: BrokerConfiguration) throws {
-        let survey = DirectorySurvey(configuration)
-        try self.checkCluster(survey)
-        try self.quorum(configuration, survey).check(configuration, kraftLevel: nil)
+        let scan = DirectoryScan(configuration)
+        try self.checkCluster(scan)
+        try self.quorum(configuration, scan).check(configuration, kraftLevel: nil)
     }
 
-    private func checkCluster(_ survey: DirectorySurvey) throws(CommandFailure) {
-        guard let stored = survey.clusterID, stored != self.image.clusterID else { return }
+    private func checkCluster(_ scan: DirectoryScan) throws(CommandFailure) {
+        guard let stored = scan.clusterID, stored != self.image.clusterID else { return }
         throw CommandFailure(
             "the log directories belong to cluster \(stored), not \(self.image.clusterID); set CLUSTER_ID to their id")
     }
 
-    private func quorum(_ configuration: BrokerConfiguration, _ survey: DirectorySurvey) throws -> QuorumChoice {
+    private func quorum(_ configuration: BrokerConfiguration, _ scan: DirectoryScan) throws -> QuorumChoice {
         guard configuration.roles.contains(.controller) else { return .fixed }
         let isStatic = !configuration.quorum.voters.isEmpty
-        if survey.formatted.contains(configuration.metadataLog.directory) { return isStatic ? .fixed : .none }
+        if scan.formatted.contains(configuration.metadataLog.directory) { return isStatic ? .fixed : .none }
         let variable = ImageEnvironment.initialControllersVariable
         switch self.image.initialControllers {
         case nil where isStatic: return .fixed

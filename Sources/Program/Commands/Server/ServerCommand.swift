@@ -77,14 +77,14 @@ enum ServerCommand {
         let monitoring = try configuration.httpListener.map { address in
             try MonitoringServer(
                 address, registry: node.metrics, logger: logs.logger("http"),
-                readiness: { Self.report(node.health, problem: node.standing.readinessProblem) },
+                readiness: { Self.report(node.health, problem: node.status.readinessProblem) },
                 health: {
                     let health = node.health
-                    guard health.isServing else { return Self.report(health, problem: node.standing.healthProblem) }
+                    guard health.isServing else { return Self.report(health, problem: node.status.healthProblem) }
                     let problems = StoreProblems(node.storeProblems)
                     var report = Self.report(health, problem: problems.reason)
                     report.facts += problems.facts
-                    if let warning = node.standing.joinProblem {
+                    if let warning = node.status.joinProblem {
                         report.facts.append(JSONValue.Member(name: "warning", value: .string(warning)))
                     }
                     return report
@@ -117,19 +117,19 @@ enum ServerCheck {
         var (problems, warnings) = (report.problems, report.warnings)
         var isNew = false
         if let configuration = report.configuration {
-            let survey = DirectorySurvey(configuration)
-            problems += NodeCheck.problems(of: configuration) + survey.problems.map { "log.dirs: \($0)" }
-            warnings += survey.warnings.map { "log.dirs: \($0)" } + NodeCheck.storeWarnings(of: configuration)
+            let scan = DirectoryScan(configuration)
+            problems += NodeCheck.problems(of: configuration) + scan.problems.map { "log.dirs: \($0)" }
+            warnings += scan.warnings.map { "log.dirs: \($0)" } + NodeCheck.storeWarnings(of: configuration)
             if let image {
                 do {
                     try image.check(configuration)
                 } catch {
                     problems.append("\(error)")
                 }
-            } else if survey.formatted.isEmpty {
+            } else if scan.formatted.isEmpty {
                 isNew = true
             } else {
-                problems += survey.unformatted.map {
+                problems += scan.unformatted.map {
                     "log.dirs: \($0) is not formatted; mount its disk, or run 'apus storage format --ignore-formatted'"
                 }
             }

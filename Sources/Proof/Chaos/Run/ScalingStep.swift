@@ -64,10 +64,10 @@ final class ScalingStep {
         run.processes.absent.subtract(nodes)
         for node in nodes { try run.processes.start(node) }
         self.attempt { admin throws(ClientError) in
-            let status = BalancerStatus(try await ScalingSurvey.take(admin))
-            let plan = status.survey.plan()
+            let status = BalancerStatus(try await ScalingSample.take(admin))
+            let plan = status.sample.plan()
             return status.isIdle && plan.isEmpty && plan.isComplete
-                && brokers.isSubset(of: status.survey.load.holdings.keys)
+                && brokers.isSubset(of: status.sample.load.holdings.keys)
         }
     }
 

@@ -14,7 +14,7 @@ package final class SimulatedCluster {
     /// Nil without `apus.cloud.store`.
     let store: StoreConditions?
     /// For nodes with `apus.inspection.enable`.
-    let surroundings: SimulatedSurroundings
+    let environment: SimulatedEnvironment
     /// The log levels of the nodes' logs in the trace.
     let logLevels: LogLevels
 
@@ -26,7 +26,7 @@ package final class SimulatedCluster {
         let random = world.random.branch("cluster")
         var generator = random.generator
         self.clusterID = KafkaUUID.random(using: &generator).description
-        self.surroundings = SimulatedSurroundings(in: world)
+        self.environment = SimulatedEnvironment(in: world)
         self.faultModel = FaultModel(shape: shape)
         self.store = shape.properties[ClusterShape.storeKey] == nil ? nil : StoreConditions(in: world)
         for node in shape.nodes {

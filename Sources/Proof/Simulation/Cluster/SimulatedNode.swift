@@ -138,9 +138,9 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         do {
             let node = try Node(
                 configuration: try self.configuration(), logs: self.logs(host), platform: self.platform(host),
-                services: { [surroundings = self.cluster.surroundings] node throws(StartError) in
+                services: { [environment = self.cluster.environment] node throws(StartError) in
                     try ServiceAssembly.components(for: node, makeLoop: host.makeLoop) {
-                        surroundings.surroundings(of: node.configuration.nodeID, on: host)
+                        environment.environment(of: node.configuration.nodeID, on: host)
                     }
                 }
             ) { [weak self, weak host] _ in

@@ -19,12 +19,12 @@ enum BalancerRoutes {
     }
 
     private static let status = Output<BalancerStatus>.object("Balancer") { o in
-        o.field("mode", .cases()) { $0.survey.configuration.mode }
-        o.field("broker", .node.orNull, "The broker that runs the balancer.") { $0.survey.balancer }
-        o.field("bytes_per_second", .int64) { $0.survey.configuration.bytesPerSecond }
+        o.field("mode", .cases()) { $0.sample.configuration.mode }
+        o.field("broker", .node.orNull, "The broker that runs the balancer.") { $0.sample.balancer }
+        o.field("bytes_per_second", .int64) { $0.sample.configuration.bytesPerSecond }
         o.field("idle", .bool) { $0.isIdle }
-        o.field("decommissioned", .node.list) { $0.survey.decommissioned.sorted() }
-        o.field("pending", .node.list, "New brokers that are being filled.") { $0.survey.pending.sorted() }
+        o.field("decommissioned", .node.list) { $0.sample.decommissioned.sorted() }
+        o.field("pending", .node.list, "New brokers that are being filled.") { $0.sample.pending.sorted() }
         o.field("running", Self.running.list) { $0.running }
         o.field("waiting_moves", .int) { $0.waiting.moves.count }
         o.field("waiting_leader_changes", .int) { $0.waiting.leaderChanges.count + $0.waiting.elections.count }
@@ -54,9 +54,9 @@ enum BalancerRoutes {
     private static let get = V1.route(
         .get, "/balancer", id: "getBalancer", tag: "Moves", "Show what the balancer is doing."
     ) { r in
-        let sample = r.query("sample_seconds", .int(0...10), default: 0, "How long to watch moves for those that lag.")
+        let seconds = r.query("sample_seconds", .int(0...10), default: 0, "How long to watch moves for those that lag.")
         return r.returns(Self.status) { call in
-            try await BalancerStatus.take(call.admin, sample: .seconds(Int64(call[sample])))
+            try await BalancerStatus.take(call.admin, period: .seconds(Int64(call[seconds])))
         }
     }
 
@@ -85,10 +85,10 @@ enum BalancerRoutes {
             "decommission", .node.list(0...1000), default: [], "Plan as if these brokers were leaving.")
         r.blame("decommission", for: .policyViolation)
         return r.returns(Self.plan) { call in
-            let survey = try await ScalingSurvey.take(call.admin)
-            try survey.checkKnows(Set(call[leaving]))
-            let plan = survey.plan(decommissioning: Set(call[leaving]))
-            return (plan, survey.duration(of: plan))
+            let sample = try await ScalingSample.take(call.admin)
+            try sample.checkKnows(Set(call[leaving]))
+            let plan = sample.plan(decommissioning: Set(call[leaving]))
+            return (plan, sample.duration(of: plan))
         }
     }
 }

@@ -48,14 +48,14 @@ enum BrokerRoutes {
     ) { r in
         let broker = r.path("broker", .node)
         return r.returns(Self.drain) { call in
-            let survey = try await ScalingSurvey.take(call.admin, includesLeaderZones: false)
-            guard survey.decommissioned.contains(call[broker]) else {
+            let sample = try await ScalingSample.take(call.admin, includesLeaderZones: false)
+            guard sample.decommissioned.contains(call[broker]) else {
                 throw APIError.notFound("broker \(call[broker]) is not decommissioned")
             }
             // Without all topics, a broker could look empty.
-            try survey.checkKnows([])
+            try sample.checkKnows([])
             var progress = DrainProgress(brokers: [call[broker]])
-            progress.update(survey, elapsed: .zero)
+            progress.update(sample, elapsed: .zero)
             return progress
         }
     }

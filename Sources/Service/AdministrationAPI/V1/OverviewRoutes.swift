@@ -11,7 +11,7 @@ import Reporting
 /// The state of the cluster and its brokers, from this node's metadata and the brokers' last reports.
 struct OverviewRoutes: Sendable {
     let reports: ReportKeeper
-    let censuses: TopicCensusCache
+    let topicCounts: TopicCountsCache
     private let disks = DiskSpaceCache()
 
     private struct Broker: Sendable {
@@ -35,7 +35,7 @@ struct OverviewRoutes: Sendable {
     private struct Overview: Sendable {
         var node: APINode
         var time: Timestamp
-        var census: TopicCensus
+        var counts: TopicCounts
         var brokers: [Broker]
 
         var figures: [BrokerFigures] { self.brokers.compactMap(\.figures) }
@@ -54,7 +54,7 @@ struct OverviewRoutes: Sendable {
         o.field("bytes_out_per_second", .double.orNull) { sum($0.map(\.rates?.bytesOut)) }
         o.field("records_in_per_second", .double.orNull) { sum($0.map(\.rates?.recordsIn)) }
         o.field("requests_per_second", .double.orNull) { sum($0.map(\.requestsPerSecond)) }
-        o.field("connections", .int.orNull) { sum($0.map { $0.pulse.map { Int(Int32(clamping: $0.connections)) } }) }
+        o.field("connections", .int.orNull) { sum($0.map { $0.totals.map { Int(Int32(clamping: $0.connections)) } }) }
     }
 
     private static let broker = Output<Broker>.object("Broker") { o in
@@ -79,11 +79,11 @@ struct OverviewRoutes: Sendable {
         o.field("node_id", .node, "The broker that has answered.") { $0.node.id }
         o.field("controller_id", .node.orNull) { $0.node.controller.known }
         o.field("time", .time) { $0.time }
-        o.field("topics", .int) { $0.census.topics.count }
-        o.field("partitions", .int) { $0.census.partitions }
-        o.field("offline_partitions", .int) { $0.census.offline }
-        o.field("under_replicated_partitions", .int) { $0.census.underReplicated }
-        o.field("moving_partitions", .int) { $0.census.moving }
+        o.field("topics", .int) { $0.counts.topics.count }
+        o.field("partitions", .int) { $0.counts.partitions }
+        o.field("offline_partitions", .int) { $0.counts.offline }
+        o.field("under_replicated_partitions", .int) { $0.counts.underReplicated }
+        o.field("moving_partitions", .int) { $0.counts.moving }
         o.include(Self.load) { $0.figures }
         o.field("brokers", Self.broker.list) { $0.brokers }
     }
@@ -106,7 +106,7 @@ struct OverviewRoutes: Sendable {
 
     private func overview(_ call: Call) async -> Overview {
         let figures = await self.reports.figures()
-        let (image, census, now) = (call.node.image, self.censuses.census(for: call), Timestamp.now)
+        let (image, counts, now) = (call.node.image, self.topicCounts.counts(for: call), Timestamp.now)
         let (leaving, seesFigures) = (image.brokers(in: .decommissioned), call.allows(.describe, on: .cluster))
         let reporting = figures.brokers.filter { $0.value.status == .reporting }.map(\.key)
         let disks = seesFigures ? await self.disks.spaces(of: reporting, call) : [:]
@@ -114,7 +114,7 @@ struct OverviewRoutes: Sendable {
             let known = figures.brokers[broker.id]
             let isSilent = if case .silent = known?.status { true } else { false }
             let shown = seesFigures && known?.status == .reporting ? known : nil
-            let replicas = census.replicas[broker.id, default: 0]
+            let replicas = counts.replicas[broker.id, default: 0]
             let state: State =
                 if leaving.contains(broker.id), replicas == 0 {
                     .decommissioned
@@ -131,10 +131,10 @@ struct OverviewRoutes: Sendable {
                 id: broker.id, zone: broker.rack,
                 address: call.endpoint(of: broker).map { HostPort(host: $0.host, port: $0.port).description },
                 state: state, isController: broker.id == call.node.controller,
-                leaders: census.leaders[broker.id, default: 0], replicas: replicas, figures: shown,
+                leaders: counts.leaders[broker.id, default: 0], replicas: replicas, figures: shown,
                 age: shown?.reportedAt?.age, disk: shown == nil ? nil : disks[broker.id])
         }
-        return Overview(node: call.node, time: now, census: census, brokers: brokers)
+        return Overview(node: call.node, time: now, counts: counts, brokers: brokers)
     }
 }
 

@@ -4,7 +4,7 @@ import ManagementAPI
 
 /// The cluster and its brokers in REST v3.
 struct V3ClusterRoutes: Sendable {
-    let censuses: TopicCensusCache
+    let topicCounts: TopicCountsCache
 
     private typealias Broker = (registration: BrokerRegistration, endpoint: Endpoint?)
 
@@ -73,7 +73,7 @@ struct V3ClusterRoutes: Sendable {
             let id = r.brokerID()
             return r.returnsList(of: V3PartitionRoutes.replica) { call in
                 let broker = try call.broker(call[id]).id
-                return self.censuses.census(for: call).topics.flatMap { topic in
+                return self.topicCounts.counts(for: call).topics.flatMap { topic in
                     topic.places.filter { $0.state.replicas.contains(broker) }.map { ($0, broker) }
                 }
             }

@@ -5,7 +5,7 @@ import ManagementAPI
 
 /// The configs of topics, brokers and the cluster in REST v3.
 struct V3ConfigRoutes: Sendable {
-    let censuses: TopicCensusCache
+    let topicCounts: TopicCountsCache
 
     private typealias Config = (owner: SettingOwner, setting: DescribedSetting)
     private typealias FindOwner = @Sendable (Call) -> SettingOwner
@@ -151,7 +151,9 @@ struct V3ConfigRoutes: Sendable {
         ) { r in
             r.returnsList(V3.listHead(Self.ofTopic.kind), of: Self.ofTopic.output) {
                 call -> (String, [[SettingOwner]]) in
-                let names = self.censuses.census(for: call).topics.map(\.name).filter { !InternalTopic.isInternal($0) }
+                let names = self.topicCounts.counts(for: call).topics.map(\.name).filter {
+                    !InternalTopic.isInternal($0)
+                }
                 let starts = stride(from: 0, to: names.count, by: Self.topicsAtOnce)
                 return (call.url, starts.map { names[$0...].prefix(Self.topicsAtOnce).map { .topic($0) } })
             } load: { call, owners in

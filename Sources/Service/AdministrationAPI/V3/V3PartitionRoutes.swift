@@ -6,7 +6,7 @@ import ManagementAPI
 
 /// Partitions, replicas and reassignments in REST v3.
 struct V3PartitionRoutes: Sendable {
-    let censuses: TopicCensusCache
+    let topicCounts: TopicCountsCache
 
     typealias Replica = (partition: PartitionPlace, broker: NodeID)
     private typealias Offsets = (name: TopicPartition, range: Range<Offset>)
@@ -119,7 +119,7 @@ struct V3PartitionRoutes: Sendable {
         ) { r in
             r.returnsList(of: Self.reassignment) { call in
                 try call.require(.describe, on: .cluster)
-                return self.censuses.census(for: call).topics.flatMap { $0.places.filter(\.state.isReassigning) }
+                return self.topicCounts.counts(for: call).topics.flatMap { $0.places.filter(\.state.isReassigning) }
             }
         }
     }

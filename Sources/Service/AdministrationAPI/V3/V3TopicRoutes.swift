@@ -6,7 +6,7 @@ import ManagementAPI
 
 /// Topics in REST v3.
 struct V3TopicRoutes: Sendable {
-    let censuses: TopicCensusCache
+    let topicCounts: TopicCountsCache
 
     private struct Topic: Hashable, Sendable {
         var name: String
@@ -53,7 +53,7 @@ struct V3TopicRoutes: Sendable {
             r.returnsList(V3.listHead(Self.topic.kind), of: filled) { call in
                 let cluster = V3Location(call)
                 var templates: [Topic: [[UInt8]]] = [:]
-                let items = self.censuses.census(for: call).topics.compactMap { image -> ([[UInt8]], String)? in
+                let items = self.topicCounts.counts(for: call).topics.compactMap { image -> ([[UInt8]], String)? in
                     var topic = Self.topic(image)
                     guard !topic.isInternal else { return nil }
                     // This is the only name that differs in a URL.

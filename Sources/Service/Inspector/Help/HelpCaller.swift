@@ -23,9 +23,9 @@ final class HelpCaller: @unchecked Sendable {
     }
 
     private let parts: InspectorParts
-    /// The image of `source`, for the post office.
+    /// The image of `source`, for the `NotificationSender`.
     private let known = PublishedMetadata()
-    private let postOffice: PostOffice
+    private let notificationSender: NotificationSender
     private let isCalling: Gauge
     private var source = Source.none
     /// The brokers that have last answered that they do not inspect.
@@ -40,17 +40,17 @@ final class HelpCaller: @unchecked Sendable {
     init(_ parts: InspectorParts) {
         let clock = parts.loop.clock
         self.parts = parts
-        self.stored = parts.surroundings.notebook.flatMap { HelpCall.Memory(stored: $0.contents) } ?? HelpCall.Memory()
+        self.stored = parts.environment.savedState.flatMap { HelpCall.Memory(stored: $0.contents) } ?? HelpCall.Memory()
         self.help = HelpCall(
             broker: parts.configuration.nodeID, interval: parts.pace.interval,
             registrationTimeout: parts.configuration.liveness.registrationTimeout, memory: self.stored,
             now: clock.monotonic, time: clock.wall)
         self.isCalling = parts.metrics.gauge(
             "apus_inspection_overdue", "1 while this broker sees no committed inspections.")
-        self.postOffice = PostOffice(
-            loop: parts.loop, metadata: self.known, post: parts.surroundings.post, log: parts.log,
+        self.notificationSender = NotificationSender(
+            loop: parts.loop, metadata: self.known, post: parts.environment.post, log: parts.log,
             metrics: parts.metrics)
-        self.postOffice.outbox = self
+        self.notificationSender.outbox = self
     }
 
     /// The broker serves.
@@ -135,28 +135,28 @@ final class HelpCaller: @unchecked Sendable {
         }
     }
 
-    /// Changes the machine, stores what it must remember, and sends its mail.
+    /// Changes the machine, stores what it must remember, and sends its notifications.
     private func change(_ body: (inout HelpCall) -> Void) {
         let wasCalling = self.help.finding != nil
         body(&self.help)
         self.store()
         self.isCalling.set(self.help.finding == nil ? 0 : 1)
         if wasCalling, self.help.finding == nil { self.parts.log.info("the cluster inspects itself again") }
-        guard self.help.mail != Mail(), let image = self.image else { return }
+        guard self.help.pending != PendingNotifications(), let image = self.image else { return }
         self.known.publish(PublishedMetadata.Snapshot(image: image, endOffset: 0, controller: .none))
-        self.postOffice.work()
+        self.notificationSender.work()
     }
 
     private func store() {
         guard self.help.memory != self.stored else { return }
         self.stored = self.help.memory
-        self.parts.surroundings.notebook?.write(self.stored.stored)
+        self.parts.environment.savedState?.write(self.stored.stored)
     }
 }
 
 extension HelpCaller: Outbox {
-    func pickUp(for receivers: [Receiver], completion: @escaping @Sendable (Mail?) -> Void) {
-        completion(self.help.mail)
+    func readPending(for receivers: [Receiver], completion: @escaping @Sendable (PendingNotifications?) -> Void) {
+        completion(self.help.pending)
     }
 
     func delivered(_ notification: Notification, completion: @escaping @Sendable (Bool) -> Void) {

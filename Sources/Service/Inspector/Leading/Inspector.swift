@@ -14,7 +14,7 @@ import TimeZones
 
 /// Runs the inspections while this broker leads `__apus_management`. Runs on the service loop.
 ///
-/// One inspection: gather -> check -> commit the transitions -> tell the brokers -> send the mail -> archive and report.
+/// One inspection: gather -> check -> commit the transitions -> tell the brokers -> notify -> archive and report.
 final class Inspector: @unchecked Sendable {
     // Unchecked: mutable state is accessed on the service loop only.
 
@@ -24,7 +24,7 @@ final class Inspector: @unchecked Sendable {
         var controllers: [NodeID: ClusterView.Answer] = [:]
         var voters: [ClusterView.Voter]?
         var figures = ReportedFigures(groups: GroupsView([], isComplete: false))
-        var others = Sighting()
+        var others = CheckResults()
     }
 
     /// What is forgotten when another broker becomes the inspector.
@@ -32,12 +32,12 @@ final class Inspector: @unchecked Sendable {
         var rules: RuleCheck
         var adviser = Adviser()
         var inspections = 0
-        var outlookAt: Instant?
+        var assessedAt: Instant?
     }
 
     let sources = FindingSources()
     let shard: ManagementShard
-    let postOffice: PostOffice
+    let notificationSender: NotificationSender
     var events: MetadataEvents
     private let parts: InspectorParts
     private let history: HistoryLog
@@ -68,10 +68,10 @@ final class Inspector: @unchecked Sendable {
         self.events = MetadataEvents(pace: parts.pace)
         self.term = Term(rules: RuleCheck(pace: parts.pace))
         self.gauges = InspectorMetrics(parts.metrics)
-        self.postOffice = PostOffice(
-            loop: parts.loop, metadata: parts.metadata, post: parts.surroundings.post, log: parts.log,
+        self.notificationSender = NotificationSender(
+            loop: parts.loop, metadata: parts.metadata, post: parts.environment.post, log: parts.log,
             metrics: parts.metrics)
-        self.postOffice.outbox = self
+        self.notificationSender.outbox = self
     }
 
     private var isLeader: Bool { self.parts.inspectorID == self.parts.configuration.nodeID && !self.quorum.isClosed }
@@ -80,7 +80,7 @@ final class Inspector: @unchecked Sendable {
     func state(of machine: ManagementMachine) -> InspectorState {
         InspectorState(
             machine, on: self.parts.configuration.nodeID, receivers: self.receivers.map(\.name),
-            courier: self.postOffice.courier,
+            scheduler: self.notificationSender.scheduler,
             at: self.parts.loop.clock.wall)
     }
 
@@ -102,8 +102,8 @@ final class Inspector: @unchecked Sendable {
                 return
             }
             let began = self.parts.loop.now
-            // The mail of the previous inspector need not wait for this inspection.
-            if self.term.inspections == 0 { self.postOffice.work() }
+            // The notifications of the previous inspector need not wait for this inspection.
+            if self.term.inspections == 0 { self.notificationSender.work() }
             let (rules, progress) = (machine.rules.values.sorted { $0.name < $1.name }, machine.progress)
             self.gather { self.judge($0, rules: rules, progress: progress, began: began) }
         }
@@ -128,7 +128,7 @@ final class Inspector: @unchecked Sendable {
             }
             voters { $0.voters = found }
         }
-        self.parts.surroundings.collect { found in figures { $0.figures = found } }
+        self.parts.environment.collect { found in figures { $0.figures = found } }
         others { [found = self.sources.observe(at: loop.clock.wall)] in $0.others = found }
         gathering.finish(within: Self.patience, completion: completion)
     }
@@ -187,33 +187,33 @@ final class Inspector: @unchecked Sendable {
             minInsyncReplicas: self.parts.configuration.topicDefaults.minInsyncReplicas)
         (view.answers, view.controllers, view.voters) = (gathered.answers, gathered.controllers, gathered.voters)
         let rights = OwnersRights(image, authorizer: self.parts.authorizer, configuration: self.parts.configuration)
-        var sighting = ClusterChecks(view, pace: self.parts.pace).sighting
-        sighting.add(ClusterChecks.sighting(of: groups))
-        sighting.add(self.term.rules.sighting(rules, of: groups, rights, at: time))
-        sighting.add(gathered.others)
-        self.noteOutlook(view, gathered.figures)
+        var results = ClusterChecks(view, pace: self.parts.pace).results
+        results.add(ClusterChecks.results(of: groups))
+        results.add(self.term.rules.results(rules, of: groups, rights, at: time))
+        results.add(gathered.others)
+        self.noteAssessment(view, gathered.figures)
         var origins = earlier.origins
         origins.take(
             view.healths.compactMap { broker, health in health.firstGoodRound.map { (image.brokers[broker]?.rack, $0) }
             }, zones: image.zones)
         let receivers = self.receivers
-        self.shard.run { [sighting, origins, others = view.notInspected] machine, context in
+        self.shard.run { [results, origins, others = view.notInspected] machine, context in
             var progress = machine.progress
             (progress.inspectedAt, progress.origins, progress.notInspected) = (time, origins, others)
-            return machine.inspect(sighting, progress: progress, receivers: receivers, context)
+            return machine.inspect(results, progress: progress, receivers: receivers, context)
         } completion: {
             self.committed($0, receivers: receivers, time: time, began: began)
         }
     }
 
-    private func noteOutlook(_ view: ClusterView, _ figures: ReportedFigures) {
+    private func noteAssessment(_ view: ClusterView, _ figures: ReportedFigures) {
         self.term.adviser.take(figures.groups)
         let now = self.parts.loop.now
-        guard self.term.outlookAt.map({ now - $0 >= self.parts.pace.minutes(5) }) ?? true else { return }
-        let outlook = self.term.adviser.outlook(of: view, endOffsets: figures.endOffsets)
+        guard self.term.assessedAt.map({ now - $0 >= self.parts.pace.minutes(5) }) ?? true else { return }
+        let assessment = self.term.adviser.assessment(of: view, endOffsets: figures.endOffsets)
         // The first answers of brokers that have just started have no disks yet.
-        if !outlook.disks.isEmpty { self.term.outlookAt = now }
-        self.history.keep(HistoryRecord(kind: .outlook, time: view.time, value: outlook.json))
+        if !assessment.disks.isEmpty { self.term.assessedAt = now }
+        self.history.keep(HistoryRecord(kind: .assessment, time: view.time, value: assessment.json))
     }
 
     private func committed(
@@ -235,7 +235,7 @@ final class Inspector: @unchecked Sendable {
                 .inspected, ByteSlice(Stored.time(time).stored), to: broker, timeout: Self.callTimeout
             ) { _ in }
         }
-        self.postOffice.work()
+        self.notificationSender.work()
         self.shard.read { result in
             guard case .success(let machine) = result, self.isLeader else { return }
             self.gauges.show(machine)
@@ -310,19 +310,19 @@ final class Inspector: @unchecked Sendable {
 }
 
 extension Inspector: Outbox {
-    func pickUp(for receivers: [Receiver], completion: @escaping @Sendable (Mail?) -> Void) {
+    func readPending(for receivers: [Receiver], completion: @escaping @Sendable (PendingNotifications?) -> Void) {
         guard self.isLeader else { return completion(nil) }
-        self.shard.run({ $0.pickUp(receivers: receivers, $1) }) { result in
-            guard case .success(let pickup) = result else { return completion(nil) }
-            self.gauges.dropped.increment(by: pickup.dropped.count)
-            for (receiver, dropped) in Dictionary(grouping: pickup.dropped, by: \.receiver).sorted(by: {
+        self.shard.run({ $0.readPending(receivers: receivers, $1) }) { result in
+            guard case .success(let read) = result else { return completion(nil) }
+            self.gauges.dropped.increment(by: read.dropped.count)
+            for (receiver, dropped) in Dictionary(grouping: read.dropped, by: \.receiver).sorted(by: {
                 $0.key < $1.key
             }) {
                 self.parts.log.warn(
                     "gave up notifications, because their receiver was removed, has failed for a day or has too many waiting",
                     ["receiver": LogValue(receiver), "count": LogValue(dropped.count)])
             }
-            completion(pickup.mail)
+            completion(read.pending)
         }
     }
 

@@ -34,11 +34,11 @@ final class FindingSources: Sendable {
     func add(_ source: any FindingSource) { self.list.withLock { $0.append(source) } }
 
     /// Asks all sources.
-    func observe(at time: Timestamp) -> Sighting {
-        let results = self.all.map { (checks: $0.checks, seen: $0.observe(at: time)) }
-        var sighting = Sighting(results.flatMap { $0.seen ?? [] })
-        sighting.unknownChecks = Set(results.filter { $0.seen == nil }.flatMap(\.checks))
-        return sighting
+    func observe(at time: Timestamp) -> CheckResults {
+        let sources = self.all.map { (checks: $0.checks, seen: $0.observe(at: time)) }
+        var results = CheckResults(sources.flatMap { $0.seen ?? [] })
+        results.unknownChecks = Set(sources.filter { $0.seen == nil }.flatMap(\.checks))
+        return results
     }
 }
 
@@ -62,7 +62,7 @@ package struct InspectorParts: Sendable {
     }
 
     /// Some bytes that a broker keeps across restarts.
-    package struct Notebook: Sendable {
+    package struct SavedState: Sendable {
         /// What earlier processes have written last.
         let contents: [UInt8]
         /// Replaces the contents, and must not block.
@@ -75,18 +75,18 @@ package struct InspectorParts: Sendable {
     }
 
     /// What needs threads, sockets or files of the host. A simulation replaces it.
-    package struct Surroundings: Sendable {
+    package struct Environment: Sendable {
         /// Called on the service loop. Both completions may be called on any thread.
-        var measure: @Sendable (@escaping @Sendable (BrokerVitals) -> Void) -> Void
+        var measure: @Sendable (@escaping @Sendable (NodeSample) -> Void) -> Void
         var collect: @Sendable (@escaping @Sendable (ReportedFigures) -> Void) -> Void
         var post: Post
         var calendar: ReportCalendar
         /// Without one, a call for help ends with its process.
-        package var notebook: Notebook?
+        package var savedState: SavedState?
 
         package init(
             calendar: ReportCalendar, post: @escaping Post,
-            measure: @escaping @Sendable (@escaping @Sendable (BrokerVitals) -> Void) -> Void,
+            measure: @escaping @Sendable (@escaping @Sendable (NodeSample) -> Void) -> Void,
             collect: @escaping @Sendable (@escaping @Sendable (ReportedFigures) -> Void) -> Void
         ) {
             self.calendar = calendar
@@ -105,14 +105,14 @@ package struct InspectorParts: Sendable {
     let log: Logger
     let metrics: MetricRegistry
     let process: Process
-    let surroundings: Surroundings
+    let environment: Environment
     let pace: Pace
 
     /// - Parameter loop: the service loop.
     package init(
         configuration: BrokerConfiguration, clusterID: String, loop: EventLoop, metadata: PublishedMetadata,
         calls: NodeCalls,
-        authorizer: Authorizer?, log: Logger, metrics: MetricRegistry, process: Process, surroundings: Surroundings
+        authorizer: Authorizer?, log: Logger, metrics: MetricRegistry, process: Process, environment: Environment
     ) {
         self.configuration = configuration
         self.clusterID = clusterID
@@ -123,7 +123,7 @@ package struct InspectorParts: Sendable {
         self.log = log
         self.metrics = metrics
         self.process = process
-        self.surroundings = surroundings
+        self.environment = environment
         self.pace = Pace(interval: configuration.inspection.interval)
     }
 

@@ -25,7 +25,10 @@ package struct InspectorState: Sendable {
 }
 
 extension InspectorState {
-    init(_ machine: ManagementMachine, on inspector: NodeID, receivers: [String], courier: Courier, at now: Timestamp) {
+    init(
+        _ machine: ManagementMachine, on inspector: NodeID, receivers: [String], scheduler: NotificationScheduler,
+        at now: Timestamp
+    ) {
         self.init(
             inspector: inspector, progress: machine.progress, findings: machine.findings,
             resolved: machine.resolved.values.sorted(by: Finding.isMoreUrgent),
@@ -34,7 +37,7 @@ extension InspectorState {
                 ($0.endsAt, $0.id) < ($1.endsAt, $1.id)
             },
             queues: receivers.map {
-                Queue(receiver: $0, length: machine.queues[$0]?.count ?? 0, lastError: courier.lastError(of: $0))
+                Queue(receiver: $0, length: machine.queues[$0]?.count ?? 0, lastError: scheduler.lastError(of: $0))
             })
     }
 }

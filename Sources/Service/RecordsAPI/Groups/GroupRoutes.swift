@@ -56,7 +56,7 @@ struct GroupRoutes: Sendable {
                 let (groups, figures) = await self.reports.groups(query, for: viewer)
                 return Listing(
                     page: paging.page(of: groups, call), age: max(0, call.admin.cluster.loop.clock.wall - figures.time),
-                    missingBrokers: figures.survey.missingBrokers)
+                    missingBrokers: figures.report.missingBrokers)
             }
         }
     }

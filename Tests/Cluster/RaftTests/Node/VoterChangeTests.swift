@@ -144,15 +144,15 @@ struct VoterChangeTests {
         #expect(scene.pass(.seconds(2)).answers == [.requestTimedOut])
     }
 
-    @Test("the standing of a replica tells whether the quorum can count on it")
-    func standing() {
-        #expect(Self.leader().node.standing == RaftStanding(leaderID: 1, membership: .voter))
+    @Test("the status of a replica tells whether the quorum can count on it")
+    func status() {
+        #expect(Self.leader().node.status == RaftStatus(leaderID: 1, membership: .voter))
         #expect(
-            Self.leader(isEstablished: false).node.standing == RaftStanding(leaderID: nil, membership: .uncommitted))
-        #expect(Self.leader(at: 8).node.standing.membership == .moved)
-        #expect(Self.formatted(4).node.standing.membership == .observer)
-        #expect(Self.formatted(4, isBrokerOnly: true).node.standing.membership == .broker)
-        #expect(Self.formatted(3, isBrokerOnly: true).node.standing.membership == .withoutRole)
+            Self.leader(isEstablished: false).node.status == RaftStatus(leaderID: nil, membership: .uncommitted))
+        #expect(Self.leader(at: 8).node.status.membership == .moved)
+        #expect(Self.formatted(4).node.status.membership == .observer)
+        #expect(Self.formatted(4, isBrokerOnly: true).node.status.membership == .broker)
+        #expect(Self.formatted(3, isBrokerOnly: true).node.status.membership == .withoutRole)
     }
 
     @Test("a follower is in contact with its leader only while that one answers")
@@ -160,10 +160,10 @@ struct VoterChangeTests {
         var scene = Self.formatted(2)
         _ = scene.receive(.beginQuorumEpoch(.init(epoch: 1, leaderID: 1, voter: nil)))
         _ = scene.receive(.fetched(1, 1, .nothing), to: 1)
-        #expect(scene.node.standing.leaderID == 1)
+        #expect(scene.node.status.leaderID == 1)
         _ = scene.fail(2, .unreachable)
         for _ in 0..<100 {
-            #expect(scene.node.standing.leaderID == nil)
+            #expect(scene.node.status.leaderID == nil)
             _ = scene.pass(.milliseconds(100))
         }
     }

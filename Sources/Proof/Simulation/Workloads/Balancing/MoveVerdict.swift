@@ -21,16 +21,16 @@ struct MoveVerdict {
     /// Describes a move that runs without a true obstacle, or that the status does not explain; nil if there is none.
     func complaint(_ reports: [NodeID: DiskReport]) -> String? {
         let configs = self.cluster.shape.properties
-        var survey = ScalingSurvey(load: ClusterLoad(self.image), configuration: BalancerConfiguration { configs[$0] })
-        survey.load.measure(reports)
-        survey.decommissioned = self.image.brokers(in: .decommissioned)
+        var sample = ScalingSample(load: ClusterLoad(self.image), configuration: BalancerConfiguration { configs[$0] })
+        sample.load.measure(reports)
+        sample.decommissioned = self.image.brokers(in: .decommissioned)
         if let silent = self.cluster.running.first(where: {
-            $0.shape.isBroker && survey.load.broker($0.id)?.isUp != true
+            $0.shape.isBroker && sample.load.broker($0.id)?.isUp != true
         }) {
             return "broker \(silent.id) runs, but is fenced or does not describe its log directories"
         }
-        // Nothing has changed for a while, so an earlier survey would be the same.
-        let status = BalancerStatus(survey, earlier: survey)
+        // Nothing has changed for a while, so an earlier sample would be the same.
+        let status = BalancerStatus(sample, earlier: sample)
         for move in status.running {
             guard let state = self.image.partition(move.partition) else { continue }
             let name = "the move of \(move.partition) from \(move.removing) to \(move.adding)"
@@ -39,10 +39,10 @@ struct MoveVerdict {
             guard self.isHeldUp(state) else { return "\(name) could end, but waits: \(stall)" }
             if let spare = self.spareTarget(for: state) { return "\(name) is not planned again for broker \(spare)" }
         }
-        var drain = DrainProgress(brokers: survey.decommissioned)
-        drain.update(survey, elapsed: .zero)
+        var drain = DrainProgress(brokers: sample.decommissioned)
+        drain.update(sample, elapsed: .zero)
         guard drain.isDone || (!drain.problems.isEmpty && drain.timeLeft == nil) else {
-            return "the decommission of \(survey.decommissioned.sorted()) neither ends nor names an obstacle"
+            return "the decommission of \(sample.decommissioned.sorted()) neither ends nor names an obstacle"
         }
         return nil
     }

@@ -14,7 +14,7 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
 
     package let name = "inspection"
     private let context: WorkloadContext
-    private let surroundings: SimulatedSurroundings
+    private let environment: SimulatedEnvironment
     private let requests: RandomRequests
     private var random: SeededRandom
     private var isWinding = false
@@ -32,13 +32,13 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
 
     package init(_ context: WorkloadContext) {
         self.context = context
-        self.surroundings = context.cluster.surroundings
+        self.environment = context.cluster.environment
         self.requests = RandomRequests(context, of: "operator", purpose: "inspection", pause: .milliseconds(300))
         self.random = context.random("receiver")
     }
 
     package func begin() {
-        self.surroundings.receive = { [weak self] in self?.receive($0) ?? .delivered }
+        self.environment.receive = { [weak self] in self?.receive($0) ?? .delivered }
         self.requests.begin { [weak self] in self?.act($0) }
     }
 
@@ -47,10 +47,10 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
         self.requests.windDown()
     }
 
-    package var isQuiet: Bool { self.requests.isQuiet && self.surroundings.troubled.isEmpty && self.lingering.isEmpty }
+    package var isQuiet: Bool { self.requests.isQuiet && self.environment.troubled.isEmpty && self.lingering.isEmpty }
 
     package var unfinished: String {
-        "the receiver has not heard of the problem of brokers \(self.surroundings.troubled.sorted()), nor of the end of \(self.lingering)"
+        "the receiver has not heard of the problem of brokers \(self.environment.troubled.sorted()), nor of the end of \(self.lingering)"
     }
 
     /// The checks of the findings that the receiver knows as firing.
@@ -73,7 +73,7 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
         guard let broker = self.context.cluster.shape.brokers.randomElement(using: &self.random)?.id,
             !self.open.values.contains(where: { Self.troubledBroker(of: $0) == broker })
         else { return }
-        self.surroundings.troubled.insert(broker)
+        self.environment.troubled.insert(broker)
     }
 
     private static func troubledBroker(of finding: Finding) -> NodeID? {
@@ -110,7 +110,7 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
             self.report("\(seen.check) of \(seen.subject) fires again, but the receiver has not heard of its end")
         }
         self.open[finding.id] = finding
-        if let broker = Self.troubledBroker(of: finding) { self.surroundings.troubled.remove(broker) }
+        if let broker = Self.troubledBroker(of: finding) { self.environment.troubled.remove(broker) }
     }
 
     private func report(_ text: String) { self.context.watch.report(Violation(.keptNotifications, text)) }

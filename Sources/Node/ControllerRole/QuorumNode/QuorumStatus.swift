@@ -2,7 +2,7 @@ package import ApusCore
 import Raft
 
 /// The part of a node's health and readiness that its replica of the metadata log decides.
-package struct QuorumStanding: Equatable, Sendable {
+package struct QuorumStatus: Equatable, Sendable {
     /// The leader that this node is in contact with, or none.
     package private(set) var leader = NodeID.none
     /// Why the quorum cannot count on this node, with the remedy; nil if it can, or does not need to.
@@ -10,10 +10,10 @@ package struct QuorumStanding: Equatable, Sendable {
 
     init() {}
 
-    init(_ standing: RaftStanding, of id: NodeID) {
-        self.leader = standing.leaderID ?? .none
+    init(_ status: RaftStatus, of id: NodeID) {
+        self.leader = status.leaderID ?? .none
         self.votingProblem =
-            switch standing.membership {
+            switch status.membership {
             case .voter, .broker: nil
             case .observer:
                 "this controller is an observer and does not vote; run 'apus quorum add \(id)', or stop it if it has "

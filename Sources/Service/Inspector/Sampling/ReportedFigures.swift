@@ -17,7 +17,7 @@ package struct ReportedFigures: Sendable {
     package init(collecting reports: ReportKeeper, image: MetadataImage) async {
         let figures = await reports.collect()
         let coordinators = Set((image.topic(named: InternalTopic.offsets)?.partitions ?? []).map(\.leader))
-        let isComplete = !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.survey.missingBrokers)
+        let isComplete = !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.report.missingBrokers)
         self.groups = GroupsView(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
         self.endOffsets = { topic in
             let ends = topic.partitionIndexes.compactMap {

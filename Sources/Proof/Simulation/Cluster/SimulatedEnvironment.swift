@@ -6,7 +6,7 @@ import Inspector
 import TimeZones
 
 /// What inspection measures on the brokers of a simulation, and the receiver of its notifications.
-final class SimulatedSurroundings: @unchecked Sendable {
+final class SimulatedEnvironment: @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
     /// The brokers that measure a log which cannot be compacted.
@@ -14,35 +14,35 @@ final class SimulatedSurroundings: @unchecked Sendable {
     /// Takes an attempt to deliver, and returns how it ends.
     var receive: (Notification) -> PostOutcome = { _ in .delivered }
     /// What each broker keeps across restarts.
-    private var notebooks: [NodeID: [UInt8]] = [:]
+    private var savedStates: [NodeID: [UInt8]] = [:]
     private var random: SeededRandom
 
     init(in world: World) {
-        self.random = world.random.branch("surroundings").generator
+        self.random = world.random.branch("environment").generator
     }
 
     /// For one process of a broker. The request and the response each take a while, in which the process may die.
-    func surroundings(of broker: NodeID, on host: SimulatedHost) -> InspectorParts.Surroundings {
+    func environment(of broker: NodeID, on host: SimulatedHost) -> InspectorParts.Environment {
         let loop = host.makeLoop("alert")
-        var surroundings = InspectorParts.Surroundings(calendar: ReportCalendar(name: "UTC", rules: .utc)) {
+        var environment = InspectorParts.Environment(calendar: ReportCalendar(name: "UTC", rules: .utc)) {
             notification, _, completion in
             self.soon(on: loop) {
                 let outcome = self.receive(notification)
                 self.soon(on: loop) { completion(outcome) }
             }
         } measure: { completion in
-            var directory = BrokerVitals.Directory(path: ClusterShape.logDirectory, volume: (100, 100))
+            var directory = NodeSample.Directory(path: ClusterShape.logDirectory, volume: (100, 100))
             directory.uncompactableLogs = self.troubled.contains(broker) ? 1 : 0
-            var vitals = BrokerVitals()
-            vitals.directories = [directory]
-            completion(vitals)
+            var sample = NodeSample()
+            sample.directories = [directory]
+            completion(sample)
         } collect: { completion in
             completion(ReportedFigures(groups: GroupsView([], isComplete: true)))
         }
-        surroundings.notebook = InspectorParts.Notebook(contents: self.notebooks[broker] ?? []) {
-            self.notebooks[broker] = $0
+        environment.savedState = InspectorParts.SavedState(contents: self.savedStates[broker] ?? []) {
+            self.savedStates[broker] = $0
         }
-        return surroundings
+        return environment
     }
 
     private func soon(on loop: EventLoop, _ work: @escaping @Sendable () -> Void) {

@@ -9,7 +9,7 @@ import Telemetry
 ///
 /// A write survives the end of the process. After a power loss, the file may be older or unreadable; a call for help may
 /// then be repeated with another id.
-final class NotebookFile: Sendable {
+final class SavedStateFile: Sendable {
     private struct State {
         var unwritten: [UInt8]?
         var isWriting = false

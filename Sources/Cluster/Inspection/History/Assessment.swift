@@ -52,7 +52,7 @@ package struct GroupBacklog: Hashable, StoredValue {
 }
 
 /// What the inspector notes for the daily report besides findings.
-package struct Outlook: Hashable, StoredValue {
+package struct Assessment: Hashable, StoredValue {
     package var disks: [DiskForecast] = []
     package var lags: [GroupBacklog] = []
     package var advice: [Advice] = []
@@ -68,10 +68,10 @@ package struct Outlook: Hashable, StoredValue {
     }
 }
 
-/// Makes the outlook of an inspection. It remembers since when topics have had no new records.
+/// Makes the assessment of an inspection. It remembers since when topics have had no new records.
 package struct Adviser: Sendable {
     private var ends: [TopicID: (sum: Int64, since: Timestamp)] = [:]
-    /// The largest lags since the last outlook.
+    /// The largest lags since the last assessment.
     private var lags: [GroupBacklog] = []
 
     private static let idleMilliseconds: Int64 = 86_400_000
@@ -91,7 +91,7 @@ package struct Adviser: Sendable {
     }
 
     /// - Parameter endOffsets: the sum of a topic's end offsets; nil if a leader has not reported.
-    package mutating func outlook(of view: ClusterView, endOffsets: (TopicImage) -> Int64?) -> Outlook {
+    package mutating func assessment(of view: ClusterView, endOffsets: (TopicImage) -> Int64?) -> Assessment {
         let (image, healths) = (view.image, view.healths)
         var leaders = Dictionary(uniqueKeysWithValues: image.brokerIDs.filter(image.isActive).map { ($0, Int64(0)) })
         var (single, idle, ends): ([String], [String], [TopicID: (sum: Int64, since: Timestamp)]) = ([], [], [:])
@@ -106,11 +106,11 @@ package struct Adviser: Sendable {
             ends[id] = if let sum, sum != before?.sum { (sum, view.time) } else { before }
             if let since = ends[id]?.since, view.time - since >= Self.idleMilliseconds { idle.append(topic.name) }
         }
-        var outlook = Outlook()
-        (outlook.disks, outlook.lags) = (healths.flatMap(\.health.disks), self.lags)
+        var assessment = Assessment()
+        (assessment.disks, assessment.lags) = (healths.flatMap(\.health.disks), self.lags)
         (self.ends, self.lags) = (ends, [])
         let sizes = Dictionary(uniqueKeysWithValues: healths.map { ($0.broker, $0.health.logBytes) })
-        outlook.advice =
+        assessment.advice =
             [
                 Self.imbalance(leaders, atLeast: Self.leadersMin, kind: "leader_imbalance") {
                     "leads \(Wording.count($0, "partition"))"
@@ -122,7 +122,7 @@ package struct Adviser: Sendable {
                 Self.advice(
                     "idle_topics", idle, "without a new record for a day", "Delete those that are no longer used."),
             ].compactMap(\.self) + healths.flatMap(\.health.advice).prefix(20)
-        return outlook
+        return assessment
     }
 
     private static func imbalance(_ loads: [NodeID: Int64], atLeast: Int64, kind: String, load: (Int64) -> String)

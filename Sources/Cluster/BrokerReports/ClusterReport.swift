@@ -50,7 +50,7 @@ package struct GroupSummary: Hashable, Sendable {
 }
 
 /// One round of the brokers' reports. It never changes, and lookups cost the same in any cluster.
-package final class Survey: Sendable {
+package final class ClusterReport: Sendable {
     /// What the brokers have answered. Those that have not are missing in each dictionary.
     package struct Answers: Sendable {
         package var reports: [NodeID: BrokerReport] = [:]
@@ -72,7 +72,7 @@ package final class Survey: Sendable {
     private let topics: [TopicID: TopicFigures]
 
     /// - Parameter previous: gives the rates, the times without lag, and the groups of coordinators that did not respond.
-    package init(_ answers: Answers, image: MetadataImage, time: Timestamp, previous: Survey?) {
+    package init(_ answers: Answers, image: MetadataImage, time: Timestamp, previous: ClusterReport?) {
         self.time = time
         self.missingBrokers = image.brokerIDs.filter {
             image.brokers[$0]?.isFenced == false && (answers.reports[$0] == nil || answers.groups[$0] == nil)
@@ -108,7 +108,7 @@ package final class Survey: Sendable {
     }
 
     private static func partitions(
-        _ reports: [NodeID: BrokerReport], _ image: MetadataImage, _ previous: Survey?
+        _ reports: [NodeID: BrokerReport], _ image: MetadataImage, _ previous: ClusterReport?
     ) -> [TopicIDPartition: PartitionReport] {
         var found: [TopicIDPartition: PartitionReport] = [:]
         for (broker, report) in reports {
@@ -142,7 +142,7 @@ package final class Survey: Sendable {
     }
 
     private static func groups(
-        _ answers: Answers, _ image: MetadataImage, _ time: Timestamp, _ previous: Survey?
+        _ answers: Answers, _ image: MetadataImage, _ time: Timestamp, _ previous: ClusterReport?
     ) -> [GroupSummary] {
         var found: [ExactText: GroupSummary] = [:]
         for var group in previous?.groups ?? [] where answers.groups[group.coordinator] == nil {

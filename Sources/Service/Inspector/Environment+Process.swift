@@ -8,25 +8,25 @@ package import Serving
 package import Telemetry
 import TimeZones
 
-extension InspectorParts.Surroundings {
+extension InspectorParts.Environment {
     /// Those of a real process.
     ///
     /// - Throws: if the configured time zone cannot be read.
     package init(
-        configuration: BrokerConfiguration, clusterID: String, meter: VitalsMeter, reports: ReportKeeper,
+        configuration: BrokerConfiguration, clusterID: String, sampler: NodeSampler, reports: ReportKeeper,
         metadata: PublishedMetadata, platform: NodePlatform, loop: EventLoop, log: Logger
     ) throws(StartError) {
         let web = WebPost(allowedURLs: configuration.inspection.allowedURLs, clusterID: clusterID)
         self.init(calendar: try Self.calendar(named: configuration.inspection.timeZone)) {
             web.send($0, to: $1, completion: $2)
         } measure: {
-            meter.measure(on: loop, completion: $0)
+            sampler.measure(on: loop, completion: $0)
         } collect: { completion in
             Task { completion(await ReportedFigures(collecting: reports, image: metadata.current.image)) }
         }
-        let file = NotebookFile(
+        let file = SavedStateFile(
             in: configuration.metadataLog.directory, files: platform.fileSystem, pool: platform.pool, log: log)
-        self.notebook = InspectorParts.Notebook(contents: file.read()) { file.write($0) }
+        self.savedState = InspectorParts.SavedState(contents: file.read()) { file.write($0) }
     }
 
     private static func calendar(named name: String) throws(StartError) -> ReportCalendar {

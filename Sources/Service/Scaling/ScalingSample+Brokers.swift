@@ -38,7 +38,7 @@ package struct BrokerSummary: Equatable, Sendable {
     }
 }
 
-extension ScalingSurvey {
+extension ScalingSample {
     /// All brokers, ascending by id.
     package var brokers: [BrokerSummary] {
         let holdings = self.load.holdings

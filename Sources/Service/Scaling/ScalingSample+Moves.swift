@@ -2,7 +2,7 @@ package import ApusCore
 package import Balancing
 package import KafkaClient
 
-extension ScalingSurvey {
+extension ScalingSample {
     /// The running reassignments with their obstacles, sorted by partition.
     package var reassignments: [(name: TopicPartition, partition: ClusterLoad.Partition, obstacle: MoveObstacle?)] {
         let up = Dictionary(self.load.brokers.filter(\.isUp).map { ($0.id, $0) }, uniquingKeysWith: { $1 })

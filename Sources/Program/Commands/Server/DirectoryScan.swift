@@ -4,7 +4,7 @@ import FileSystem
 import StorageFormat
 
 /// What the log directories of a node mean for its start. Reads them without changing or locking them.
-struct DirectorySurvey {
+struct DirectoryScan {
     private(set) var formatted: [String] = []
     /// Missing directories, and those without `meta.properties`.
     private(set) var unformatted: [String] = []

@@ -1,7 +1,7 @@
 package import ApusCore
 
 /// What a node measures of itself for each inspection.
-package struct BrokerVitals: Sendable {
+package struct NodeSample: Sendable {
     package struct Directory: Sendable {
         package var path: String
         /// The size of the volume and its free bytes; nil if the directory has failed or has never answered.

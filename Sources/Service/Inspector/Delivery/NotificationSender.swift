@@ -10,15 +10,15 @@ package typealias Post = @Sendable (Notification, Destination, @escaping @Sendab
 
 /// The holder of unsent notifications. Its functions and their completions run on the service loop.
 protocol Outbox: AnyObject, Sendable {
-    /// Completes with nil if the mail cannot be read now.
-    func pickUp(for receivers: [Receiver], completion: @escaping @Sendable (Mail?) -> Void)
+    /// Completes with nil if the notifications cannot be read now.
+    func readPending(for receivers: [Receiver], completion: @escaping @Sendable (PendingNotifications?) -> Void)
 
     /// Completes with whether the notification was removed.
     func delivered(_ notification: Notification, completion: @escaping @Sendable (Bool) -> Void)
 }
 
-/// Drives a `Courier` with the mail of one outbox. Runs on the service loop.
-final class PostOffice: @unchecked Sendable {
+/// Drives a `NotificationScheduler` with the notifications of one outbox. Runs on the service loop.
+final class NotificationSender: @unchecked Sendable {
     // Unchecked: mutable state is accessed on the service loop only.
 
     weak var outbox: (any Outbox)?
@@ -28,10 +28,10 @@ final class PostOffice: @unchecked Sendable {
     private let log: Logger
     private let delivered: Counter
     private let failed: Counter
-    private(set) var courier = Courier()
+    private(set) var scheduler = NotificationScheduler()
     private var destinations: [Destination] = []
     private var timer: TimerID?
-    private var isPickingUp = false
+    private var isReading = false
     private var isWantedAgain = false
 
     init(loop: EventLoop, metadata: PublishedMetadata, post: @escaping Post, log: Logger, metrics: MetricRegistry) {
@@ -44,25 +44,25 @@ final class PostOffice: @unchecked Sendable {
         self.failed = metrics.counter("apus_notification_attempts_total", help, ["result": "failed"])
     }
 
-    /// Sends what is due. Call it when there may be new mail.
+    /// Sends what is due. Call it when there may be new notifications.
     func work() {
-        guard !self.isPickingUp else { return self.isWantedAgain = true }
+        guard !self.isReading else { return self.isWantedAgain = true }
         let destinations = Destination.all(in: self.metadata.current.image)
         for changed in destinations where !self.destinations.contains(changed) {
-            self.courier.retry(changed.receiver.name, at: self.loop.now)
+            self.scheduler.retry(changed.receiver.name, at: self.loop.now)
         }
         guard let outbox = self.outbox else { return }
-        (self.destinations, self.isPickingUp, self.isWantedAgain) = (destinations, true, false)
-        outbox.pickUp(for: destinations.map(\.receiver)) { mail in
-            self.isPickingUp = false
-            if let mail { self.dispatch(mail, to: destinations) }
+        (self.destinations, self.isReading, self.isWantedAgain) = (destinations, true, false)
+        outbox.readPending(for: destinations.map(\.receiver)) { pending in
+            self.isReading = false
+            if let pending { self.dispatch(pending, to: destinations) }
             if self.isWantedAgain { self.work() }
         }
     }
 
-    private func dispatch(_ mail: Mail, to destinations: [Destination]) {
-        let (parcels, next) = self.courier.dispatch(
-            mail, to: destinations.map(\.receiver), now: self.loop.now, time: self.loop.clock.wall)
+    private func dispatch(_ pending: PendingNotifications, to destinations: [Destination]) {
+        let (attempts, next) = self.scheduler.dispatch(
+            pending, to: destinations.map(\.receiver), now: self.loop.now, time: self.loop.clock.wall)
         if let timer = self.timer.take() { self.loop.cancel(timer) }
         if next != .distantFuture {
             self.timer = self.loop.schedule(at: next) {
@@ -71,17 +71,17 @@ final class PostOffice: @unchecked Sendable {
             }
         }
         for destination in destinations {
-            guard let parcel = parcels.first(where: { $0.receiver == destination.receiver }) else { continue }
-            self.post(parcel.notification, destination) { outcome in
-                self.loop.execute { self.finished(parcel, outcome) }
+            guard let attempt = attempts.first(where: { $0.receiver == destination.receiver }) else { continue }
+            self.post(attempt.notification, destination) { outcome in
+                self.loop.execute { self.finished(attempt, outcome) }
             }
         }
     }
 
-    private func finished(_ parcel: Courier.Parcel, _ outcome: PostOutcome) {
-        let name = parcel.receiver.name
-        let lastError = self.courier.lastError(of: name)
-        self.courier.finished(parcel, outcome, now: self.loop.now)
+    private func finished(_ attempt: NotificationScheduler.Attempt, _ outcome: PostOutcome) {
+        let name = attempt.receiver.name
+        let lastError = self.scheduler.lastError(of: name)
+        self.scheduler.finished(attempt, outcome, now: self.loop.now)
         if let reason = outcome.reason {
             self.failed.increment()
             if reason != lastError {
@@ -91,9 +91,9 @@ final class PostOffice: @unchecked Sendable {
             return self.work()
         }
         self.delivered.increment()
-        guard !parcel.isRefresh else { return self.work() }
-        self.outbox?.delivered(parcel.notification) { isRemoved in
-            if !isRemoved { self.courier.retry(name, at: self.loop.now + .seconds(5)) }
+        guard !attempt.isRefresh else { return self.work() }
+        self.outbox?.delivered(attempt.notification) { isRemoved in
+            if !isRemoved { self.scheduler.retry(name, at: self.loop.now + .seconds(5)) }
             self.work()
         }
     }

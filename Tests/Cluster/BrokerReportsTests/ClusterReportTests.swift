@@ -7,7 +7,7 @@ import Lag
 import Testing
 
 /// Broker 1 leads the topics `a` and `B` and coordinates `g`; broker 2 leads `c`.
-struct SurveyTests {
+struct ClusterReportTests {
     private let image: MetadataImage
     private static let names = ["a", "B", "c"]
 
@@ -50,18 +50,18 @@ struct SurveyTests {
         lastRebalance: Rebalance(time: 1, epoch: 2, cause: "member left", reason: "订单", duration: nil),
         commits: [0, 2].map { ReportedCommit(position: LogPlace(partition: Self.id($0), offset: 5), time: 1) })
 
-    /// A survey in which `brokers` respond, and each log ends at `end`.
-    private func survey(of brokers: [NodeID], at time: Timestamp, end: Offset = 9, after previous: Survey? = nil)
-        -> Survey
+    /// A report in which `brokers` respond, and each log ends at `end`.
+    private func report(of brokers: [NodeID], at time: Timestamp, end: Offset = 9, after previous: ClusterReport? = nil)
+        -> ClusterReport
     {
-        var answers = Survey.Answers()
+        var answers = ClusterReport.Answers()
         for broker in brokers {
             answers.reports[broker] = Self.report(broker == 1 ? [0, 1] : [2], at: time)
             answers.groups[broker] = broker == 1 ? [Self.group] : []
             answers.logs[LogPlace(partition: Self.id(broker == 1 ? 0 : 2), offset: 5)] = UnreadLog(
                 end: end, first: .data(0), bytes: 40)
         }
-        return Survey(answers, image: self.image, time: time, previous: previous)
+        return ClusterReport(answers, image: self.image, time: time, previous: previous)
     }
 
     @Test("reports survive their encoding, and each shorter payload is refused")
@@ -78,21 +78,21 @@ struct SurveyTests {
 
     @Test("rates need two reports, and the age of a lag begins when the group was last without one")
     func history() {
-        let first = self.survey(of: [1, 2], at: 1000, end: 5)
-        let second = self.survey(of: [1, 2], at: 3000, after: first)
+        let first = self.report(of: [1, 2], at: 1000, end: 5)
+        let second = self.report(of: [1, 2], at: 3000, after: first)
         #expect([first, second].map { $0.topic(Self.id(0).topicID)?.rates?.bytesIn } == [nil, 2000])
         #expect(second.group("g")?.lag == PartitionLag(records: 8, bytes: 80, milliseconds: 2000))
     }
 
     @Test("a silent leader or coordinator makes figures unknown and removes no group")
     func silence() {
-        let whole = self.survey(of: [1, 2], at: 1000)
+        let whole = self.report(of: [1, 2], at: 1000)
         for (responding, missing): (NodeID, NodeID) in [(1, 2), (2, 1)] {
-            let survey = self.survey(of: [responding], at: 2000, after: whole)
-            #expect(survey.missingBrokers == [missing])
-            #expect(survey.groups.map(\.lag) == [.unknown])
-            #expect([0, 2].map { survey.topic(Self.id($0).topicID) == nil } == [missing == 1, missing == 2])
-            #expect(survey.reports[missing]?.time == 1000)
+            let report = self.report(of: [responding], at: 2000, after: whole)
+            #expect(report.missingBrokers == [missing])
+            #expect(report.groups.map(\.lag) == [.unknown])
+            #expect([0, 2].map { report.topic(Self.id($0).topicID) == nil } == [missing == 1, missing == 2])
+            #expect(report.reports[missing]?.time == 1000)
         }
     }
 
@@ -100,23 +100,23 @@ struct SurveyTests {
     func lists() {
         var query = TopicQuery()
         (query.order, query.isDescending) = (.bytes, true)
-        #expect(query.list(self.image, self.survey(of: [1], at: 1)) { _ in true }.map(\.name) == ["B", "a", "c"])
-        let survey = self.survey(of: [1, 2], at: 1)
-        #expect(query.list(self.image, survey) { $0 != "a" }.map(\.name) == ["c", "B"])
+        #expect(query.list(self.image, self.report(of: [1], at: 1)) { _ in true }.map(\.name) == ["B", "a", "c"])
+        let report = self.report(of: [1, 2], at: 1)
+        #expect(query.list(self.image, report) { $0 != "a" }.map(\.name) == ["c", "B"])
         query.search = "b"
-        #expect(query.list(self.image, survey) { _ in true }.map(\.name) == ["B"])
-        let groups = GroupQuery().list(survey, mayDescribeGroup: { _ in true }, mayDescribeTopic: { $0 == "c" })
+        #expect(query.list(self.image, report) { _ in true }.map(\.name) == ["B"])
+        let groups = GroupQuery().list(report, mayDescribeGroup: { _ in true }, mayDescribeTopic: { $0 == "c" })
         #expect(groups.map(\.topics) == [["c"]] && groups.map(\.lag.records) == [4])
-        #expect(GroupQuery().list(survey, mayDescribeGroup: { _ in false }, mayDescribeTopic: { _ in true }).isEmpty)
+        #expect(GroupQuery().list(report, mayDescribeGroup: { _ in false }, mayDescribeTopic: { _ in true }).isEmpty)
     }
 
     @Test("the rates of a broker begin anew when it restarts or is silent")
-    func pulses() {
+    func samples() {
         var figures = BrokerFigures()
         var rates: [Double?] = []
         for (time, count): (Timestamp, Int64) in [(0, 0), (1000, 10), (2000, 40), (3000, 40), (4000, 1), (5000, 3)] {
             let traffic = Traffic(bytesIn: 0, recordsIn: 0, bytesOut: 0)
-            figures.responded(BrokerPulse(time: time, traffic: traffic, requests: count, connections: 1), at: time)
+            figures.responded(BrokerTotals(time: time, traffic: traffic, requests: count, connections: 1), at: time)
             rates.append(figures.requestsPerSecond)
         }
         #expect(rates == [nil, 10, 20, 15, nil, 2])

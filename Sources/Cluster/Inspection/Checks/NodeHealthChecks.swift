@@ -1,12 +1,12 @@
 package import ApusCore
 
-/// The checks that a node runs on its own vitals. It keeps the trends, so they survive a change of the inspector.
-package struct NodeCheckup: Sendable {
+/// The checks that a node runs on its own samples. It keeps the trends, so they survive a change of the inspector.
+package struct NodeHealthChecks: Sendable {
     private let node: NodeID
     private let role: String
     private let pace: Pace
     private var disks = DiskCheck()
-    private var start: (time: Instant, totals: BrokerVitals.Totals)?
+    private var start: (time: Instant, totals: NodeSample.Totals)?
     /// The late transactions of the last examination, with the time at which each was first seen.
     private var late: [TopicPartition: (firstOffset: Offset, since: Instant)] = [:]
 
@@ -23,12 +23,12 @@ package struct NodeCheckup: Sendable {
         (self.node, self.role, self.pace) = (controller, "controller", pace)
     }
 
-    package mutating func examine(_ vitals: BrokerVitals, now: Instant, time: Timestamp) -> BrokerHealth {
-        self.disks.take(vitals, now: now)
-        if self.start == nil { self.start = (now, vitals.totals) }
+    package mutating func examine(_ sample: NodeSample, now: Instant, time: Timestamp) -> BrokerHealth {
+        self.disks.take(sample, now: now)
+        if self.start == nil { self.start = (now, sample.totals) }
         var health = BrokerHealth(time: time)
-        for directory in vitals.directories {
-            let disk = self.disks.observation(of: directory, on: self.subject, vitals, now: now, pace: self.pace)
+        for directory in sample.directories {
+            let disk = self.disks.observation(of: directory, on: self.subject, sample, now: now, pace: self.pace)
             health.observations += [disk, self.compaction(in: directory)].compactMap(\.self)
             guard let (total, usable) = directory.volume else { continue }
             health.disks.append(
@@ -36,20 +36,20 @@ package struct NodeCheckup: Sendable {
                     broker: self.node, path: directory.path, totalBytes: total, usableBytes: usable,
                     millisecondsLeft: self.disks.timeLeft(of: directory, now: now)))
         }
-        health.observations += self.limits(vitals) + self.certificates(vitals, at: time)
-        health.observations += self.lasting(vitals.transactions, now: now)
+        health.observations += self.limits(sample) + self.certificates(sample, at: time)
+        health.observations += self.lasting(sample.transactions, now: now)
             .sorted { $0.isHanging != $1.isHanging ? $0.isHanging : $0.partition < $1.partition }
             .prefix(Self.transactionsMax).map { Self.observation(of: $0, at: time) }
         for index in health.observations.indices { health.observations[index].witness = self.node }
-        health.advice = self.advice(vitals, now: now)
-        health.logBytes = vitals.topicBytes.values.reduce(0, +)
+        health.advice = self.advice(sample, now: now)
+        health.logBytes = sample.topicBytes.values.reduce(0, +)
         return health
     }
 
     private var subject: String { "\(self.role) \(self.node)" }
 
     /// Producers set the timestamps, so a healthy transaction with old records looks late too, but it ends within its timeout.
-    private mutating func lasting(_ transactions: [BrokerVitals.Transaction], now: Instant) -> [BrokerVitals
+    private mutating func lasting(_ transactions: [NodeSample.Transaction], now: Instant) -> [NodeSample
         .Transaction]
     {
         let before = exchange(&self.late, with: [:])
@@ -62,7 +62,7 @@ package struct NodeCheckup: Sendable {
         }
     }
 
-    private func compaction(in directory: BrokerVitals.Directory) -> Observation? {
+    private func compaction(in directory: NodeSample.Directory) -> Observation? {
         guard directory.uncompactableLogs > 0 else { return nil }
         return Observation(
             check: "compaction", subject: "\(self.subject) directory \(directory.path)", severity: .warning,
@@ -71,10 +71,10 @@ package struct NodeCheckup: Sendable {
             remedy: "Replace these replicas: move them to another broker with apus reassign.")
     }
 
-    private func limits(_ vitals: BrokerVitals) -> [Observation] {
+    private func limits(_ sample: NodeSample) -> [Observation] {
         let clients =
-            vitals.topClients.isEmpty ? "" : " The most connections are from \(Wording.list(vitals.topClients))."
-        func observation(_ check: String, _ use: BrokerVitals.Use?, cause: String, remedy: String) -> Observation? {
+            sample.topClients.isEmpty ? "" : " The most connections are from \(Wording.list(sample.topClients))."
+        func observation(_ check: String, _ use: NodeSample.Use?, cause: String, remedy: String) -> Observation? {
             guard let use, use.isNearLimit else { return nil }
             let amounts = [use.used, use.limit].map { check == "memory" ? Wording.bytes($0) : Wording.digits($0) }
             return Observation(
@@ -84,28 +84,28 @@ package struct NodeCheckup: Sendable {
         }
         let loops = Observation(
             check: "event-loops", subject: self.subject, severity: .warning,
-            value: "an event loop is \(Wording.percent(vitals.loopShare)) busy",
+            value: "an event loop is \(Wording.percent(sample.loopShare)) busy",
             cause: "Requests arrive almost as fast as the \(self.role) handles them, so their latency rises.",
             remedy: "Set quotas for the busiest clients, or add processors or brokers.", after: self.pace.minutes(5))
         return [
             observation(
-                "descriptors", vitals.descriptors, cause: "Connections and log files each need a file descriptor.",
+                "descriptors", sample.descriptors, cause: "Connections and log files each need a file descriptor.",
                 remedy: "Raise the limit of open files of the process, or close connections."),
             observation(
-                "connections", vitals.connections,
+                "connections", sample.connections,
                 cause: "At the limit, the \(self.role) accepts no further connections.",
                 remedy:
                     "Find clients that do not close their connections, or raise max.connections and the limit of open files."
             ),
             observation(
-                "memory", vitals.memory, cause: "At the limit, the system ends the process.",
+                "memory", sample.memory, cause: "At the limit, the system ends the process.",
                 remedy: "Give the \(self.role) more memory, or fewer partitions and connections."),
-            vitals.loopShare >= 0.8 ? loops : nil,
+            sample.loopShare >= 0.8 ? loops : nil,
         ].compactMap(\.self)
     }
 
-    private func certificates(_ vitals: BrokerVitals, at time: Timestamp) -> [Observation] {
-        vitals.certificates.sorted { $0.key < $1.key }.compactMap { listener, expiry in
+    private func certificates(_ sample: NodeSample, at time: Timestamp) -> [Observation] {
+        sample.certificates.sorted { $0.key < $1.key }.compactMap { listener, expiry in
             let left = expiry - time
             guard left <= 30 * Self.day else { return nil }
             return Observation(
@@ -119,7 +119,7 @@ package struct NodeCheckup: Sendable {
         }
     }
 
-    private static func observation(of transaction: BrokerVitals.Transaction, at time: Timestamp) -> Observation {
+    private static func observation(of transaction: NodeSample.Transaction, at time: Timestamp) -> Observation {
         let partition = transaction.partition
         let abort =
             "apus transactions abort --topic \(Wording.topic(partition.topic)) --partition \(partition.partition) "
@@ -138,19 +138,19 @@ package struct NodeCheckup: Sendable {
     }
 
     /// Advice from the averages since the start.
-    private func advice(_ vitals: BrokerVitals, now: Instant) -> [Advice] {
+    private func advice(_ sample: NodeSample, now: Instant) -> [Advice] {
         var advice: [Advice] = []
-        if !vitals.oldClients.isEmpty {
+        if !sample.oldClients.isEmpty {
             advice.append(
                 Advice(
                     kind: "old_clients",
                     text: "Broker \(self.node) serves clients that Kafka 4 no longer supports: "
-                        + "\(Wording.list(vitals.oldClients)). Upgrade them."))
+                        + "\(Wording.list(sample.oldClients)). Upgrade them."))
         }
         guard let start = self.start, now - start.time >= self.pace.minutes(5) else { return advice }
         let seconds = max(1, (now - start.time).milliseconds / 1000)
         let (batches, bytes) = (
-            vitals.totals.batches - start.totals.batches, vitals.totals.bytesIn - start.totals.bytesIn
+            sample.totals.batches - start.totals.batches, sample.totals.bytesIn - start.totals.bytesIn
         )
         if batches / seconds >= 100, bytes / batches < 512 {
             advice.append(
@@ -159,7 +159,7 @@ package struct NodeCheckup: Sendable {
                     text: "Broker \(self.node) appends \(Wording.digits(batches / seconds)) batches a second, of "
                         + "\(Wording.bytes(bytes / batches)) on average. Raise linger.ms of the producers."))
         }
-        let commits = (vitals.totals.commits - start.totals.commits) / seconds
+        let commits = (sample.totals.commits - start.totals.commits) / seconds
         if commits >= 200 {
             advice.append(
                 Advice(

@@ -4,7 +4,7 @@ package import ObjectStore
 package import StoredObjects
 
 /// What a store contains. It reads the listings and the current manifests, but no records.
-package struct StoreSurvey: Sendable {
+package struct StoreInventory: Sendable {
     package struct Partition: Sendable {
         package let manifest: Manifest
         /// The sizes of all its objects by key, including those that wait for their deletion.
@@ -148,7 +148,7 @@ package struct StoreSurvey: Sendable {
     }
 }
 
-extension StoreSurvey {
+extension StoreInventory {
     /// The newest backup of a subject that can be read, and the damage in newer ones.
     package func backup(
         of subject: Backup.Subject, _ session: StoreSession

@@ -11,9 +11,9 @@ package import Telemetry
 
 /// Measures the process and the disks of a node. What can hang runs on threads of its own, one call at a time, and is then
 /// reported with its last value. Thread-safe.
-package final class VitalsMeter: Sendable {
+package final class NodeSampler: Sendable {
     private struct State {
-        var vitals = BrokerVitals()
+        var sample = NodeSample()
         var isReading = false
         /// Since when a flush of each directory is awaited.
         var flushes: [String: Instant] = [:]
@@ -22,7 +22,7 @@ package final class VitalsMeter: Sendable {
     }
 
     private let platform: NodePlatform
-    private let broker: BrokerMeter?
+    private let broker: BrokerSampler?
     private let metrics: MetricRegistry
     /// The directory of the metadata log, unless it is one of the broker's log directories.
     private let metadataPath: String?
@@ -34,7 +34,7 @@ package final class VitalsMeter: Sendable {
 
     /// - Parameter broker: nil on a node that is only a controller.
     package init(
-        configuration: BrokerConfiguration, platform: NodePlatform, metrics: MetricRegistry, broker: BrokerMeter?
+        configuration: BrokerConfiguration, platform: NodePlatform, metrics: MetricRegistry, broker: BrokerSampler?
     ) throws(StartError) {
         let directory = configuration.metadataLog.directory
         self.platform = platform
@@ -50,7 +50,7 @@ package final class VitalsMeter: Sendable {
     }
 
     /// Call it on `loop`, where `completion` is called too.
-    package func measure(on loop: EventLoop, completion: @escaping @Sendable (BrokerVitals) -> Void) {
+    package func measure(on loop: EventLoop, completion: @escaping @Sendable (NodeSample) -> Void) {
         let gathering = Gathering((), on: loop)
         for path in self.paths where self.state.withLock({ $0.flushes[path] == nil }) {
             self.state.withLock { $0.flushes[path] = loop.now }
@@ -76,19 +76,19 @@ package final class VitalsMeter: Sendable {
         }
     }
 
-    private var current: BrokerVitals {
+    private var current: NodeSample {
         let (state, now) = (self.state.withLock { $0 }, self.platform.clock.monotonic)
-        var vitals = state.vitals
-        if vitals.directories.isEmpty {
-            vitals.directories = self.paths.map { BrokerVitals.Directory(path: $0, volume: nil) }
+        var sample = state.sample
+        if sample.directories.isEmpty {
+            sample.directories = self.paths.map { NodeSample.Directory(path: $0, volume: nil) }
         }
-        for (index, directory) in vitals.directories.enumerated() {
-            vitals.directories[index].silence = state.flushes[directory.path].map { now - $0 } ?? .zero
-            vitals.directories[index].hasReplicas = directory.path != self.metadataPath
+        for (index, directory) in sample.directories.enumerated() {
+            sample.directories[index].silence = state.flushes[directory.path].map { now - $0 } ?? .zero
+            sample.directories[index].hasReplicas = directory.path != self.metadataPath
         }
-        vitals.loopShare = state.loops.values.map(\.share).max() ?? 0
-        self.broker?.addCounters(to: &vitals)
-        return vitals
+        sample.loopShare = state.loops.values.map(\.share).max() ?? 0
+        self.broker?.addCounters(to: &sample)
+        return sample
     }
 
     private func flush(_ path: String) {
@@ -116,22 +116,22 @@ package final class VitalsMeter: Sendable {
     }
 
     private func read() {
-        var vitals = BrokerVitals()
+        var sample = NodeSample()
         for (labels, seconds) in self.metrics.samples(of: "apus_certificate_expiry_seconds") where seconds > 0 {
-            vitals.certificates[labels["listener"] ?? ""] = Int64(exactly: (seconds * 1000).rounded()).map {
+            sample.certificates[labels["listener"] ?? ""] = Int64(exactly: (seconds * 1000).rounded()).map {
                 Timestamp($0)
             }
         }
         let accepted = self.platform.dataNetwork.accepted.use
-        vitals.connections = BrokerVitals.Use(Int64(accepted.count), of: Int64(accepted.capacity))
-        vitals.descriptors = BrokerVitals.Use(
+        sample.connections = NodeSample.Use(Int64(accepted.count), of: Int64(accepted.capacity))
+        sample.descriptors = NodeSample.Use(
             self.metrics.sum("process_open_fds"), of: Int64(sysconf(Int32(_SC_OPEN_MAX))))
-        vitals.memory = BrokerVitals.Use(Int64(ProcessMetrics.residentBytes), of: Self.memoryLimit)
-        self.broker?.read(into: &vitals)
+        sample.memory = NodeSample.Use(Int64(ProcessMetrics.residentBytes), of: Self.memoryLimit)
+        self.broker?.read(into: &sample)
         if let path = self.metadataPath {
-            vitals.directories.append(BrokerVitals.Directory(path: path, volume: self.volume(of: path)))
+            sample.directories.append(NodeSample.Directory(path: path, volume: self.volume(of: path)))
         }
-        self.state.withLock { ($0.vitals, $0.isReading) = (vitals, false) }
+        self.state.withLock { ($0.sample, $0.isReading) = (sample, false) }
     }
 
     private func volume(of path: String) -> (total: Int64, usable: Int64)? {

@@ -6,7 +6,7 @@ package import KafkaClient
 import KafkaProtocol
 
 /// What a client can find out about the brokers of a cluster, their replicas and the balancer.
-package struct ScalingSurvey: Sendable {
+package struct ScalingSample: Sendable {
     package var load: ClusterLoad
     package var configuration: BalancerConfiguration
     /// The broker that runs the balancer; nil if it is not a broker of Apus that has one.
@@ -47,24 +47,24 @@ package struct ScalingSurvey: Sendable {
         let brokers = cluster.brokers.map {
             ClusterLoad.Broker(id: $0.node, zone: $0.rack, isUp: !cluster.fenced.contains($0.node))
         }
-        var survey = Self(
+        var sample = Self(
             load: ClusterLoad(brokers: brokers, topics: topics, decommissioned: decommissioned),
             configuration: BalancerConfiguration { defaults[$0] ?? configs[$0] })
-        survey.load.measure(reports)
-        if defaults[TieringConfiguration.identityKey] != nil { try await survey.findObjectStores(admin) }
+        sample.load.measure(reports)
+        if defaults[TieringConfiguration.identityKey] != nil { try await sample.findObjectStores(admin) }
         // Only the brokers know for how long one has been down. Without replicas, it holds up nothing for long.
-        let holdings = survey.load.holdings
-        for (index, broker) in survey.load.brokers.enumerated() where !broker.isUp && holdings[broker.id] == nil {
-            survey.load.brokers[index].isDead = true
+        let holdings = sample.load.holdings
+        for (index, broker) in sample.load.brokers.enumerated() where !broker.isUp && holdings[broker.id] == nil {
+            sample.load.brokers[index].isDead = true
         }
-        survey.balancer = configs.isEmpty ? nil : balancer
-        survey.decommissioned = decommissioned
-        survey.pending = BrokerListConfig.brokers(in: defaults[BrokerListConfig.pending.rawValue])
-        survey.endpoints = Dictionary(cluster.brokers.map { ($0.node, $0) }, uniquingKeysWith: { first, _ in first })
-        survey.fenced = cluster.fenced
+        sample.balancer = configs.isEmpty ? nil : balancer
+        sample.decommissioned = decommissioned
+        sample.pending = BrokerListConfig.brokers(in: defaults[BrokerListConfig.pending.rawValue])
+        sample.endpoints = Dictionary(cluster.brokers.map { ($0.node, $0) }, uniquingKeysWith: { first, _ in first })
+        sample.fenced = cluster.fenced
         let visible = Set(topics.map(\.name))
-        survey.hasHiddenTopics = reports.values.contains { $0.sizes.keys.contains { !visible.contains($0.topic) } }
-        return survey
+        sample.hasHiddenTopics = reports.values.contains { $0.sizes.keys.contains { !visible.contains($0.topic) } }
+        return sample
     }
 
     /// The plan for all goals, as if these brokers were decommissioned, too.
@@ -86,7 +86,7 @@ package struct ScalingSurvey: Sendable {
         return .estimate(seconds: (incoming.values.max() ?? 0) / Double(self.configuration.bytesPerSecond))
     }
 
-    /// - Throws: a refusal if the survey lacks topics, or does not know one of the brokers.
+    /// - Throws: a refusal if the sample lacks topics, or does not know one of the brokers.
     package func checkKnows(_ brokers: Set<NodeID>) throws(ClientError) {
         if let unknown = brokers.sorted().first(where: { self.load.broker($0) == nil }) {
             let known = self.load.brokers.map(\.id.description).joined(separator: ", ")

@@ -10,8 +10,8 @@ import Synchronization
 import Telemetry
 import Testing
 
-@Suite("The vitals of a process", .timeLimit(.minutes(1)))
-struct VitalsMeterTests {
+@Suite("The samples of a process", .timeLimit(.minutes(1)))
+struct NodeSamplerTests {
     /// Keeps a loop busy until it is told to end.
     private final class Spinner: Sendable {
         let isOn = Atomic(true)
@@ -42,27 +42,27 @@ struct VitalsMeterTests {
             loop.stop()
         }
         ProcessMetrics.register(in: metrics)
-        let meter = try VitalsMeter(
+        let sampler = try NodeSampler(
             configuration: try BrokerConfiguration(properties: try PropertyFile.parse(text, file: "f")),
             platform: NodePlatform(
                 control: network, storage: loop, largeRequests: loop, data: network, pool: pool,
                 fileSystem: PosixFileSystem(), seed: 0, halt: {}),
             metrics: metrics, broker: nil)
         spinner.spin(on: loop)
-        var vitals = BrokerVitals()
+        var sample = NodeSample()
         // On a busy machine, the loop gets little time, and a measurement may end before its threads.
-        while vitals.loopShare < 0.1 || vitals.memory == nil {
+        while sample.loopShare < 0.1 || sample.memory == nil {
             try Task.checkCancellation()
-            vitals = await awaitCompletion(ifDropped: vitals) { completion in
-                loop.execute { meter.measure(on: loop, completion: completion) }
+            sample = await awaitCompletion(ifDropped: sample) { completion in
+                loop.execute { sampler.measure(on: loop, completion: completion) }
             }
         }
-        let (memory, descriptors) = (try #require(vitals.memory), try #require(vitals.descriptors))
+        let (memory, descriptors) = (try #require(sample.memory), try #require(sample.descriptors))
         #expect(((1 << 20)..<memory.limit).contains(memory.used))
         #expect((3..<descriptors.limit).contains(descriptors.used))
-        #expect(vitals.connections?.limit == 7)
+        #expect(sample.connections?.limit == 7)
         #expect(
-            vitals.directories.map { "\($0.path) \($0.hasReplicas) \($0.volume?.total ?? 0 > 0)" } == [
+            sample.directories.map { "\($0.path) \($0.hasReplicas) \($0.volume?.total ?? 0 > 0)" } == [
                 "/tmp false true"
             ])
     }

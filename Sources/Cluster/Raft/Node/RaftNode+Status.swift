@@ -1,7 +1,7 @@
 package import ApusCore
 
 /// What a replica contributes to its quorum at the moment.
-package struct RaftStanding: Hashable, Sendable {
+package struct RaftStatus: Hashable, Sendable {
     package enum Membership: Hashable, Sendable {
         /// A voter of a committed set, which the others reach at its listed address.
         case voter
@@ -30,7 +30,7 @@ package struct RaftStanding: Hashable, Sendable {
 }
 
 extension RaftNode {
-    package var standing: RaftStanding { RaftStanding(leaderID: self.leaderInContact, membership: self.membership) }
+    package var status: RaftStatus { RaftStatus(leaderID: self.leaderInContact, membership: self.membership) }
 
     /// A voter that cannot win an election keeps following its lost leader, so `leaderID` does not show that one is alive.
     private var leaderInContact: NodeID? {
@@ -41,7 +41,7 @@ extension RaftNode {
         }
     }
 
-    private var membership: RaftStanding.Membership {
+    private var membership: RaftStatus.Membership {
         let listed = self.voters[self.localID]
         guard !self.configuration.isBrokerOnly else { return listed == nil ? .broker : .withoutRole }
         guard let listed else { return .observer }

@@ -2,7 +2,7 @@ package import ApusCore
 package import KafkaPrimitives
 
 /// The totals of a broker. They cost next to nothing, so they also show quickly whether it responds.
-package struct BrokerPulse: Hashable, ReportPart {
+package struct BrokerTotals: Hashable, ReportPart {
     /// By the broker's clock.
     package var time: Timestamp
     package var traffic: Traffic

@@ -16,8 +16,8 @@ import Synchronization
 package import Telemetry
 import Transactions
 
-/// The part of a `VitalsMeter` for the broker role: its logs, transactions, traffic and clients. Thread-safe.
-package final class BrokerMeter: Sendable {
+/// The part of a `NodeSampler` for the broker role: its logs, transactions, traffic and clients. Thread-safe.
+package final class BrokerSampler: Sendable {
     private let broker: BrokerServices
     private let coordinators: BrokerCoordinators
     private let store: LogStore
@@ -43,44 +43,44 @@ package final class BrokerMeter: Sendable {
     var paths: [String] { self.store.directories.map(\.directory.path) }
 
     /// Adds what is known without waiting.
-    func addCounters(to vitals: inout BrokerVitals) {
+    func addCounters(to sample: inout NodeSample) {
         let (clients, traffic) = (self.clients.withLock { $0 }, self.broker.traffic.totals)
-        (vitals.topClients, vitals.oldClients) = (clients?.top ?? [], clients?.old ?? [])
-        (vitals.totals.bytesIn, vitals.totals.bytesOut) = (Int64(traffic.bytesIn), Int64(traffic.bytesOut))
-        vitals.totals.batches = self.metrics.sum("apus_produced_batches_total")
+        (sample.topClients, sample.oldClients) = (clients?.top ?? [], clients?.old ?? [])
+        (sample.totals.bytesIn, sample.totals.bytesOut) = (Int64(traffic.bytesIn), Int64(traffic.bytesOut))
+        sample.totals.batches = self.metrics.sum("apus_produced_batches_total")
     }
 
     /// Adds the rest to the measurements of the process. It may wait for a disk.
-    func read(into vitals: inout BrokerVitals) {
+    func read(into sample: inout NodeSample) {
         let uncompactable = self.metrics.samples(of: "apus_log_uncompactable_partitions")
         for usage in self.store.usage(by: self.broker.replicas.all) {
-            var directory = BrokerVitals.Directory(path: usage.path, volume: usage.volume.map { ($0.total, $0.usable) })
+            var directory = NodeSample.Directory(path: usage.path, volume: usage.volume.map { ($0.total, $0.usable) })
             directory.hasFailed = usage.volume == nil
             directory.uncompactableLogs =
                 uncompactable.first { $0.labels["directory"] == usage.path }.flatMap { Int(exactly: $0.value) } ?? 0
-            vitals.directories.append(directory)
-            for replica in usage.replicas { vitals.topicBytes[replica.name.topic, default: 0] += replica.size }
+            sample.directories.append(directory)
+            for replica in usage.replicas { sample.topicBytes[replica.name.topic, default: 0] += replica.size }
         }
-        vitals.transactions = self.coordinators.lateTransactions.map { late, isHanging in
-            BrokerVitals.Transaction(
+        sample.transactions = self.coordinators.lateTransactions.map { late, isHanging in
+            NodeSample.Transaction(
                 partition: late.partition, producer: late.producer.id, firstOffset: late.firstOffset,
                 lastWrittenAt: late.lastWrittenAt, isHanging: isHanging)
         }
-        vitals.totals.commits = self.metrics.sum("apus_requests_total") { $0["api"] == "OffsetCommit" }
+        sample.totals.commits = self.metrics.sum("apus_requests_total") { $0["api"] == "OffsetCommit" }
         let configured = self.connections
-        if configured.share > vitals.connections?.share ?? 0 { vitals.connections = configured }
+        if configured.share > sample.connections?.share ?? 0 { sample.connections = configured }
         self.listClients(
-            isUrgent: [vitals.connections, vitals.descriptors, vitals.memory].contains { $0?.isNearLimit == true })
+            isUrgent: [sample.connections, sample.descriptors, sample.memory].contains { $0?.isNearLimit == true })
     }
 
     /// The use of `max.connections`.
-    private var connections: BrokerVitals.Use {
+    private var connections: NodeSample.Use {
         let configuration = self.broker.configuration
         let dynamicLimit = self.broker.metadata.current.image.dynamicValue(
             broker: configuration.nodeID, key: "max.connections")
         let listeners = Set(
             configuration.listeners.advertised.filter { !configuration.listeners.isController($0) }.map(\.name))
-        return BrokerVitals.Use(
+        return NodeSample.Use(
             self.metrics.sum("apus_connections") { listeners.contains($0["listener"] ?? "") },
             of: dynamicLimit.flatMap { Int64($0) } ?? configuration.settings.integer("max.connections"))
     }

@@ -49,13 +49,13 @@ package enum PostOutcome: Hashable, Sendable {
 /// A failed attempt is repeated after 1 s, then after twice the time up to 5 minutes, or when the receiver asks for it.
 /// Messages about other findings pass one that the receiver refuses.
 /// Nothing here is stored, so a new inspector tries at once.
-package struct Courier: Sendable {
+package struct NotificationScheduler: Sendable {
     private struct Lane {
         var isSending = false
         var failures = 0
         var notBefore = Instant(nanoseconds: .min)
         var lastError: String?
-        /// Mail that was read before the delivery was stored still has this notification.
+        /// A read of the queue from before the delivery was stored still has this notification.
         var lastDelivered: String?
         /// How often the receiver has refused the notifications that wait, by id.
         var refusals: [String: Int] = [:]
@@ -79,7 +79,7 @@ package struct Courier: Sendable {
     }
 
     /// One attempt.
-    package struct Parcel: Hashable, Sendable {
+    package struct Attempt: Hashable, Sendable {
         package var receiver: Receiver
         package var notification: Notification
         /// Whether it only repeats firing findings, and is in no queue.
@@ -97,58 +97,60 @@ package struct Courier: Sendable {
 
     package func lastError(of receiver: String) -> String? { self.lanes[receiver]?.lastError }
 
-    /// The attempts to begin now, and when to ask again if no attempt ends and no mail arrives before.
-    package mutating func dispatch(_ mail: Mail, to receivers: [Receiver], now: Instant, time: Timestamp) -> (
-        parcels: [Parcel], next: Instant
+    /// The attempts to begin now, and when to ask again if no attempt ends and no notification arrives before.
+    package mutating func dispatch(
+        _ pending: PendingNotifications, to receivers: [Receiver], now: Instant, time: Timestamp
+    ) -> (
+        attempts: [Attempt], next: Instant
     ) {
         self.lanes = self.lanes.filter { name, lane in lane.isSending || receivers.contains { $0.name == name } }
-        var (parcels, next): ([Parcel], Instant) = ([], .distantFuture)
+        var (attempts, next): ([Attempt], Instant) = ([], .distantFuture)
         for receiver in receivers {
             var lane = self.lanes[receiver.name] ?? Lane()
             guard !lane.isSending else { continue }
-            let queue = mail.next[receiver.name].map { [$0] + (mail.later[receiver.name] ?? []) } ?? []
+            let queue = pending.next[receiver.name].map { [$0] + (pending.later[receiver.name] ?? []) } ?? []
             let queued = lane.choose(from: queue)
             self.lanes[receiver.name] = lane
-            let (parcel, due): (Parcel, Instant)
+            let (attempt, due): (Attempt, Instant)
             if let queued {
-                (parcel, due) = (Parcel(receiver: receiver, notification: queued, isRefresh: false), lane.notBefore)
-            } else if queue.isEmpty, receiver.format == .alertmanager, let firing = mail.firing[receiver.name] {
+                (attempt, due) = (Attempt(receiver: receiver, notification: queued, isRefresh: false), lane.notBefore)
+            } else if queue.isEmpty, receiver.format == .alertmanager, let firing = pending.firing[receiver.name] {
                 let all = Notification(receiver: receiver.name, findings: firing, createdAt: time)
-                (parcel, due) = (
-                    Parcel(receiver: receiver, notification: all, isRefresh: true), max(lane.notBefore, lane.refreshAt)
+                (attempt, due) = (
+                    Attempt(receiver: receiver, notification: all, isRefresh: true), max(lane.notBefore, lane.refreshAt)
                 )
             } else {
                 continue
             }
             if due <= now {
                 self.lanes[receiver.name, default: lane].isSending = true
-                parcels.append(parcel)
+                attempts.append(attempt)
             } else {
                 next = min(next, due)
             }
         }
-        return (parcels, next)
+        return (attempts, next)
     }
 
-    package mutating func finished(_ parcel: Parcel, _ outcome: PostOutcome, now: Instant) {
-        var lane = self.lanes[parcel.receiver.name] ?? Lane()
-        let gap = parcel.receiver.format.gap
+    package mutating func finished(_ attempt: Attempt, _ outcome: PostOutcome, now: Instant) {
+        var lane = self.lanes[attempt.receiver.name] ?? Lane()
+        let gap = attempt.receiver.format.gap
         lane.isSending = false
         switch outcome {
         case .delivered:
             (lane.failures, lane.lastError, lane.notBefore) = (0, nil, now + gap)
-            if parcel.isRefresh {
+            if attempt.isRefresh {
                 lane.refreshAt = now + Self.refreshInterval
             } else {
-                lane.lastDelivered = parcel.notification.id
+                lane.lastDelivered = attempt.notification.id
             }
         case .failed(let reason, let retryAfter):
             Self.postpone(&lane, reason, atLeast: max(gap, min(retryAfter ?? .zero, Self.retryAfterMax)), now: now)
         case .refused(let reason):
-            if !parcel.isRefresh { lane.refusals[parcel.notification.id, default: 0] += 1 }
+            if !attempt.isRefresh { lane.refusals[attempt.notification.id, default: 0] += 1 }
             Self.postpone(&lane, reason, atLeast: gap, now: now)
         }
-        self.lanes[parcel.receiver.name] = lane
+        self.lanes[attempt.receiver.name] = lane
     }
 
     /// The last delivery to a receiver could not be stored, so the notification is sent again. The same applies at once

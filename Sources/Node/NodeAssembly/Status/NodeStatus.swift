@@ -2,7 +2,7 @@ package import ApusCore
 package import ClusterMetadata
 
 /// What a node knows about its place in the cluster, and why it is not healthy or ready. No side effects.
-package struct NodeStanding: Sendable {
+package struct NodeStatus: Sendable {
     /// The broker role.
     package struct Broker: Sendable {
         /// The epoch of this process's registration; unknown before it is registered.

@@ -5,7 +5,7 @@ import ManagementAPI
 import Synchronization
 
 /// The topics that a caller may describe, and what they add up to.
-struct TopicCensus: Sendable {
+struct TopicCounts: Sendable {
     /// Sorted by name.
     let topics: [TopicImage]
     private(set) var partitions = 0
@@ -30,13 +30,13 @@ struct TopicCensus: Sendable {
     }
 }
 
-/// Keeps the censuses of the latest callers until topics or ACLs change, so that polling costs the same in any cluster.
-final class TopicCensusCache: Sendable {
+/// Keeps the counts of the latest callers until topics or ACLs change, so that polling costs the same in any cluster.
+final class TopicCountsCache: Sendable {
     private struct State {
         var topics = PersistentDictionary<TopicID, TopicImage>()
         var rules = AccessControlList.Stamp()
         /// The oldest first.
-        var entries: [(subject: Authorizer.Subject, census: TopicCensus)] = []
+        var entries: [(subject: Authorizer.Subject, counts: TopicCounts)] = []
 
         /// Cheap, because images share the storage of their unchanged topics.
         func isOf(_ image: MetadataImage) -> Bool {
@@ -46,23 +46,23 @@ final class TopicCensusCache: Sendable {
 
     private let state = Mutex(State())
 
-    /// A census of 10,000 topics takes 400 KB.
+    /// The counts of 10,000 topics take 400 KB.
     private static let entriesMax = 32
 
-    func census(for call: Call) -> TopicCensus {
+    func counts(for call: Call) -> TopicCounts {
         let (image, subject) = (call.node.image, call.subject)
-        let known = self.state.withLock { $0.isOf(image) ? $0.entries.first { $0.subject == subject }?.census : nil }
+        let known = self.state.withLock { $0.isOf(image) ? $0.entries.first { $0.subject == subject }?.counts : nil }
         if let known { return known }
-        let census = TopicCensus(
+        let counts = TopicCounts(
             image.topics.values.filter { topic in
                 call.node.authorizer?.operations(allowedTo: subject, on: .topic, topic.name, in: image.accessControl)
                     .allows(.describe) ?? true
             })
         self.state.withLock { state in
             if !state.isOf(image) { state = State(topics: image.topics, rules: image.accessControl.stamp) }
-            state.entries = state.entries.suffix(Self.entriesMax - 1) + [(subject, census)]
+            state.entries = state.entries.suffix(Self.entriesMax - 1) + [(subject, counts)]
         }
-        return census
+        return counts
     }
 }
 

@@ -8,9 +8,9 @@ import Serving
 import Synchronization
 import Telemetry
 
-/// Keeps the `NodeStanding` of a process. While the node has not joined its cluster, it probes the controllers and logs the
+/// Keeps the `NodeStatus` of a process. While the node has not joined its cluster, it probes the controllers and logs the
 /// cause.
-final class StandingWatch: NodeComponent {
+final class StatusWatch: NodeComponent {
     private struct State {
         var connectionProblems: [String] = []
         var isShuttingDown = false
@@ -54,13 +54,13 @@ final class StandingWatch: NodeComponent {
     }
 
     /// Thread-safe.
-    var standing: NodeStanding {
+    var status: NodeStatus {
         let state = self.state.withLock { $0 }
-        var standing = self.node.standing
-        standing.connectionProblems = state.connectionProblems
-        standing.hasTwin = state.twinChecks > 0
-        standing.isShuttingDown = state.isShuttingDown
-        return standing
+        var status = self.node.status
+        status.connectionProblems = state.connectionProblems
+        status.hasTwin = state.twinChecks > 0
+        status.isShuttingDown = state.isShuttingDown
+        return status
     }
 
     /// Thread-safe.
@@ -95,10 +95,10 @@ final class StandingWatch: NodeComponent {
     }
 
     private func check() {
-        let standing = self.standing
-        guard !standing.isShuttingDown else { return }
+        let status = self.status
+        guard !status.isShuttingDown else { return }
         defer { self.start() }
-        guard standing.joinProblem != nil else {
+        guard status.joinProblem != nil else {
             let wasLogged = self.state.withLock { state in
                 defer { (state.failedChecks, state.logged, state.access, state.connectionProblems) = (0, nil, nil, []) }
                 return state.logged != nil
@@ -122,7 +122,7 @@ final class StandingWatch: NodeComponent {
     }
 
     private func report() {
-        guard let problem = self.standing.joinProblem else { return }
+        guard let problem = self.status.joinProblem else { return }
         let isDue = self.state.withLock { state in
             guard state.failedChecks >= Self.quietChecks, !state.isShuttingDown else { return false }
             if let logged = state.logged, logged.problem == problem,

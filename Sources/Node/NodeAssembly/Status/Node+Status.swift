@@ -1,0 +1,23 @@
+import ApusCore
+import Broker
+import ClusterMetadata
+import Configuration
+import ControllerRole
+import Replicas
+import Serving
+import Synchronization
+
+extension Node {
+    /// Why the node is not healthy or not ready, as far as it knows without probing the controllers. Thread-safe.
+    package var status: NodeStatus {
+        let image = self.parts.metadata.current.image
+        let quorum = self.parts.quorum.status
+        var status = NodeStatus(nodeID: self.configuration.nodeID, image: image, leader: quorum.leader)
+        status.votingProblem = quorum.votingProblem
+        status.broker = self.parts.broker.map {
+            NodeStatus.Broker(epoch: $0.services.brokerEpoch, refusal: $0.runtime.refusal.withLock { $0 })
+        }
+        status.controllerIncarnation = self.parts.controller?.incarnationID
+        return status
+    }
+}
