@@ -25,9 +25,9 @@ package struct PublicationFilter: Sendable {
             self.mayAct = BalancerConfiguration(self.layers).mode != .off || !image.brokers(in: .decommissioned).isEmpty
             isNeeded = true
         }
-        let deleted =
+        let deleted: Set<TopicIDPartition> =
             delta.deletedTopics.isEmpty ? [] : self.reassigning.filter { delta.deletedTopics[$0.topicID] != nil }
-        for id in [deleted, delta.changedPartitions].joined() {
+        for id in delta.changedPartitions.union(deleted) {
             if image.partition(id)?.isReassigning == true {
                 self.reassigning.insert(id)
                 isNeeded = true
