@@ -33,6 +33,7 @@ FORBIDDEN = [
 VAGUE = re.compile(r"\b(?:nobody|somebody|whoever)\b|(?<!there) is no (?!longer\b|more\b)", re.I)
 CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
+SWIFT_PATH = re.compile(r"`([A-Z]\w*/[\w/+ -]+\.swift)`")
 UNNAMED_TEST = re.compile(r'^ *@Test\b(?!\(\s*")', re.M)
 
 
@@ -163,6 +164,17 @@ def check_links() -> list[str]:
     return found
 
 
+def check_paths() -> list[str]:
+    """Swift files that the manual names by a path from `Sources` or from the root, and that do not exist."""
+    found = []
+    for path in tracked("docs/*.md"):
+        for number, line in enumerate(prose(ROOT / path).split("\n"), 1):
+            for named in SWIFT_PATH.findall(line):
+                if not (ROOT / named).exists() and not (ROOT / "Sources" / named).exists():
+                    found.append(f"{path}:{number}: {named} does not exist")
+    return found
+
+
 def check_merges() -> list[str]:
     """Merges that were committed with their conflicts."""
     command = ["git", "grep", "-nIE", "^(<<<<<<<|>>>>>>>) "]
@@ -178,7 +190,7 @@ def main() -> int:
     swift = [path for path in tracked("*.swift") if "/Generated/" not in path]
     found = [violation for path in swift for violation in check_swift(path, allowed)]
     found += check_allow_list(swift, allowed) + check_targets() + check_wording() + check_python_tests() + check_merges()
-    found += check_links()
+    found += check_links() + check_paths()
     print("\n".join(found) if found else f"{len(swift)} files comply with the rules")
     return 1 if found else 0
 

@@ -53,6 +53,13 @@ def test_a_link_needs_its_file_and_its_heading(tmp_path, link, exists):
     assert found == ([] if exists else [f"README.md:5: the target of the link ({link}) does not exist"])
 
 
+def test_a_swift_file_that_the_manual_names_must_exist(tmp_path):
+    found = violations("tidy.py", tmp_path, {
+        "docs/a.md": "`Node/Log.swift`, `Tests/LogTests.swift`\n`Node/Moved+Away.swift`\n", "Sources/Node/README.md": "",
+        "Sources/Node/Log.swift": "", "Tests/LogTests.swift": ""})
+    assert found == ["docs/a.md:2: Node/Moved+Away.swift does not exist"]
+
+
 @pytest.mark.parametrize("clause, is_allowed", [
     ("`Low`.", True), ("`Log` of `Low`.", True), ("everything.", True), ("`Other` of\n`Low`.", False),
     ("`ApusCore`; not `Low`.", False)])
