@@ -198,6 +198,15 @@ def test_the_proxy_of_javas_options_is_used(node_for, mock, issuer, monkeypatch,
     assert len(proxy.requests) == is_used
 
 
+def test_the_proxy_of_the_environment_is_not_used_for_this_machine(node_for, mock, issuer, monkeypatch):
+    server = mock({"/keys": issuer.serve})
+    proxy = mock({f"{server.url}/keys": issuer.serve})
+    monkeypatch.setenv("http_proxy", proxy.url)
+    monkeypatch.setenv("no_proxy", "a.test")
+    with serving(node_for(f"{server.url}/keys")):
+        assert server.requests and not proxy.requests
+
+
 def test_the_token_endpoint_is_reached_by_proxy_and_redirect(apus, tmp_path, mock, issuer, monkeypatch):
     """Only the configured server gets the client's secret."""
     other = mock({"/token": lambda: (200, json.dumps({"access_token": issuer.token("node")[0]}))}, tls=True)
