@@ -1,6 +1,13 @@
 #!/usr/bin/env bash
 # Tests .build/debug/apus, or $APUS, with real Kafka clients and with Kafka's own tools if they are installed.
 # Arguments are passed to pytest: `-k groups` selects tests, `-n 3` uses three processes with their own clusters.
+#
+#   --gate          only the tests of `make test`, which Tests/Compatibility/features.txt lists
+#   --rest          only the other tests
+#   --order ORDER   `reversed`, or a number as the seed of a shuffled order
+#
+# A test that needs a missing tool is skipped, or fails if CI=true. The last lines name each such tool, and are also
+# appended to the file $SKIPPED_LOG. A run in which no test has run fails.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -17,6 +17,7 @@ import urllib.request
 from axe_playwright_python.sync_playwright import Axe
 from cluster import PATIENCE
 from playwright.sync_api import expect, sync_playwright
+from tools import CHROMIUM
 
 SITE = os.environ.get("APUS_CONSOLE_SITE")
 TIMEOUT_MS = 10_000 * PATIENCE
@@ -26,8 +27,8 @@ expect.set_options(timeout=TIMEOUT_MS)
 
 @contextlib.contextmanager
 def chromium():
-    program = shutil.which("chromium-headless-shell")
-    assert program, "chromium-headless-shell is not installed; run `make setup`"
+    CHROMIUM.require()
+    program = shutil.which(CHROMIUM.name)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=["--disable-background-networking", "--disable-gpu"])
         yield browser

@@ -1,8 +1,5 @@
 """Java programs that run with the client library of any release of Kafka."""
 
-import shutil
-
-import pytest
 from cluster import ROOT, java, kafka_home
 
 CLIENTS = kafka_home() / "clients"
@@ -10,8 +7,6 @@ OLD_CODECS = ["none", "gzip", "snappy", "lz4"]
 # zstd is supported since 2.1.
 GENERATIONS = {"0.9.0.1": OLD_CODECS, "0.10.2.2": OLD_CODECS, "0.11.0.3": OLD_CODECS, "1.1.1": OLD_CODECS,
                "2.8.2": OLD_CODECS + ["zstd"], "3.9.2": OLD_CODECS + ["zstd"], "4.4.0": OLD_CODECS + ["zstd"]}
-needs_java_clients = pytest.mark.skipif(
-    not CLIENTS.exists() or shutil.which("javac") is None, reason=f"Java, or the clients of old releases in {CLIENTS}, are not here")
 
 
 class JavaClient:

@@ -21,6 +21,8 @@ from wire import MetadataRequest, Wire
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 KAFKA = kafka_launcher()
+# The program to test: $APUS or the debug build.
+PROGRAM = pathlib.Path(os.environ.get("APUS", ROOT / ".build" / "debug" / "apus")).resolve()
 
 
 # Timeouts are for an idle machine. On a busy one they are longer by this factor.

@@ -1,4 +1,3 @@
-import os
 import pathlib
 import shutil
 import sys
@@ -11,30 +10,18 @@ from confluent_kafka.admin import AdminClient
 pytest.register_assert_rewrite(*(path.stem for path in pathlib.Path(__file__).parent.glob("*.py")
                                  if not path.stem.startswith(("test_", "conftest"))))
 
-from cluster import ROOT, Cluster, free_port, guard, wait_until
+from cluster import PROGRAM, Cluster, free_port, guard, wait_until
 from side_by_side import Side
 
 # Debian's package of the Python clients' Kerberos library. From PyPI, it would have to be compiled.
 sys.path.append("/usr/lib/python3/dist-packages")
 
-
-def pytest_configure(config):
-    config.addinivalue_line("markers", "long: one of many like it; `make compatibility` runs it, `make test` does not")
-
-
-# With several processes, each file runs in one of them. The slowest files start first.
-SLOW = ["test_zones", "test_generations", "test_kafka_data", "test_consumer_protocol", "test_processes", "test_transactions",
-        "test_logins", "test_semantics", "test_group_answers", "test_consumer_answers", "test_clients"]
-
-
-def pytest_collection_modifyitems(items):
-    items.sort(key=lambda item: SLOW.index(item.path.stem) if item.path.stem in SLOW else len(SLOW))
+pytest_plugins = ["selection", "outcomes"]
 
 
 @pytest.fixture(scope="session")
 def apus():
-    """The program to test: $APUS or the debug build."""
-    return str(pathlib.Path(os.environ.get("APUS", ROOT / ".build" / "debug" / "apus")).resolve())
+    return str(PROGRAM)
 
 
 class SharedCluster(Cluster):

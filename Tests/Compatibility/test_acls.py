@@ -15,8 +15,9 @@ from confluent_kafka.admin import (
     ResourceType)
 
 from certificates import certificate, settings
-from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, log, wait_until
+from cluster import Cluster, create_topic, free_port, kafka_tool, log, wait_until
 from records import deliver
+from tools import needs_kafka
 from wire import MetadataRequest, Wire
 
 
@@ -187,7 +188,7 @@ def test_a_forwarded_request_is_judged_by_its_sender(cluster, admin):
     wait_until(is_created, 20, "alice may create the topic from this address")
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason="Kafka's own tools are not there")
+@needs_kafka
 def test_kafka_s_own_tool_manages_acls(cluster, admin):
     properties = cluster.folder / "admin.properties"
     properties.write_text(

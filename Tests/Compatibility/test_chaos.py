@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from cluster import wait_until
+from tools import SOURCE_ADDRESS
 
 SCENARIO = """\
 summary: A leader is killed, and then a node is cut off for a moment.
@@ -36,9 +37,7 @@ expect:
 
 @pytest.fixture
 def program(apus):
-    library = pathlib.Path(apus).parent / "libapus-source-address.so"
-    if not library.exists():
-        pytest.skip(f"there is no {library}: swift build --product apus-source-address")
+    SOURCE_ADDRESS.require()
     return apus
 
 

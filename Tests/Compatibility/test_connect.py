@@ -10,8 +10,9 @@ import pytest
 from cluster import KAFKA, PATIENCE, ROOT, create_topic, is_listening, kafka_home, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
+from tools import APACHE_KAFKA, MIRROR_MAKER, needs, needs_kafka
 
-pytestmark = [pytest.mark.long, pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")]
+pytestmark = [pytest.mark.long, needs_kafka]
 
 CONFIGS = ROOT / "cluster-configs"
 # The addresses in the files.
@@ -110,7 +111,7 @@ def read(member, count):
     return values
 
 
-@pytest.mark.skipif(not any(kafka_home().glob("libs/connect-mirror-[0-9]*.jar")), reason="Kafka has no connect-mirror")
+@needs(APACHE_KAFKA, MIRROR_MAKER)
 def test_mirror_maker_copies_topics_and_groups(node, kafka, tmp_path):
     old, new = AdminClient({"bootstrap.servers": SOURCE}), AdminClient({"bootstrap.servers": APUS})
     create_topic(old, NewTopic("orders", 1, 1, config={"retention.ms": "86400000"}))

@@ -7,8 +7,9 @@ import subprocess
 
 import pytest
 
-from cluster import KAFKA, alter_broker, kafka_tool, wait_until
+from cluster import alter_broker, kafka_tool, wait_until
 from raw_connections import answers
+from tools import needs_kafka
 
 
 @pytest.fixture
@@ -39,7 +40,7 @@ def test_connections_above_the_rate_of_an_address_are_rejected_and_others_are_no
     wait_until(lambda: not too_fast(), 30, "the address is served again")
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_connection_limits_can_be_changed_at_runtime(cluster):
     broker = ["--bootstrap-server", cluster.plain, "--entity-type", "brokers", "--entity-name", "0", "--alter"]
     address = "127.0.0.7"

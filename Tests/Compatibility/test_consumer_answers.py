@@ -7,16 +7,16 @@ import re
 import struct
 import time
 
-import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest
 
-from cluster import KAFKA, wait_until
+from cluster import wait_until
 from coordinator_keys import java_hash
 from side_by_side import UUID, compare
+from tools import needs_kafka
 from wire import Wire
 
-pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+pytestmark = needs_kafka
 
 
 def varint(number):

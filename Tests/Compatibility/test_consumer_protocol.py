@@ -15,11 +15,11 @@ import pytest
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from client_releases import JavaClient, needs_java_clients
+from client_releases import JavaClient
 from cluster import Cluster, alter_broker, free_port, kafka_tool, wait_until
 from group_members import committed, fill, numbers, poll_until
 from replaceable_node import ADDRESS, Node, is_serving
-from tools import needs_kafka
+from tools import needs_java_clients, needs_kafka
 from topics import new_topic
 
 

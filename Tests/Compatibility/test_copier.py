@@ -13,6 +13,7 @@ from kafka.protocol.metadata import FindCoordinatorRequest, MetadataRequest
 
 from cluster import KAFKA, Cluster, create_topic, free_port, wait_until
 from records import read_texts
+from tools import needs_kafka
 from wire import Wire
 
 KILLS = 50
@@ -83,7 +84,7 @@ class Target:
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_each_record_is_copied_once_while_nodes_are_killed(apus, tmp_path):
     cluster = Cluster(apus, tmp_path / "cluster", free_port())
     cluster.start()

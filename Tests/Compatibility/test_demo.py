@@ -3,12 +3,9 @@
 import re
 import subprocess
 
-import pytest
-
 from cluster import free_port, is_listening
 
 
-@pytest.mark.long
 def test_the_demo_succeeds_and_stops_its_cluster(apus, tmp_path):
     port = free_port()
     out = subprocess.run([apus, "demo", "--records", "3000", "--rate", "1000", "--dir", tmp_path / "demo", "--port", str(port),

@@ -23,11 +23,12 @@ from dynamic_configs import (
     kafka_answers,
     single_node,
 )
+from tools import needs_kafka
 
 INVALID_CONFIG, INVALID_REQUEST = 40, 42
 INT_MAX, LONG_MAX = 2**31 - 1, 2**63 - 1
 RATE = (1, 2**50)
-WITH_KAFKA = [pytest.mark.long, pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")]
+WITH_KAFKA = [pytest.mark.long, needs_kafka]
 
 # The lowest and the highest value of the numbers that Kafka does not have.
 OWN_BOUNDS = {

@@ -16,10 +16,9 @@ from command_line import command
 from kafka.protocol.consumer import OffsetCommitRequest
 from raw_connections import Raw
 from single_node import Node, secured_node, serving
-from tools import needs_kafka
+from tools import GSSAPI, KDC, needs, needs_kafka
 from wire import Wire
 
-needs_kerberos = pytest.mark.skipif(bool(kerberos.MISSING), reason=f"not installed: {', '.join(kerberos.MISSING)}")
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -125,7 +124,7 @@ def kerberized(apus, folder, realm, host):
     return node
 
 
-@needs_kerberos
+@needs(KDC)
 def test_a_ticket_is_accepted_once_without_a_directory_for_the_replay_cache(apus, tmp_path, realm, monkeypatch):
     def answer(token):
         raw = Raw(node.port + 2)
@@ -134,7 +133,8 @@ def test_a_ticket_is_accepted_once_without_a_directory_for_the_replay_cache(apus
             raw.send(token)
             return raw.receive()
 
-    gssapi = pytest.importorskip("gssapi")
+    GSSAPI.require()
+    import gssapi
     monkeypatch.setenv("KRB5RCACHEDIR", str(tmp_path / "missing"))
     with serving(kerberized(apus, tmp_path, realm, "127.0.0.1")) as node:
         name = gssapi.Name("kafka@127.0.0.1", gssapi.NameType.hostbased_service)
@@ -144,7 +144,7 @@ def test_a_ticket_is_accepted_once_without_a_directory_for_the_replay_cache(apus
         wait_until(lambda: "Request is a replay" in (tmp_path / "server.log").read_text(), 5, "the reason is logged")
 
 
-@needs_kerberos
+@needs(KDC)
 def test_the_ticket_is_for_the_host_name_and_not_for_the_name_of_its_address(apus, tmp_path, realm):
     hosts = pathlib.Path("/etc/hosts").read_text()
     names = " ".join(re.findall(r"^127\.0\.0\.1\s+([^#\n]*)", hosts, re.MULTILINE)).split()

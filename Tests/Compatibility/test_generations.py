@@ -11,9 +11,10 @@ from confluent_kafka.admin import AdminClient
 from kafka import KafkaConsumer, KafkaProducer
 from kafka import TopicPartition as PythonPartition
 
-from client_releases import GENERATIONS, OLD_CODECS, JavaClient, needs_java_clients
+from client_releases import GENERATIONS, OLD_CODECS, JavaClient
 from cluster import wait_until
 from coordinator_keys import java_hash
+from tools import needs_java_clients
 from topics import new_topic
 from wire import FetchRequest, ProduceRequest, Wire, batch, finds_coordinators, messages, produce_fields
 

@@ -3,17 +3,16 @@
 Skipped where Kafka is absent.
 """
 
-import pytest
 from kafka.protocol.admin import DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest
 from kafka.protocol.consumer import (HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, OffsetCommitRequest,
                                      OffsetDeleteRequest, OffsetFetchRequest, SyncGroupRequest)
 
-from cluster import KAFKA
 from group_requests import commit_topics, fetch_fields, join_fields, sync_fields
 from side_by_side import compare
+from tools import needs_kafka
 from wire import Wire
 
-pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+pytestmark = needs_kafka
 
 
 def test_offsets(sides):

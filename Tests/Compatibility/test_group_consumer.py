@@ -4,11 +4,11 @@ import signal
 import subprocess
 import uuid
 
-import pytest
 from confluent_kafka.admin import AdminClient
 
-from cluster import KAFKA, kafka_tool, wait_until
+from cluster import kafka_tool, wait_until
 from group_members import committed, fill, make_consumer, numbers, poll_until
+from tools import needs_kafka
 from topics import new_topic
 
 
@@ -85,7 +85,7 @@ def test_it_goes_on_when_its_coordinator_is_killed(own_cluster, apus, tmp_path):
     assert sorted(member.printed()) == list(range(60))
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_kafka_shows_it_as_a_member(cluster, apus, tmp_path):
     topic, group = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}"
     fill(cluster, topic, 30)

@@ -11,9 +11,10 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import JAVA_MACHINE, KAFKA, PATIENCE, kafka_tool_classes, wait_until
+from cluster import JAVA_MACHINE, PATIENCE, kafka_tool_classes, wait_until
+from tools import needs_kafka
 
-pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+pytestmark = needs_kafka
 
 TOPIC, COUNT = "tools", 30
 TOOLS = {"streams-application-reset": "org.apache.kafka.tools.StreamsResetter"}

@@ -130,7 +130,6 @@ def test_a_log_that_cannot_be_compacted(apus, tmp_path):
         assert finding(node, "compaction")["subject"] == f"broker 0 directory {tmp_path}/data"
 
 
-@pytest.mark.long
 def test_a_log_directory_that_has_failed(apus, tmp_path):
     with inspected(apus, tmp_path) as node:
         node.stop()

@@ -3,7 +3,6 @@
 import contextlib
 import json
 import re
-import shutil
 import subprocess
 import urllib.request
 
@@ -12,6 +11,7 @@ from cluster import PATIENCE, ROOT, Cluster, free_port, is_listening, paused, wa
 from confluent_kafka import Consumer, Producer, TopicPartition
 from conftest import running
 from receivers import QUICK, SECRET, running_receivers
+from tools import ALERTMANAGER, PROMTOOL, needs
 
 MONITORING = ROOT / "cluster-configs" / "monitoring"
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -149,7 +149,7 @@ def test_a_leader_without_inspection_is_named_with_a_remedy_that_works(cluster, 
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not shutil.which("prometheus-alertmanager"), reason="needs Debian's prometheus-alertmanager")
+@needs(ALERTMANAGER)
 def test_alertmanager_shows_an_alert_until_it_is_resolved(apus, request, tmp_path):
     port = free_port()
     url = f"http://127.0.0.1:{port}"
@@ -184,7 +184,7 @@ def test_without_inspection_nothing_is_created_and_the_commands_name_the_config(
     assert "__" not in json.dumps(ask(own_cluster, "topics", "list"))
 
 
-@pytest.mark.skipif(not shutil.which("promtool"), reason="needs Debian's prometheus")
+@needs(PROMTOOL)
 def test_promtool_accepts_the_rules_and_the_queries_of_the_dashboard(tmp_path):
     panels = json.loads((MONITORING / "grafana-dashboard.json").read_text())["panels"]
     queries = [target["expr"].replace("$__rate_interval", "5m") for panel in panels for target in panel.get("targets", [])]

@@ -13,6 +13,7 @@ from cluster import ROOT, free_port, is_listening, wait_until
 from demo_output import PORTS
 from demo_output import commands as printed_commands
 from interfaces import commands
+from tools import SYSTEMD, needs
 
 # Not even root can create a file here.
 READ_ONLY = "/proc"
@@ -109,7 +110,7 @@ def test_the_manual_has_every_command_and_option(installed, prefix):
         assert (option or path) in pages["-".join(path.split()[:2])], interface
 
 
-@pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="systemd is not installed")
+@needs(SYSTEMD)
 def test_systemd_accepts_the_unit(installed, prefix, tmp_path):
     unit = (prefix / "lib/systemd/system/apus.service").read_text()
     (tmp_path / "apus.service").write_text(unit.replace("/first/bin/", "/moved/bin/"))

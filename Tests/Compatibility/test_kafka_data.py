@@ -12,13 +12,14 @@ from kafka.protocol.consumer import (HeartbeatRequest, JoinGroupRequest, OffsetC
 from kafka.protocol.metadata import FindCoordinatorRequest
 from kafka.protocol.producer import InitProducerIdRequest
 
-from cluster import KAFKA, ROOT, wait_until
+from cluster import ROOT, wait_until
 from group_requests import commit_topics, fetch_fields, join_fields, sync_fields
 from records import deliver, read_to_end
 from replaceable_node import ADDRESS, PORT, Node, is_serving
+from tools import needs_kafka
 from wire import Wire, finds_coordinators
 
-pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+pytestmark = needs_kafka
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 RECORDS = 400

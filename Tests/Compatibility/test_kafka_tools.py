@@ -6,9 +6,10 @@ import uuid
 
 import pytest
 
-from cluster import KAFKA, kafka_tool, wait_until
+from cluster import kafka_tool, wait_until
+from tools import needs_kafka
 
-pytestmark = pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+pytestmark = needs_kafka
 
 
 @pytest.fixture(scope="module")

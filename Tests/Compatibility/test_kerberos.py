@@ -11,11 +11,12 @@ import time
 import pytest
 
 import kerberos
-from cluster import KAFKA, free_port, kafka_tool, paused, wait_until
+from cluster import free_port, kafka_tool, paused, wait_until
 from raw_connections import Raw
 from secured import SecuredCluster, logins
+from tools import GSSAPI, KDC, needs, needs_kafka
 
-pytestmark = pytest.mark.skipif(bool(kerberos.MISSING), reason=f"not installed: {', '.join(kerberos.MISSING)}")
+pytestmark = needs(KDC)
 
 SERVICE = "kafka/127.0.0.1"
 METADATA = struct.pack(">hhih", 3, 0, 8, -1) + struct.pack(">i", 0)
@@ -93,7 +94,7 @@ def test_a_client_without_a_valid_ticket_is_told_why(kerberized, realm, apus):
     assert out.returncode != 0 and "Kerberos" in out.stderr, out.stderr
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_kafkas_tools_log_in(kerberized, realm, monkeypatch):
     monkeypatch.setenv("KAFKA_OPTS", f"-Djava.security.krb5.conf={realm.folder}/krb5.conf")
     file = client_file(kerberized, "java", realm.entry("alice"))
@@ -106,7 +107,8 @@ def test_kafkas_tools_log_in(kerberized, realm, monkeypatch):
 
 def log_in(raw):
     """Sends the tokens of alice as plain frames, as clients do after the older handshake."""
-    gssapi = pytest.importorskip("gssapi")
+    GSSAPI.require()
+    import gssapi
     name = gssapi.Name("kafka@127.0.0.1", gssapi.NameType.hostbased_service)
     context = gssapi.SecurityContext(name=name, usage="initiate", mech=gssapi.MechType.kerberos)
     raw.send(context.step())

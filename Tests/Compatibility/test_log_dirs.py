@@ -11,8 +11,8 @@ import pytest
 from cluster import Cluster, alter_broker, create_topic, free_port, kafka_tool, wait_until
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from kafka_installation import kafka_home
 from messages import Connection
+from tools import needs_kafka
 
 THROTTLE = "replica.alter.log.dirs.io.max.bytes.per.second"
 UNKNOWN_PARTITION, REPLICA_NOT_AVAILABLE, INVALID_ASSIGNMENT, STORAGE_ERROR, DIRECTORY_NOT_FOUND = 3, 9, 39, 56, 57
@@ -360,7 +360,7 @@ def test_a_disk_is_added_and_a_healthy_one_removed(own_disks):
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not kafka_home().exists(), reason="needs Apache Kafka")
+@needs_kafka
 def test_kafkas_tools(disks, tmp_path):
     disks.create("tool", [(0, 1)], records=50)
     disks.settle("tool", "one")

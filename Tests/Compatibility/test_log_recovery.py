@@ -9,6 +9,7 @@ from cluster import KAFKA, free_port, is_listening, wait_until
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
+from tools import needs_kafka
 from topics import create, leader, send
 from wire import FetchRequest, ListOffsetsRequest, Wire, batch
 
@@ -153,7 +154,7 @@ def test_expired_segments_go_before_they_are_compacted(node):
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+@needs_kafka
 def test_the_compacted_log_of_a_killed_kafka_opens_whole(node):
     # Apus has had the partition before, so its own files are there.
     node.start()

@@ -23,9 +23,10 @@ from kafka import TopicPartition as PythonPartition
 from kafka.net.sasl.oauth import AbstractTokenProvider
 
 import kerberos
-from client_releases import GENERATIONS, JavaClient, needs_java_clients
+from client_releases import GENERATIONS, JavaClient
 from cluster import create_topic, free_port, java, kafka_home, wait_until
 from secured import PLAIN, SCRAM, SECRETS, SecuredCluster, jaas
+from tools import GSSAPI, KDC, needs_java_clients
 
 TOPIC = "matrix"
 OAUTH = "org.apache.kafka.common.security.oauthbearer"
@@ -33,12 +34,6 @@ SCRAMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"]
 WAYS = [("SSL", "certificate")] + [
     (protocol, mechanism) for protocol in ("SASL_PLAINTEXT", "SASL_SSL")
     for mechanism in ("PLAIN", *SCRAMS, "GSSAPI", "OAUTHBEARER")]
-
-try:
-    import gssapi  # noqa: F401
-    NO_GSSAPI = None
-except ImportError:
-    NO_GSSAPI = "the Python package gssapi is not installed"
 
 
 class MatrixCluster(SecuredCluster):
@@ -216,14 +211,13 @@ def aiokafka(cluster, protocol, mechanism):
 @pytest.mark.parametrize("client", [kcat, confluent_kafka, kafka_python, aiokafka], ids=lambda client: client.__name__)
 def test_a_client_logs_in_writes_and_reads(matrix, client, protocol, mechanism):
     if mechanism == "GSSAPI":
-        if kerberos.MISSING:
-            pytest.skip(f"not installed: {', '.join(kerberos.MISSING)}")
+        KDC.require()
         if client is confluent_kafka:
             with pytest.raises(KafkaException, match="No provider for SASL mechanism GSSAPI"):
                 client(matrix, protocol, mechanism)
             pytest.skip("the package confluent-kafka is built without GSSAPI")
-        if client is not kcat and NO_GSSAPI:
-            pytest.skip(NO_GSSAPI)
+        if client is not kcat:
+            GSSAPI.require()
     assert client(matrix, protocol, mechanism) == f"from {client.__name__.replace('_', '-')}"
 
 
@@ -275,8 +269,8 @@ def test_a_java_client_logs_in_writes_and_reads(matrix, java_clients, release, p
     version = tuple(map(int, release.split(".")))
     if version < FIRST.get(mechanism, (0,)):
         pytest.skip(f"{release} does not know {mechanism}")
-    if mechanism == "GSSAPI" and kerberos.MISSING:
-        pytest.skip(f"not installed: {', '.join(kerberos.MISSING)}")
+    if mechanism == "GSSAPI":
+        KDC.require()
     settings = java_settings(matrix, protocol, mechanism, version)
     client = java_clients(release)
     printed = java(client.classes, "Logins", TOPIC, *(f"{key}={value}" for key, value in settings.items()))

@@ -8,8 +8,9 @@ import pytest
 from cluster import KAFKA, PATIENCE, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+from tools import needs_kafka
 
-pytestmark = [pytest.mark.long, pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")]
+pytestmark = [pytest.mark.long, needs_kafka]
 
 
 def test_a_running_cluster_changes_to_apus_and_a_node_back(apus, tmp_path):

@@ -10,11 +10,12 @@ import subprocess
 
 import pytest
 from certificates import merged
-from cluster import KAFKA, ROOT, free_port, kafka_tool, wait_until
+from cluster import ROOT, free_port, kafka_tool, wait_until
 from command_line import command
 from kafka.protocol.admin import DescribeConfigsRequest, IncrementalAlterConfigsRequest
 from raw_connections import Raw
 from single_node import Node, secured_node, serving
+from tools import needs_kafka
 from wire import ApiVersionsRequest, Wire
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -92,7 +93,7 @@ def test_a_password_in_utf8_works_in_both_readings(umlauts, tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+@needs_kafka
 def test_the_tools_of_kafka_log_in_with_umlauts_and_change_loggers(umlauts, tmp_path):
     to = ["--bootstrap-server", f"127.0.0.1:{umlauts.port + 2}", "--command-config", login_file(tmp_path, "uta", "grüße")]
     loggers = ["--entity-type", "broker-loggers", "--entity-name", "1"]

@@ -6,8 +6,9 @@ import shlex
 import signal
 
 import pytest
-from cluster import KAFKA, ROOT, wait_until
+from cluster import ROOT, wait_until
 from manual import KINDS, Procedure, Site, sections
+from tools import needs_kafka
 
 PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md"]
 # Sections whose commands change the machine or need other software. These files test the same steps.
@@ -249,7 +250,7 @@ def test_restore_a_cluster(procedure, site):
     assert_survives(site, 1)
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")
+@needs_kafka
 @pytest.mark.timeout(900)
 @follows("migrating.md", "In place")
 def test_migrate_in_place(procedure, site):

@@ -15,9 +15,8 @@ from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
 from oauth import HANDLER, Issuer
 from raw_connections import Raw
 from single_node import Node, secured_node, serving
+from tools import SS, needs
 from wire import ApiVersionsRequest, Wire
-
-needs_ss = pytest.mark.skipif(not shutil.which("ss"), reason="ss of iproute2 is not installed")
 
 
 @pytest.mark.parametrize("network, io", [(1, 5), (2, 3)])
@@ -64,7 +63,7 @@ def receive_buffers(selection):
     return {int(size) // 2 for size in re.findall(r"\brb(\d+)", sockets("established", selection))}
 
 
-@needs_ss
+@needs(SS)
 @pytest.mark.parametrize("backlog, size", [(17, 30_000), (90, 50_000)])
 def test_a_listener_has_the_configured_backlog_and_receive_buffer(apus, tmp_path, backlog, size):
     lines = [f"socket.listen.backlog.size={backlog}", f"socket.receive.buffer.bytes={size}"]
@@ -74,7 +73,7 @@ def test_a_listener_has_the_configured_backlog_and_receive_buffer(apus, tmp_path
         assert receive_buffers(f"sport = :{node.port}") == {size}
 
 
-@needs_ss
+@needs(SS)
 def test_each_follower_has_its_configured_receive_buffer(apus, tmp_path):
     sizes = [20_000, 30_000, 50_000]
     cluster = Cluster(apus, tmp_path / "cluster", free_port(),

@@ -8,7 +8,8 @@ import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import KAFKA, create_topic, kafka_tool, wait_until
+from cluster import create_topic, kafka_tool, wait_until
+from tools import needs_kafka
 from wire import MetadataRequest, Wire
 
 # The quota applies to the last ten seconds, so ten times the rate can be used at once.
@@ -87,7 +88,7 @@ def test_a_client_above_its_request_percentage_has_to_wait(cluster, apus):
         quotas("remove", "--client", "busy", "request_percentage")
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_kafka_s_own_tool_manages_quotas(cluster):
     user = f"user-{uuid.uuid4().hex[:8]}"
     base = ["--bootstrap-server", cluster.plain, "--entity-type", "users", "--entity-name", user]

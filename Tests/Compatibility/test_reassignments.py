@@ -9,8 +9,9 @@ from confluent_kafka import TopicPartition as Place
 from confluent_kafka.admin import AdminClient
 from kafka import KafkaAdminClient, TopicPartition
 
-from cluster import KAFKA, kafka_tool, wait_until
+from cluster import kafka_tool, wait_until
 from records import consume, produce
+from tools import needs_kafka
 from topics import offset, send
 from wire import batch
 
@@ -116,7 +117,7 @@ def test_resources_with_configs_are_listed(admin, topic):
     assert admin.list_config_resources(["BROKER"]) == {"broker": ["0", "1", "2"]}
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_kafkas_tools_move_replicas_and_show_log_directories(cluster, admin, topic, tmp_path):
     plan = tmp_path / "plan.json"
     plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": 0, "replicas": [1, 2]}]}))

@@ -7,13 +7,14 @@ import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import KAFKA, Cluster, free_port, kafka_tool, wait_until
+from cluster import Cluster, free_port, kafka_tool, wait_until
+from tools import needs_kafka
 
 RATE = 500_000
 SIZE = 8_000_000
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 @pytest.mark.parametrize("side", ["leader", pytest.param("follower", marks=pytest.mark.long)])
 def test_a_restarted_replica_catches_up_at_the_throttled_rate(apus, tmp_path, side):
     cluster = Cluster(apus, tmp_path / "cluster", free_port(), extra=["replica.fetch.max.bytes=200000"])

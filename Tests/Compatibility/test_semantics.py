@@ -164,6 +164,23 @@ def test_a_killed_node_is_replaced_and_back_without_waiting_for_a_timeout(own_cl
         wait_until(lambda: cluster.is_in_sync(name), 20, "it is in sync again")
 
 
+def test_a_replica_that_leaves_below_the_minimum_stays_eligible(own_cluster):
+    cluster = own_cluster
+    name = create(AdminClient(cluster.settings()), **{"min.insync.replicas": "3"})
+    wait_until(lambda: cluster.is_in_sync(name), 20, "all replicas are in sync")
+
+    def replicas():
+        with Wire(cluster.port) as wire:
+            [topic] = wire.ask(DescribeTopicPartitionsRequest, 0, response_partition_limit=1, cursor=None,
+                               topics=[DescribeTopicPartitionsRequest.TopicRequest(name=name)]).topics
+        return sorted(topic.partitions[0].isr_nodes), topic.partitions[0].eligible_leader_replicas or []
+
+    assert cluster.leave(2) == 0
+    wait_until(lambda: replicas() == ([0, 1], [2]), 20, "node 2 is eligible")
+    cluster.start(2)
+    wait_until(lambda: replicas() == ([0, 1, 2], []), 20, "node 2 is in sync again")
+
+
 def test_a_deleted_topic_is_gone_from_the_disks(cluster, admin):
     name = create(admin)
     send(cluster, name, batch([b"a"]))

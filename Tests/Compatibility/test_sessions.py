@@ -12,10 +12,11 @@ import pytest
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import KAFKA, create_topic, free_port, kafka_tool, wait_until
+from cluster import create_topic, free_port, kafka_tool, wait_until
 from oauth import HANDLER, Issuer
 from raw_connections import Raw
 from secured import SecuredCluster, plain
+from tools import needs_kafka
 
 # Clients renew their login after 85 to 95 % of the session. A busy machine needs what is left.
 SESSION = 8
@@ -63,7 +64,7 @@ def test_a_signed_token_lets_its_subject_in(sessions):
             refused.list_topics(timeout=2)
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_java_clients_show_tokens(sessions, monkeypatch):
     token = sessions.folder / "token.jwt"
     token.write_text(sessions.issuer.token("alice")[0])
@@ -102,7 +103,7 @@ def test_past_the_end_of_a_session_only_a_renewal_is_served(sessions):
     assert lazy.receive() is None
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_clients_and_nodes_renew_their_logins(sessions):
     """During more than two sessions no connection is closed, neither of the Java client nor between nodes."""
     out = kafka_tool("producer-perf-test", "--topic", "sessions", "--num-records", "2000", "--record-size", "10",

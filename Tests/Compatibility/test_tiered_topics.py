@@ -4,11 +4,12 @@ import glob
 import shutil
 
 import pytest
-from cluster import KAFKA, Cluster, free_port, kafka_tool, wait_until
+from cluster import Cluster, free_port, kafka_tool, wait_until
 from command_line import Operator
 from confluent_kafka import KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from records import read_to_end
+from tools import needs_kafka
 from topics import create, leader, offset, send, set_config
 from wire import OffsetForLeaderEpochRequest, Wire, batch
 
@@ -327,7 +328,7 @@ def test_a_broker_without_a_store_gets_no_tiered_replica_and_names_those_that_it
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not KAFKA.exists(), reason="needs Apache Kafka")
+@needs_kafka
 def test_kafkas_tools_create_and_read_a_tiered_topic(tiered):
     server, name = ["--bootstrap-server", tiered.plain], "by-kafka"
     configs = {"remote.storage.enable": "true", "segment.bytes": "1048576", "local.retention.bytes": "1"}

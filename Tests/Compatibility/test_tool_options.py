@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 from cluster import KAFKA, PATIENCE
+from tools import needs_kafka
 
 SECTION = re.compile(r"^\[(.+) = (.+)\]\n([^\[]*)", re.MULTILINE)
 SECTIONS = [(tool, command, names.split()) for tool, command, names
@@ -50,7 +51,7 @@ def names_in_help(tool, *subcommand):
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 @pytest.mark.parametrize("tool", TOOLS)
 def test_the_list_has_the_options_of_kafka(tool):
     listed = collections.defaultdict(set)

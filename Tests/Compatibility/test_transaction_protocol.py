@@ -9,8 +9,9 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.admin import DescribeTransactionsRequest, ListTransactionsRequest
 from kafka.protocol.producer import AddPartitionsToTxnRequest
 
-from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
+from cluster import Cluster, create_topic, free_port, kafka_tool, wait_until
 from coordinator_keys import same_partition
+from tools import needs_kafka
 from topics import new_topic
 from transactional import (CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING,
                            INVALID_TXN_STATE, NONE, OPERATION_NOT_ATTEMPTED, OUT_OF_ORDER_SEQUENCE, PASSING,
@@ -166,7 +167,7 @@ def test_brokers_add_and_verify_partitions(client):
     assert ask(4, (client.identifier, True)) == [NONE]
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_kafkas_tool_finds_and_aborts_hanging_transactions(apus, tmp_path):
     cluster = Cluster(
         apus, tmp_path / "cluster", free_port(), extra=["transaction.partition.verification.enable=false"])

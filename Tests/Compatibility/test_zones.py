@@ -16,8 +16,9 @@ import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType)
 
-from cluster import KAFKA, ROOT, Cluster, create_topic, free_port, kafka_tool, wait_until
+from cluster import ROOT, Cluster, create_topic, free_port, kafka_tool, wait_until
 from records import produce
+from tools import needs_kafka
 
 
 @pytest.fixture(scope="module")
@@ -194,7 +195,7 @@ def test_a_topic_is_led_in_the_zones_it_names_and_follows_a_change(zoned, admin)
         alter(AlterConfigOpType.SET, "zone-1,zone-1")
 
 
-@pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka's tools are not at {KAFKA}")
+@needs_kafka
 def test_kafkas_tools_set_and_show_what_decides_about_zones(zoned, admin):
     topic = create(admin)
     server = ["--bootstrap-server", zoned.plain]

@@ -18,6 +18,7 @@ import uuid
 import pytest
 from cluster import KAFKA, free_port, is_listening, wait_until
 from messages import NO_ID, Connection, read
+from tools import needs_kafka
 
 from differential.batches import START_TIME, built, summary
 
@@ -117,7 +118,7 @@ PROGRAMS = [
     "apus",
     pytest.param(
         "kafka",
-        marks=[pytest.mark.long, pytest.mark.skipif(not KAFKA.exists(), reason=f"the real Kafka is not at {KAFKA}")],
+        marks=[pytest.mark.long, needs_kafka],
     ),
 ]
 

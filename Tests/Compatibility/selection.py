@@ -1,0 +1,93 @@
+"""Decides which tests run, and in which order. features.txt lists those of the gate."""
+
+import pathlib
+import random
+import re
+from typing import NamedTuple
+
+import pytest
+
+FEATURES = pathlib.Path(__file__).with_name("features.txt")
+# All tests of the collected files, including those that the options leave out.
+COLLECTED = pytest.StashKey[list]()
+
+# With several processes, each file runs in one of them. The slowest files start first.
+SLOWEST_OF_GATE = []
+SLOWEST = ["test_chaos", "test_differential", "test_processes", "test_inspection_faults", "test_zones", "test_generations",
+           "test_kafka_data", "test_procedures", "test_s3", "test_consumer_protocol", "test_console", "test_api",
+           "test_transactions", "test_logins", "test_semantics", "test_group_answers", "test_consumer_answers", "test_clients"]
+
+
+class Entry(NamedTuple):
+    """An indented line of features.txt."""
+
+    file: str
+    pattern: str = "*"
+
+    def selects(self, item):
+        if item.path.name != self.file or item.get_closest_marker("long"):
+            return False
+        expression = "test_" + re.escape(self.pattern).replace(r"\*", ".*")
+        return any(re.fullmatch(expression, name) for name in (item.name, item.originalname))
+
+
+def read_features():
+    """The entries of each feature."""
+    features, entries = {}, None
+    for line in FEATURES.read_text().splitlines():
+        if line.startswith(" "):
+            entries.append(Entry(*line.split(maxsplit=1)))
+        elif line and not line.startswith("#"):
+            entries = features.setdefault(line, [])
+    return features
+
+
+ENTRIES = [entry for entries in read_features().values() for entry in entries]
+
+
+def order(text):
+    """The value of --order: "reversed", or a seed."""
+    return text if text == "reversed" else int(text)
+
+
+def pytest_addoption(parser):
+    parser.addoption("--gate", action="store_true", help="run the tests that features.txt lists")
+    parser.addoption("--rest", action="store_true", help="run the tests that features.txt does not list")
+    parser.addoption("--order", type=order, metavar="reversed|SEED", help="reverse or shuffle the files and the tests of each")
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "long: slow, or one of many like it; never part of the gate")
+    if config.option.gate and config.option.rest:
+        raise pytest.UsageError("--gate and --rest exclude each other; without both, all tests run")
+
+
+def pytest_ignore_collect(collection_path, config):
+    """Every process imports the files that it collects, which takes seconds."""
+    is_unused = collection_path.match("test_*.py") and all(entry.file != collection_path.name for entry in ENTRIES)
+    return True if config.option.gate and is_unused else None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config, items):
+    config.stash[COLLECTED] = list(items)
+    if config.option.gate or config.option.rest:
+        kept, others = [], []
+        for item in items:
+            is_in_gate = any(entry.selects(item) for entry in ENTRIES)
+            (kept if is_in_gate == config.option.gate else others).append(item)
+        config.hook.pytest_deselected(items=others)
+        items[:] = kept
+    yield
+    items[:] = arranged(items, SLOWEST_OF_GATE if config.option.gate else SLOWEST, config.option.order)
+
+
+def arranged(items, slowest, order=None):
+    """The tests of a file stay together, because they share its fixtures."""
+    items = sorted(items, key=lambda item: slowest.index(item.path.stem) if item.path.stem in slowest else len(slowest))
+    if order == "reversed":
+        items.reverse()
+    elif order is not None:
+        random.Random(order).shuffle(items)
+    files = list(dict.fromkeys(item.path for item in items))
+    return sorted(items, key=lambda item: files.index(item.path))
