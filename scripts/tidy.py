@@ -34,6 +34,7 @@ VAGUE = re.compile(r"\b(?:nobody|somebody|whoever)\b|(?<!there) is no (?!longer\
 CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 SWIFT_PATH = re.compile(r"`([A-Z]\w*/[\w/+ -]+\.swift)`")
+STOPWATCH = re.compile(r"\b(?:monotonic|perf_counter)(?:_ns)?\b|\btime\.time\(\) - [a-z]|\bassert .*\btime\.time\(\) *[-<>]")
 UNNAMED_TEST = re.compile(r'^ *@Test\b(?!\(\s*")', re.M)
 
 
@@ -131,12 +132,14 @@ def check_wording() -> list[str]:
 
 
 def check_python_tests() -> list[str]:
-    """Imports from a file of tests, which would run its module code and tie the two files together."""
+    """Imports from a file of tests, and tests that measure how long something takes."""
     found = []
     for path in tracked("*.py"):
         for number, line in enumerate((ROOT / path).read_text(encoding="utf-8").split("\n"), 1):
             if re.match(r"\s*(?:from|import) (?:\w+\.)*test_", line):
                 found.append(f"{path}:{number}: an import from a file of tests; move what both need to a shared module")
+            if Path(path).name.startswith("test_") and STOPWATCH.search(line):
+                found.append(f"{path}:{number}: a test measures time; wait for a condition, or check a counter")
     return found
 
 

@@ -2,7 +2,6 @@
 
 import socket
 import struct
-import time
 
 # ApiVersions, version 0, with a correlation id and no client id.
 REQUEST = bytes.fromhex("0000000a" "0012" "0000" "00000007" "ffff")
@@ -41,12 +40,11 @@ class Raw:
 
 
 def answers(port, address):
-    """Whether a broker serves a new connection from `address`, with the connection and the duration."""
-    began = time.monotonic()
+    """Whether a broker serves a new connection from `address`, and the connection."""
     connection = socket.create_connection(("127.0.0.1", port), timeout=20, source_address=(address, 0))
     try:
         connection.sendall(REQUEST)
         served = connection.recv(1) != b""
     except ConnectionError:
         served = False
-    return served, connection, time.monotonic() - began
+    return served, connection

@@ -22,11 +22,11 @@ def test_denied_addresses_are_rejected_before_the_handshake(cluster):
     address, key = "127.0.0.6", "apus.connections.deny.addresses"
 
     def served(address):
-        served, connection, _ = answers(cluster.port, address)
+        served, connection = answers(cluster.port, address)
         connection.close()
         return served
 
-    was_served, connection, _ = answers(cluster.port, address)
+    was_served, connection = answers(cluster.port, address)
     assert was_served
     out = subprocess.run([str(KAFKA), "configs", *defaults, "--add-config", f"{key}=[nowhere]"], capture_output=True, text=True)
     assert "'nowhere' is not an address or a network" in out.stdout + out.stderr

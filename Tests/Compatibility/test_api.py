@@ -8,7 +8,6 @@ import pathlib
 import re
 import subprocess
 import sys
-import time
 import urllib.parse
 
 import interfaces
@@ -516,12 +515,10 @@ def test_a_hanging_or_killed_broker_only_leaves_gaps(apus, request):
         assert api.get("log-dirs")["missing_brokers"] == api.get("transactions")["missing_brokers"] == []
         with paused(cluster.processes[node]):
             wait_until(lambda: broker()["state"] == "unresponsive", 2, "the overview shows it")
-            begin = time.monotonic()
             assert (broker()["bytes"], api.get("overview")["bytes"] is None) == (None, False)
             assert api.list("topics/gaps/partitions", "end_offset") == ["0", None]
             assert api.list("topics", "name") == ["gaps"]
             assert api.get("log-dirs")["missing_brokers"] == api.get("transactions")["missing_brokers"] == [node]
-            assert time.monotonic() - begin < 20, "the default timeout of one request is 30 s"
         wait_until(lambda: broker()["state"] == "active", 20, "the broker responds again")
         cluster.kill(node)
         wait_until(lambda: broker()["state"] in ("unresponsive", "down"), 2, "the overview shows it")

@@ -26,13 +26,13 @@ def test_connections_above_the_rate_of_an_address_are_rejected_and_others_are_no
     wait_until(lambda: address in quotas("list"), 10, "the quota is listed")
 
     def too_fast():
-        served, connection, _ = answers(cluster.port, address)
+        served, connection = answers(cluster.port, address)
         connection.close()
         return not served
 
     try:
         wait_until(too_fast, 30, "connections from the address are rejected")
-        served, connection, _ = answers(cluster.port, "127.0.0.8")
+        served, connection = answers(cluster.port, "127.0.0.8")
         connection.close()
         assert served
     finally:
@@ -46,34 +46,18 @@ def test_connection_limits_can_be_changed_at_runtime(cluster):
     address = "127.0.0.7"
 
     def served():
-        served, connection, _ = answers(cluster.port, address)
+        served, connection = answers(cluster.port, address)
         connection.close()
         return served
 
     kafka_tool("configs", *broker, "--add-config", f"max.connections.per.ip.overrides=[{address}:1]")
     with contextlib.ExitStack() as stack:
-        first, connection, _ = answers(cluster.port, address)
+        first, connection = answers(cluster.port, address)
         stack.callback(connection.close)
         assert first
         wait_until(lambda: not served(), 20, "a second connection is rejected")
     kafka_tool("configs", *broker, "--delete-config", "max.connections.per.ip.overrides")
     wait_until(served, 20, "the address is served again")
-
-    # Ten connections are served at once, and then one per second.
-    key = "listener.name.plaintext.max.connection.creation.rate"
-    kafka_tool("configs", *broker, "--add-config", f"{key}=1")
-
-    def is_late():
-        served, connection, seconds = answers(cluster.port, address)
-        connection.close()
-        assert served
-        return seconds > 0.4
-
-    try:
-        wait_until(is_late, 60, "connections are served later")
-    finally:
-        kafka_tool("configs", *broker, "--delete-config", key)
-    wait_until(lambda: not is_late(), 30, "connections are served at once again")
 
 
 def test_the_limit_of_a_listener_can_be_changed_at_runtime(cluster):

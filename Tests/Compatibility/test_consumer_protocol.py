@@ -8,7 +8,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import uuid
 
 import pytest
@@ -17,6 +16,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from client_releases import JavaClient
 from cluster import Cluster, alter_broker, free_port, kafka_tool, wait_until
+from command_line import Shell
 from group_members import committed, fill, numbers, poll_until
 from replaceable_node import ADDRESS, Node, is_serving
 from tools import needs_java_clients, needs_kafka
@@ -29,7 +29,8 @@ def cluster(apus, request):
     folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-consumers-"))
     cluster = Cluster(apus, folder, free_port(), extra=[
         "group.consumer.min.session.timeout.ms=3000", "group.consumer.session.timeout.ms=6000",
-        "group.consumer.min.heartbeat.interval.ms=500", "group.consumer.heartbeat.interval.ms=500"])
+        "group.consumer.min.heartbeat.interval.ms=500", "group.consumer.heartbeat.interval.ms=500",
+        "group.consumer.max.assignment.interval.ms=3600000"])
     cluster.start()
     yield cluster
     assert set(cluster.stop().values()) == {0}
@@ -71,20 +72,25 @@ def test_partitions_move_between_members_and_offsets_are_kept(cluster):
 @pytest.mark.parametrize("nodes", [[None], [0, 1, 2]], ids=["all brokers", "single brokers"])
 def test_the_next_assignment_waits_for_the_interval(cluster, nodes):
     key = "group.consumer.assignment.interval.ms"
-    topic, group, seconds = new_topic(cluster), f"c-{uuid.uuid4().hex[:8]}", 6
+    topic, group = new_topic(cluster), f"c-{uuid.uuid4().hex[:8]}"
     consumers = [make_consumer(cluster, group) for _ in range(2)]
+
+    def is_assigning():
+        """Without an interval, the heartbeat that adds a member also computes the assignment."""
+        return "Assigning" in Shell(cluster.program, "-b", cluster.plain).run(f"groups describe --group {group} --json").stdout
+
     for node in nodes:
-        alter_broker(cluster, key, str(1000 * seconds), node)
+        alter_broker(cluster, key, "3600000", node)
     try:
-        began = time.monotonic()
         consumers[0].subscribe([topic])
         poll_until(consumers[:1], lambda: numbers(consumers[0]) == [0, 1, 2], 30, "the first has all partitions")
         consumers[1].subscribe([topic])
-        poll_until(consumers, lambda: numbers(consumers[1]), 30, "the second has partitions")
-        assert time.monotonic() - began >= seconds, "the second assignment was too early"
+        poll_until(consumers, is_assigning, 30, "the group waits for its next assignment")
+        assert [numbers(consumer) for consumer in consumers] == [[0, 1, 2], []]
     finally:
         for node in nodes:
             alter_broker(cluster, key, None, node)
+    poll_until(consumers, lambda: numbers(consumers[1]), 30, "the second has partitions")
     for consumer in consumers:
         consumer.close()
 

@@ -63,7 +63,7 @@ def test_a_node_with_many_connections_and_partitions_keeps_its_log_directory(apu
         with contextlib.ExitStack() as connections:
             served = 0
             while served < CONNECTIONS:
-                is_served, connection, _ = answers(node.port, "127.0.0.1")
+                is_served, connection = answers(node.port, "127.0.0.1")
                 connections.callback(connection.close)
                 if not is_served:
                     break

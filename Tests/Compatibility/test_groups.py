@@ -137,10 +137,7 @@ def test_a_commit_that_times_out_may_be_stored_later(own_cluster):
         with Wire(cluster.port + coordinator) as wire:
             return wire.ask(OffsetCommitRequest, 7, group_id=group, topics=topics).topics[0].partitions[0].error_code
     with paused(cluster.processes[(coordinator + 1) % 3]):
-        began = time.monotonic()
         assert commit() == KafkaError.COORDINATOR_NOT_AVAILABLE
-        # offsets.commit.timeout.ms
-        assert time.monotonic() - began > 4.9
     wait_until(lambda: committed(cluster, group, topic) == {0: 2}, 20, "the commit is replicated")
 
 

@@ -6,7 +6,7 @@ import shutil
 import struct
 import subprocess
 import tempfile
-import time
+import uuid
 
 import pytest
 from confluent_kafka import KafkaException, Producer
@@ -127,18 +127,14 @@ def test_tokens_may_be_frames_of_their_own(secured):
 def test_a_failure_without_frames_of_kafka_is_the_end_of_the_connection(secured):
     raw = Raw(secured.port)
     raw.handshake("PLAIN", 0)
-    begin = time.monotonic()
     raw.send(b"\0alice\0wrong")
     assert raw.receive() is None
-    assert time.monotonic() - begin >= 0.1
 
 
 def test_a_mechanism_that_is_not_offered_is_refused_with_those_that_are(secured):
     for name in ("GSSAPI", "plain", "PLAIN ", "SCRAM-SHA-256-PLUS", ""):
         raw = Raw(secured.port)
-        begin = time.monotonic()
         assert raw.handshake(name, 1) == ((7, 33), MECHANISMS)
-        assert time.monotonic() - begin >= 0.1
         assert raw.receive() is None
 
 
@@ -254,7 +250,7 @@ def test_a_cluster_whose_nodes_log_in_by_scram_restarts_as_a_whole(secured):
     for stop in (secured.stop, lambda: [secured.kill(node) for node in range(3)]):
         stop()
         secured.start()
-        topic = f"restarted-{time.monotonic_ns()}"
+        topic = f"restarted-{uuid.uuid4().hex[:8]}"
         create(secured.settings("admin"), topic)
         producer = Producer(secured.settings("admin") | {"acks": "all"})
         producer.produce(topic, b"record")

@@ -37,9 +37,12 @@ def everything(servers, topic):
     _, end = consumer.get_watermark_offsets(place, 10)
     consumer.assign([TopicPartition(topic, 0, 0)])
     records = []
-    deadline = time.monotonic() + 20
-    while (not records or records[-1][0] < end - 1) and end > 0 and time.monotonic() < deadline:
-        records += [(one.offset(), one.value()) for one in consumer.consume(1000, 0.2) if not one.error()]
+
+    def has_all():
+        records.extend((one.offset(), one.value()) for one in consumer.consume(1000, 0.2) if not one.error())
+        return end == 0 or records and records[-1][0] >= end - 1
+
+    wait_until(has_all, 20, f"{topic} is read up to offset {end}", pause=0)
     consumer.close()
     return records
 

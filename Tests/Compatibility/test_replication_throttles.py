@@ -1,50 +1,33 @@
-"""A replica that catches up is limited to the configured rate, and returns to the ISR."""
+"""A replica that catches up is held back by the configured rate, and returns to the ISR without it."""
 
-import time
-import uuid
-
-import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import Cluster, free_port, kafka_tool, wait_until
-from tools import needs_kafka
+from cluster import alter_broker, create_topic, wait_until
+from records import produce
+from topics import leader, set_config
 
-RATE = 500_000
-SIZE = 8_000_000
+SIZE = 4_000_000
 
 
-@needs_kafka
+@pytest.mark.parametrize("own_cluster", [["replica.fetch.max.bytes=200000"]], indirect=True, ids=["small fetches"])
 @pytest.mark.parametrize("side", ["leader", pytest.param("follower", marks=pytest.mark.long)])
-def test_a_restarted_replica_catches_up_at_the_throttled_rate(apus, tmp_path, side):
-    cluster = Cluster(apus, tmp_path / "cluster", free_port(), extra=["replica.fetch.max.bytes=200000"])
-    cluster.start()
-    try:
-        topic = f"throttled-{uuid.uuid4().hex[:8]}"
-        admin = AdminClient({"bootstrap.servers": cluster.plain})
-        admin.create_topics([NewTopic(topic, 1, 3)])[topic].result(20)
+def test_a_restarted_replica_catches_up_at_the_throttled_rate(own_cluster, side):
+    cluster, rate = own_cluster, f"{side}.replication.throttled.rate"
+    admin = AdminClient(cluster.settings())
+    for topic in ("throttled", "free"):
+        create_topic(admin, NewTopic(topic, 1, replica_assignment=[[0, 1, 2]]))
+    set_config(admin, "throttled", **{f"{side}.replication.throttled.replicas": "*"})
+    alter_broker(cluster, rate, "1")
+    cluster.leave(2)
+    for topic, size in (("throttled", SIZE), ("free", 2 * SIZE)):
+        produce(cluster.settings() | {"batch.size": 100_000}, topic, [bytes(100_000)] * (size // 100_000))
 
-        def partition():
-            return admin.list_topics(topic, 20).topics[topic].partitions.get(0)
+    cluster.start(2)
+    # Without the throttle, both topics would get the same bytes in each fetch, and the smaller one would end first.
+    wait_until(lambda: 2 in leader(cluster, "free").isr_nodes, 30, f"the other topic is in sync; see {cluster.folder}")
+    copied = sum(file.stat().st_size for file in (cluster.folder / "2" / "data" / "throttled-0").glob("*.log"))
+    assert copied < SIZE / 2 and 2 not in leader(cluster, "throttled").isr_nodes
 
-        wait_until(lambda: partition() and len(partition().isrs) == 3, 20, "all replicas are in sync")
-        away = next(node for node in range(3) if node != partition().leader)
-        cluster.leave(away)
-        producer = confluent_kafka.Producer({"bootstrap.servers": cluster.plain, "linger.ms": 5})
-        for _ in range(SIZE // 100_000):
-            producer.produce(topic, bytes(100_000))
-        assert producer.flush(60) == 0
-        servers = ["--bootstrap-server", cluster.plain, "--alter", "--add-config"]
-        kafka_tool("configs", *servers, f"{side}.replication.throttled.replicas=*", "--entity-type", "topics",
-                   "--entity-name", topic)
-        kafka_tool("configs", *servers, f"{side}.replication.throttled.rate={RATE}", "--entity-type", "brokers",
-                   "--entity-default")
-
-        began = time.monotonic()
-        cluster.start(away)
-
-        wait_until(lambda: away in partition().isrs, 120, f"node {away} is in sync; see {cluster.folder}")
-        # The bytes of one second are free.
-        assert time.monotonic() - began > SIZE / RATE * 0.75, "replication was not throttled"
-    finally:
-        cluster.stop()
+    alter_broker(cluster, rate, None)
+    wait_until(lambda: 2 in leader(cluster, "throttled").isr_nodes, 30, f"node 2 is in sync; see {cluster.folder}")

@@ -1,7 +1,6 @@
 """Requests that are sent without waiting for the response before them, to a cluster with three brokers."""
 
 import struct
-import time
 import uuid
 
 from cluster import create_topic, wait_until
@@ -138,15 +137,14 @@ def test_a_quota_counts_pipelined_records_when_they_arrive(cluster):
 
     def limit(remove):
         entry = kind(entity=[kind.EntityData(entity_type="client-id", entity_name=client)],
-                     ops=[kind.OpData(key="producer_byte_rate", value=1000, remove=remove)])
+                     ops=[kind.OpData(key="producer_byte_rate", value=1, remove=remove)])
         assert other.ask(AlterClientQuotasRequest, 1, entries=[entry], validate_only=False).entries[0].error_code == 0
 
     with Wire(cluster.port) as other, Wire(cluster.port, client) as wire:
         limit(remove=False)
-        began = time.monotonic()
         responses = pipelined(wire, *[produce_request(topic, batch([bytes(900)]))] * 60)
-        assert any(one.throttle_time_ms > 0 for one in responses)
+        assert next(responses).throttle_time_ms > 600_000
         [stored] = pipelined(other, end_offset(topic))
-        # The quota allows a burst of 11 s, and the request that exceeds it.
-        assert stored.topics[0].partitions[0].offset <= 12 + (time.monotonic() - began)
+        # The first request exceeds the quota, and the broker reads no other until the throttle time has passed.
+        assert stored.topics[0].partitions[0].offset == 1
         limit(remove=True)

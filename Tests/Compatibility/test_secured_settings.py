@@ -1,12 +1,14 @@
 """Secured configurations as operators bring them from Kafka: secrets elsewhere, older stores, chains, class names."""
 
+import base64
+import select
 import ssl
 import struct
 import subprocess
 
 import pytest
 
-from cluster import wait_until
+from cluster import free_port, is_listening, wait_until
 from raw_connections import Raw
 from secured import PLAIN, SECRETS, jaas, plain
 from single_node import secured_node, serving
@@ -120,3 +122,23 @@ def test_a_pkcs12_store_of_older_tools_is_read(apus, tmp_path):
     lines = [f"ssl.keystore.location={tmp_path}/node.p12", "ssl.keystore.password=s3cret"]
     with serving(secured_node(apus, tmp_path, "SSL", lines)) as node:
         assert ssl.get_server_certificate(("127.0.0.1", node.port + 2)) == (tmp_path / "node.crt").read_text()
+
+
+def test_failed_logins_wait_for_their_delay_and_others_do_not(apus, tmp_path):
+    http_port = free_port()
+    lines = [*WITH_PLAIN, "connection.failed.authentication.delay.ms=600000",
+             f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{http_port}"]
+    wrong = b"\0alice\0wrong"
+    with serving(secured_node(apus, tmp_path, "SASL_PLAINTEXT", lines)) as node:
+        wait_until(lambda: is_listening(http_port), 10, "the management listener is open")
+        frame, request, mechanism, web = (Raw(port) for port in [node.port + 2] * 3 + [http_port])
+        assert frame.handshake("PLAIN", 0)[0] == request.handshake("PLAIN", 1)[0] == (7, 0)
+        frame.send(wrong)
+        request.send(struct.pack(">hhihi", 36, 1, 9, -1, len(wrong)) + wrong)
+        mechanism.send(struct.pack(">hhihh", 17, 1, 7, -1, 6) + b"GSSAPI")
+        web.socket.sendall(b"GET /v3/clusters HTTP/1.1\r\nHost: 127.0.0.1:%d\r\nAuthorization: Basic %s\r\n\r\n"
+                           % (http_port, base64.b64encode(b"alice:wrong")))
+        wait_until(lambda: (tmp_path / "server.log").read_text().count("client authentication failed") == 4, 5,
+                   "all failures are logged")
+        assert logs_in(node)
+        assert select.select([raw.socket for raw in (frame, request, mechanism, web)], [], [], 0.2)[0] == []

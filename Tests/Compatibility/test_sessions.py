@@ -6,7 +6,6 @@ import re
 import shutil
 import struct
 import tempfile
-import time
 
 import pytest
 from confluent_kafka import KafkaException, Producer
@@ -89,11 +88,14 @@ def test_past_the_end_of_a_session_only_a_renewal_is_served(sessions):
         return error
 
     metadata = struct.pack(">hhih", 3, 0, 1, -1) + struct.pack(">i", 0)
-    renewed, lazy = Raw(sessions.port), Raw(sessions.port)
-    assert authenticate(renewed) == authenticate(lazy) == 0
-    begin = time.monotonic()
-    while time.monotonic() - begin < SESSION + 0.5:
-        time.sleep(0.1)
+    renewed, lazy, latest = (Raw(sessions.port) for _ in range(3))
+    assert authenticate(renewed) == authenticate(lazy) == authenticate(latest) == 0
+
+    def has_ended():
+        latest.send(metadata)
+        return latest.receive() is None
+
+    wait_until(has_ended, SESSION + 5, "the last of the sessions has ended", pause=0.1)
     assert authenticate(renewed) == 0
     # Re-authentication within a second is rejected, as in Kafka.
     assert renewed.handshake("PLAIN", 1)[0] == (7, 34)

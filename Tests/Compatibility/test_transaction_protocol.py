@@ -106,23 +106,18 @@ def test_newer_clients_leave_partitions_to_the_leader(client):
     assert client.producer() == (1, -1, -1)
 
 
-def test_next_transaction_begins_while_the_last_one_ends(client):
+@pytest.mark.parametrize("own_cluster", [["add.partitions.to.txn.retry.backoff.max.ms=30000"]], indirect=True, ids=["patient"])
+def test_next_transaction_begins_while_the_last_one_ends(own_cluster):
     """The coordinator responds to EndTxn before the markers are written. A partition leader that verifies the next
     transaction meanwhile retries.
     """
+    client = Transactional(own_cluster, new_topic(own_cluster, 1))
     client.initialize()
-
-    def is_written():
-        begin = time.monotonic()
-        code = client.produce_once(leader, b"a")
-        # The leader gives up only when another backoff of 20 ms would exceed its 100 ms. Then the client tries again.
-        assert code == NONE or (code == CONCURRENT_TRANSACTIONS and time.monotonic() - begin >= 0.08), code
-        return code == NONE
-
+    assert client.produce(b"a") == NONE
     with Wire(client.cluster.port + client.leader()) as leader:
         for _ in range(100):
-            wait_until(is_written, 20, "the next transaction begins")
             client.epoch = client.end(True)[1][1]
+            assert client.produce_once(leader, b"a") == NONE
 
 
 def test_markers(client):

@@ -1,6 +1,7 @@
 """Zones: fetching from the own zone, preferred leader zones, draining under load, and listeners by zone."""
 
 import collections
+import contextlib
 import json
 import pathlib
 import re
@@ -19,6 +20,7 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
 from cluster import ROOT, Cluster, create_topic, free_port, kafka_tool, wait_until
 from records import produce
 from tools import needs_kafka
+from wire import FetchRequest, Wire
 
 
 @pytest.fixture(scope="module")
@@ -136,25 +138,26 @@ def test_a_consumer_reads_in_its_zone_and_nothing_crosses(zoned, admin, read):
     assert {key for key in more if key[0] == "consumer"} == {("consumer", "zone-1", "zone-1")}
 
 
-def test_a_consumer_in_another_zone_reads_a_record_soon_although_no_other_follows(zoned, admin):
+# The first fetch of each follower waits for ten minutes, so no other topic may come before that of the test.
+@pytest.mark.parametrize("own_cluster", [[
+    "replica.fetch.wait.max.ms=600000", "replica.lag.time.max.ms=900000", "replica.socket.timeout.ms=900000",
+    "apus.inspection.enable=false"]], indirect=True, ids=["long fetches"])
+def test_a_consumer_in_another_zone_reads_a_record_although_no_other_follows(own_cluster):
     """A follower must receive the new high watermark even if there are no new records."""
-    topic = create(admin, partitions=1, apus_leader_zones="zone-0")
-    consumer = Consumer({"bootstrap.servers": zoned.plain, "group.id": "unused", "client.rack": "zone-1",
-                         "enable.auto.commit": False, "fetch.wait.max.ms": 5000})
-    consumer.assign([TopicPartition(topic, 0, 0)])
-    producer = Producer({"bootstrap.servers": zoned.plain, "acks": "all", "linger.ms": 0})
+    create_topic(AdminClient(own_cluster.settings()), NewTopic("quiet", 1, replica_assignment=[[0, 1, 2]]))
+    wanted = FetchRequest.FetchTopic(topic="quiet", partitions=[FetchRequest.FetchTopic.FetchPartition(
+        partition=0, current_leader_epoch=-1, fetch_offset=0, log_start_offset=-1, partition_max_bytes=1 << 20)])
 
-    def delay():
-        start = time.monotonic()
-        producer.produce(topic, b"record", partition=0)
-        producer.flush(10)
-        message = consumer.poll(10)
-        assert message is not None and message.error() is None
-        return time.monotonic() - start
+    def high_watermark():
+        answer = follower.ask(FetchRequest, 11, replica_id=-1, max_wait_ms=0, min_bytes=0, max_bytes=1 << 20,
+                              isolation_level=0, session_id=0, session_epoch=-1, topics=[wanted],
+                              forgotten_topics_data=[], rack_id="zone-1")
+        return answer.responses[0].partitions[0].high_watermark
 
-    # The first fetches wait until the consumer uses the follower. A follower's fetch waits 500 ms by default.
-    wait_until(lambda: sorted(delay() for _ in range(9))[4] < 0.15, 10, "most records arrive within 150 ms")
-    consumer.close()
+    with Wire(own_cluster.port + 1) as follower:
+        for count in (1, 2, 3):
+            produce(own_cluster.settings(), "quiet", [b"record"])
+            wait_until(lambda: high_watermark() == count, 10, f"the follower serves {count} records")
 
 
 def test_bytes_are_counted_by_zone_also_for_followers_and_readers_from_elsewhere(zoned, admin):
@@ -276,18 +279,20 @@ class Load:
         consumer = Consumer({"bootstrap.servers": self.cluster.plain, "group.id": "unused", "enable.auto.commit": False,
                              "error_cb": self.hear(name), **settings})
         consumer.assign([TopicPartition(self.topic, partition, 0) for partition in range(self.partitions)])
-        seen, deadline = [], None
-        # A client may need some seconds to reconnect to a node that was down.
-        while deadline is None or time.monotonic() < deadline and self.missing(seen):
-            if deadline is None and self.produced.is_set():
-                deadline = time.monotonic() + 60
+        seen = []
+
+        def poll():
             message = consumer.poll(0.1)
-            if message is None:
-                continue
-            if message.error():
+            if message is not None and message.error():
                 self.errors.append((name, str(message.error())))
-            else:
+            elif message is not None:
                 seen.append(message.value().decode())
+
+        while not self.produced.is_set():
+            poll()
+        # A client may need some seconds to reconnect to a node that was down. The test reports what is missing.
+        with contextlib.suppress(AssertionError):
+            wait_until(lambda: poll() or not self.missing(seen), 15, "all records are read", pause=0)
         consumer.close()
         self.seen[name] = seen
 
