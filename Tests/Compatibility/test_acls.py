@@ -87,9 +87,10 @@ def test_a_client_may_do_what_acls_allow_and_nothing_else(cluster, admin):
 
 
 def test_denials_are_logged_with_who_what_and_why(cluster, admin):
-    write_orders(cluster, "alice")
-    lines = [line for node in range(3) for line in log(cluster, node).splitlines() if "outcome=denied" in line]
-    assert any("CN=bob" in line and "address=127.0.0.1" in line and "TOPIC:orders" in line and "operation=" in line
+    AdminClient(settings(cluster, "bob")).list_topics("forbidden", timeout=10)
+    lines = wait_until(lambda: [line for node in range(3) for line in log(cluster, node).splitlines()
+                                if "outcome=denied" in line and "TOPIC:forbidden" in line], 10, "the denial is logged")
+    assert any("CN=bob" in line and "address=127.0.0.1" in line and "operation=" in line
                and "api=" in line and "rule=" in line for line in lines), lines[:5]
 
 

@@ -26,6 +26,13 @@ def cluster(apus, request):
         yield cluster
 
 
+@pytest.fixture
+def empty_cluster(apus, request):
+    """For a test that visits everything, or leaves what others would see."""
+    with managed_cluster(apus, request) as cluster:
+        yield cluster
+
+
 @pytest.fixture(scope="module")
 def api(cluster):
     return Client(cluster)
@@ -97,7 +104,8 @@ def test_replicas_are_assigned_in_both_forms(api, assignment):
     api("DELETE", f"{api.v3}/topics/placed")
 
 
-def test_every_link_of_rest_v3_leads_to_its_resource(cluster, api):
+def test_every_link_of_rest_v3_leads_to_its_resource(empty_cluster):
+    cluster, api = empty_cluster, Client(empty_cluster)
     api("POST", "topics", {"name": "-", "partitions": 1})
     api("POST", "acls", {"acls": [acl("linked & co", "READ", "GROUP", "a/b")]})
     api.produce("%2D", [RECORD] * 3)
@@ -489,7 +497,8 @@ def write(path, value):
     return path
 
 
-def test_the_examples_of_the_manual_work(api):
+def test_the_examples_of_the_manual_work(empty_cluster):
+    api = Client(empty_cluster)
     blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/api.md").read_text(), re.DOTALL | re.MULTILINE)
     script = "".join(blocks).replace("http://localhost:8080", api.url).replace("admin:PASSWORD", f"admin:{SECRETS['admin']}")
     done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], capture_output=True, text=True, check=False, timeout=30 * PATIENCE)

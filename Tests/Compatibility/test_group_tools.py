@@ -8,10 +8,10 @@ import re
 import time
 
 import pytest
-from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import JAVA_MACHINE, PATIENCE, kafka_tool_classes, wait_until
+from records import produce
 from tools import needs_kafka
 
 pytestmark = needs_kafka
@@ -44,19 +44,21 @@ def compare(sides, tool, *arguments, is_sorted=False):  # noqa: F811
     return apus
 
 
-@pytest.fixture(scope="module")
-def filled(sides):  # noqa: F811
-    """Both sides have a topic with two partitions and the same records."""
+def fill(sides, topic):
+    """Both sides get a topic with two partitions and the same records."""
     start = int(time.time() * 1000)
     for side in sides:
         servers = {"bootstrap.servers": f"127.0.0.1:{side.port}"}
         admin = AdminClient(servers)
-        admin.create_topics([NewTopic(TOPIC, 2, 1)])[TOPIC].result(30)
-        producer = Producer(servers)
-        for number in range(COUNT):
-            producer.produce(TOPIC, f"value-{number}", f"key-{number}", partition=number % 2, timestamp=start + number)
-        assert producer.flush(30) == 0
-        wait_until(lambda: run(side, "get-offsets", "--topic", TOPIC)[0] == 0, 30, "the tools reach the broker")
+        admin.create_topics([NewTopic(topic, 2, 1)])[topic].result(30)
+        produce(servers, topic, ({"value": f"value-{number}", "key": f"key-{number}", "partition": number % 2,
+                                  "timestamp": start + number} for number in range(COUNT)))
+        wait_until(lambda: run(side, "get-offsets", "--topic", topic)[0] == 0, 30, "the tools reach the broker")
+
+
+@pytest.fixture(scope="module")
+def filled(sides):
+    fill(sides, TOPIC)
     return sides
 
 
@@ -117,11 +119,10 @@ def test_streams_application_reset(filled):
     compare(filled, "consumer-groups", "--describe", "--group", "application")
 
 
-def test_delete_records(filled, tmp_path):
-    """The last test, because the records are gone afterwards."""
+def test_delete_records(sides, tmp_path):
+    fill(sides, "emptied")
     for offset in (5, 99, -1):
-        partitions = [{"topic": TOPIC, "partition": 0, "offset": offset}, {"topic": "none", "partition": 0, "offset": 1}]
         file = tmp_path / f"{offset}.json"
-        file.write_text(json.dumps({"version": 1, "partitions": partitions[:1]}))
-        compare(filled, "delete-records", "--offset-json-file", file)
-        compare(filled, "get-offsets", "--topic", TOPIC, "--time", "earliest")
+        file.write_text(json.dumps({"version": 1, "partitions": [{"topic": "emptied", "partition": 0, "offset": offset}]}))
+        compare(sides, "delete-records", "--offset-json-file", file)
+        compare(sides, "get-offsets", "--topic", "emptied", "--time", "earliest")

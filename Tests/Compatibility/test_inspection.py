@@ -90,7 +90,7 @@ def test_a_healthy_cluster_has_no_findings_and_is_available_from_every_zone(clus
 
 def test_clients_cannot_write_alter_or_delete_the_topics_and_see_no_probe_groups(cluster, api):
     admin = AdminClient(cluster.settings("admin"))
-    assert set(OWN) <= set(admin.list_topics(timeout=20).topics)
+    wait_until(lambda: set(OWN) <= set(admin.list_topics(timeout=20).topics), 20, "inspection has created its topics")
     assert not set(OWN) & set(api.list("topics", "name"))
     assert not [group for group in admin.list_consumer_groups().result().valid if "__apus" in group.group_id]
     errors = []
@@ -294,6 +294,8 @@ def test_an_account_sees_only_its_own_rules_and_names(cluster, api, receivers):
     wait_until(lambda: receivers.findings("/alice.hook", state="resolved"), 20, "a rule ends with its owner's rights")
     for name in ("mine", "all"):
         api("DELETE", "alerts/rules", name=name)
+    api("DELETE", "acls", resource_type="ANY", principal="User:alice")
+    wait_until(lambda: api.list("alerts") == [], 20, "the alerts have ended")
 
 
 @pytest.mark.long

@@ -7,12 +7,13 @@ import uuid
 import pytest
 
 from cluster import kafka_tool, wait_until
+from records import produce
 from tools import needs_kafka
 
 pytestmark = needs_kafka
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def topic(cluster):
     name = f"tools-{uuid.uuid4().hex[:8]}"
     out = kafka_tool("topics", "--bootstrap-server", cluster.plain, "--create", "--topic", name, "--partitions", "3",
@@ -84,6 +85,7 @@ def test_broker_api_versions(cluster):
 
 
 def test_dump_log_reads_every_file(cluster, topic):
+    produce(cluster.settings() | {"batch.num.messages": 10}, topic, [bytes(100)] * 500)
     for node in range(3):
         data = cluster.folder / str(node) / "data"
         for file in sorted(data.glob(f"{topic}-*/0*")):

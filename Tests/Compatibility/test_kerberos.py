@@ -97,8 +97,8 @@ def test_a_client_without_a_valid_ticket_is_told_why(kerberized, realm, apus):
 def test_kafkas_tools_log_in(kerberized, realm, monkeypatch):
     monkeypatch.setenv("KAFKA_OPTS", f"-Djava.security.krb5.conf={realm.folder}/krb5.conf")
     file = client_file(kerberized, "java", realm.entry("alice"))
-    out = kafka_tool("topics", "--bootstrap-server", kerberized.plain, "--command-config", file, "--list")
-    assert "kerberized" in out.split()
+    out = kafka_tool("topics", "--bootstrap-server", kerberized.plain, "--command-config", file, "--create", "--topic", "of-java")
+    assert "Created topic of-java." in out
 
 
 # MARK: Frames

@@ -35,9 +35,10 @@ def cluster(apus, request):
     cluster = SecuredCluster(apus, folder, free_port(), extra=[
         AUTHORIZER, "super.users=User:admin", SECRET_KEY, "delegation.token.expiry.check.interval.ms=1000"])
     cluster.start()
-    create_topic(AdminClient(cluster.settings("admin")), NewTopic("tokens", 1, 3))
+    for topic in ("tokens", "tokens-of-java"):
+        create_topic(AdminClient(cluster.settings("admin")), NewTopic(topic, 1, 3))
     apus_tool(cluster, "acls", "add", "--allow-principal", "User:alice", "--producer", "--consumer", "--topic", "tokens",
-              "--group", "*")
+              "--topic", "tokens-of-java", "--group", "*")
     yield cluster
     cluster.stop()
     if request.session.testsfailed == 0:
@@ -134,7 +135,7 @@ def test_kafkas_tool_and_clients_use_tokens_unchanged(cluster):
     wait_until(lambda: can_log_in(cluster, token), 20, "all brokers know the token")
     for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
         file = token_file(cluster, token, mechanism)
-        out = kafka_tool("producer-perf-test", "--topic", "tokens", "--num-records", "10", "--record-size", "10",
+        out = kafka_tool("producer-perf-test", "--topic", "tokens-of-java", "--num-records", "10", "--record-size", "10",
                          "--throughput", "-1", "--producer-props", f"bootstrap.servers={cluster.plain}", "acks=all",
                          "--command-config", file)
         assert "10 records sent" in out
