@@ -7,9 +7,9 @@ import signal
 import subprocess
 import sys
 
-import pytest
 from cluster import KAFKA, ROOT, free_port, wait_until
 from kafka_installation import kafka_home
+from tools import APACHE_KAFKA
 
 FIRST_PORT = 19092
 # The paragraph before a block of code, the language of the block, and its text.
@@ -91,5 +91,5 @@ def test_the_examples_print_what_the_page_shows(apus, tmp_path):
                 terminal.replay(text)
     finally:
         subprocess.run([apus, "cluster", "down"], cwd=tmp_path, capture_output=True, check=False)
-    if not KAFKA.exists():
-        pytest.skip("the examples in Python have passed; those in Java need KAFKA_HOME")
+    # The examples in Python have passed, but those in Java were left out without Kafka.
+    APACHE_KAFKA.require()
