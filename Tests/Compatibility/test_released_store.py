@@ -1,6 +1,8 @@
 """This version opens the store and the `__apus_*` topics of every release whole. released_store.py describes them."""
 
+import copy
 import json
+import math
 import shutil
 
 import pytest
@@ -56,6 +58,16 @@ def without_additions(value, earlier):
     return value
 
 
+def as_if_stored(responses):
+    """The inspector stores the report of the second day at some time after its start. From then on, means have one decimal."""
+    responses = copy.deepcopy(responses)
+    for point in responses["report from the history"][0]["points"]:
+        for name in "probe_ms", "bytes_in_per_second", "bytes_out_per_second":
+            if point[name] is not None:
+                point[name] = math.floor(point[name] * 10 + 0.5) / 10
+    return responses
+
+
 def assert_is_whole_and_continues(cluster, topic):
     stored, end = EXPECTED[topic]
     # The compacted topic has each record for the second time.
@@ -79,7 +91,7 @@ def test_topics_in_the_store_keep_their_records_and_continue(released, topic):
 
 def test_the_api_shows_the_alerts_findings_reports_usage_and_notes_that_the_release_has_shown(released):
     expected = json.loads((released.folder / "shown.json").read_text())
-    assert without_additions(released.at_start, expected) == expected
+    assert as_if_stored(without_additions(released.at_start, expected)) == as_if_stored(expected)
 
 
 def test_a_queued_notification_is_delivered(released, receivers):
