@@ -35,12 +35,10 @@ struct BrokerPolling: Sendable {
 
     /// Asks several brokers at the same time.
     func ask<Answer: ReportPart>(_ kind: NodeCallKind, of brokers: [NodeID]) async -> [NodeID: Answer] {
-        await withTaskGroup(of: (NodeID, Result<Answer, NodeCallError>).self) { tasks in
-            for broker in brokers { tasks.addTask { (broker, await self.ask(kind, of: broker)) } }
-            var answers: [NodeID: Answer] = [:]
-            for await case (let broker, .success(let answer)) in tasks { answers[broker] = answer }
-            return answers
-        }
+        let results: [Result<Answer, NodeCallError>] = await brokers.concurrentMap { await self.ask(kind, of: $0) }
+        var answers: [NodeID: Answer] = [:]
+        for case (let broker, .success(let answer)) in zip(brokers, results) { answers[broker] = answer }
+        return answers
     }
 
     /// One round of reports.
@@ -59,12 +57,10 @@ struct BrokerPolling: Sendable {
         UnreadLog]
     {
         let byLeader = Dictionary(grouping: places) { image.partition($0.partition)?.leader ?? .none }
-        return await withTaskGroup(of: [LogPlace: UnreadLog].self) { tasks in
-            for (leader, places) in byLeader where brokers.contains(leader) {
-                tasks.addTask { await self.logs(at: places, of: leader) }
-            }
-            return await tasks.reduce(into: [:]) { $0.merge($1) { $1 } }
+        let parts = await byLeader.filter { brokers.contains($0.key) }.concurrentMap { leader, places in
+            await self.logs(at: places, of: leader)
         }
+        return parts.reduce(into: [:]) { $0.merge($1) { $1 } }
     }
 
     private func logs(at places: [LogPlace], of leader: NodeID) async -> [LogPlace: UnreadLog] {

@@ -118,13 +118,13 @@ package final class BrokerReporter: NodeComponent {
     private func groups(_ reply: @escaping NodeCalls.Reply) {
         let shards = self.coordinators.groups
         let partitions = shards.activePartitions
-        let gathered = Gathering<[GroupOutline]?>(count: partitions.count) { parts in
+        let collected = CollectedParts<[GroupOutline]?>(count: partitions.count) { parts in
             guard !parts.contains(nil) else { return reply(.failure(.refused(.coordinatorLoadInProgress))) }
             self.compute(reply) { self.report(parts.flatMap { $0 ?? [] }).payload }
         }
-        for partition in partitions {
+        for (index, partition) in partitions.enumerated() {
             shards.read(partition) {
-                gathered.add($0?.outlines(commitCountMax: Self.commitCountMax / partitions.count))
+                collected.add($0?.outlines(commitCountMax: Self.commitCountMax / partitions.count), at: index)
             }
         }
     }
@@ -151,37 +151,16 @@ package final class BrokerReporter: NodeComponent {
 
     private func clients(_ reply: @escaping NodeCalls.Reply) {
         let loopCount = self.network.loops.loops.count
-        let gathered = Gathering<ClientsReport>(count: loopCount) { parts in
+        let collected = CollectedParts<ClientsReport>(count: loopCount) { parts in
             self.compute(reply) {
                 ClientsReport(clients: parts.flatMap(\.clients), omitted: parts.reduce(0) { $0 + $1.omitted }).payload
             }
         }
-        self.network.visitAccepted { connections in
+        self.network.visitAccepted { index, connections in
             let served = connections.filter { $0.isOpen }
             let clients = served.prefix(Self.clientCountMax / loopCount).map(ConnectedClient.init)
-            gathered.add(ClientsReport(clients: clients, omitted: served.count - clients.count))
+            collected.add(ClientsReport(clients: clients, omitted: served.count - clients.count), at: index)
         }
-    }
-}
-
-/// Collects a known number of values from several threads.
-private final class Gathering<Value: Sendable>: Sendable {
-    private let count: Int
-    private let values = Mutex<[Value]>([])
-    private let completion: @Sendable ([Value]) -> Void
-
-    init(count: Int, completion: @escaping @Sendable ([Value]) -> Void) {
-        self.count = count
-        self.completion = completion
-        if count == 0 { completion([]) }
-    }
-
-    func add(_ value: Value) {
-        let all = self.values.withLock { values in
-            values.append(value)
-            return values.count == self.count ? values : nil
-        }
-        if let all { self.completion(all) }
     }
 }
 

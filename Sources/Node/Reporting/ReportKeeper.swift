@@ -4,6 +4,7 @@ package import ClusterMetadata
 package import EventLoop
 import KafkaPrimitives
 package import Lag
+import Networking
 package import Serving
 import Synchronization
 
@@ -142,9 +143,7 @@ package final class ReportKeeper: NodeComponent {
             state.askedAt = now
             if let round = state.totalsRound, now - round.began < Self.totalsInterval { return round }
             let round = self.begin(patience: Self.totalsPatience) {
-                await withTaskGroup(of: Void.self) { tasks in
-                    for broker in self.metadata.current.image.brokerIDs { tasks.addTask { await self.ping(broker) } }
-                }
+                _ = await self.metadata.current.image.brokerIDs.concurrentMap { await self.ping($0) }
             }
             state.totalsRound = round
             return round

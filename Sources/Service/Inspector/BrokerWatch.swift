@@ -68,22 +68,22 @@ final class BrokerWatch: @unchecked Sendable {
         guard image.isProber(id) else { return self.addresses = [] }
         guard !self.isProbingAddresses else { return }
         self.isProbingAddresses = true
-        let gathering = Gathering<[Observation]>([], on: self.parts.loop)
-        for (broker, endpoint) in AddressProbe.endpoints(
+        let (loop, timeout) = (self.parts.loop, AddressProbe.timeout + AddressProbe.timeout)
+        let endpoints = AddressProbe.endpoints(
             in: image, besides: self.parts.configuration.listeners.interBrokerName ?? "")
-        {
-            let part = gathering.expect()
-            AddressProbe.run(endpoint, network: self.network, loop: self.parts.loop) { failure in
+        let collected = CollectedParts<Observation?>(count: endpoints.count, within: timeout, on: loop) { seen in
+            self.addresses = seen.compactMap(\.self)
+            self.isProbingAddresses = false
+        }
+        for (index, (broker, endpoint)) in endpoints.enumerated() {
+            AddressProbe.run(endpoint, network: self.network, loop: loop) { failure in
                 let seen = failure.map {
                     ProbeCheck.unreachable(
                         "\(endpoint.host):\(endpoint.port)", listener: endpoint.name, of: broker, from: id, reason: $0,
                         pace: pace)
                 }
-                part { $0 += [seen].compactMap(\.self) }
+                collected.add(seen, at: index)
             }
-        }
-        gathering.finish(within: AddressProbe.timeout + AddressProbe.timeout) {
-            (self.addresses, self.isProbingAddresses) = ($0, false)
         }
     }
 }

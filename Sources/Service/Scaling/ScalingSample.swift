@@ -103,26 +103,14 @@ package struct ScalingSample: Sendable {
 
     private static func reports(of brokers: [NodeID], _ admin: Admin) async throws(ClientError) -> [NodeID: DiskReport]
     {
-        typealias Response = (broker: NodeID, result: Result<DescribeLogDirsResponse, ClientError>)
-        let responses = await withTaskGroup(of: Response.self) { group in
-            for broker in brokers {
-                group.addTask {
-                    do throws(ClientError) {
-                        let response = try await admin.cluster.request(
-                            DiskReport.request, to: .broker(broker), timeout: min(admin.timeout, Self.patience))
-                        return (broker, .success(response))
-                    } catch {
-                        return (broker, .failure(error))
-                    }
-                }
-            }
-            var responses: [Response] = []
-            for await response in group { responses.append(response) }
-            return responses
+        let outcomes = await admin.onEach(of: brokers) { broker async throws(ClientError) in
+            try await admin.cluster.request(
+                DiskReport.request, to: .broker(broker), timeout: min(admin.timeout, Self.patience))
         }
         var reports: [NodeID: DiskReport] = [:]
-        for (broker, result) in responses {
-            guard case .success(let response) = result else { continue }
+        for outcome in outcomes {
+            guard let response = outcome.value else { continue }
+            let broker = outcome.subject
             guard response.errorCode == .noError else {
                 throw .refused(response.errorCode, nil, "describing the log directories of broker \(broker)")
             }

@@ -1,5 +1,6 @@
 package import ApusCore
 import KafkaProtocol
+import Networking
 
 /// The result for one of the items of a request, which succeed or fail independently.
 package struct AdminOutcome<Subject: Sendable, Value: Sendable>: Sendable {
@@ -88,19 +89,12 @@ extension Admin {
     package func onEach<Value: Sendable>(
         of brokers: [NodeID], _ body: @escaping @Sendable (NodeID) async throws(ClientError) -> Value
     ) async -> [AdminOutcome<NodeID, Value>] {
-        await withTaskGroup(of: AdminOutcome<NodeID, Value>.self) { group in
-            for node in brokers {
-                group.addTask {
-                    do throws(ClientError) {
-                        return AdminOutcome(node, .success(try await body(node)))
-                    } catch {
-                        return AdminOutcome(node, .failure(error))
-                    }
-                }
+        await brokers.sorted().concurrentMap { node in
+            do throws(ClientError) {
+                return AdminOutcome(node, .success(try await body(node)))
+            } catch {
+                return AdminOutcome(node, .failure(error))
             }
-            var outcomes: [AdminOutcome<NodeID, Value>] = []
-            for await outcome in group { outcomes.append(outcome) }
-            return outcomes.sorted { $0.subject < $1.subject }
         }
     }
 }

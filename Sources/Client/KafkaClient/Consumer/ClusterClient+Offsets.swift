@@ -29,14 +29,18 @@ extension ClusterClient {
             }
             byLeader[known.leader, default: []].append(partition)
         }
-        let gathering = Gathering(left: byLeader.count, completion: completion)
+        // Unchecked: the last response arrives on this loop, so `completion` does not leave it.
+        nonisolated(unsafe) let completion = completion
         guard !byLeader.isEmpty else {
-            self.loop.execute { gathering.finish() }
+            self.loop.execute { completion([:]) }
             return
         }
-        for node in byLeader.keys.sorted() {
+        let collected = CollectedParts<[TopicPartition: FoundOffset]>(count: byLeader.count) { parts in
+            completion(Dictionary(parts.joined().map { ($0.key, $0.value) }) { $1 })
+        }
+        for (index, node) in byLeader.keys.sorted().enumerated() {
             guard let channel = self.channel(to: node) else {
-                gathering.add([:])
+                collected.add([:], at: index)
                 continue
             }
             let request = self.listOffsetsRequest(
@@ -52,7 +56,7 @@ extension ClusterClient {
                         }
                     }
                 }
-                gathering.add(found)
+                collected.add(found, at: index)
             }
         }
     }
@@ -81,28 +85,5 @@ extension ClusterClient {
             request.topics[request.topics.count - 1].partitions.append(entry)
         }
         return request
-    }
-
-    /// Collects the responses of several leaders. Only on the loop.
-    private final class Gathering: @unchecked Sendable {
-        // Unchecked: created, used and released on one loop.
-        private var left: Int
-        private var found: [TopicPartition: FoundOffset] = [:]
-        private let completion: ([TopicPartition: FoundOffset]) -> Void
-
-        init(left: Int, completion: @escaping ([TopicPartition: FoundOffset]) -> Void) {
-            self.left = left
-            self.completion = completion
-        }
-
-        func add(_ found: [TopicPartition: FoundOffset]) {
-            self.found.merge(found) { $1 }
-            self.left -= 1
-            if self.left == 0 { self.finish() }
-        }
-
-        func finish() {
-            self.completion(self.found)
-        }
     }
 }

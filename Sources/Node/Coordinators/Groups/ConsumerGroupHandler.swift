@@ -4,6 +4,7 @@ import ClusterMetadata
 import Configuration
 import Groups
 import KafkaProtocol
+import Networking
 import RegularExpressions
 import Replicas
 import Serving

@@ -3,6 +3,7 @@ import Authorization
 import ClusterMetadata
 import Groups
 import KafkaProtocol
+import Networking
 import Serving
 
 /// Group APIs for operators.

@@ -3,6 +3,7 @@ import Authorization
 import ClusterMetadata
 import Groups
 import KafkaProtocol
+import Networking
 import Serving
 
 /// OffsetFetch, key 9, versions 0-10: the committed offsets of groups.

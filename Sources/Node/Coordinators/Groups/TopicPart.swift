@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import Groups
 import KafkaProtocol
+import Networking
 import Replicas
 import Serving
 

@@ -3,6 +3,7 @@ import Authorization
 import ClusterMetadata
 import Configuration
 import KafkaProtocol
+import Networking
 import Serving
 import StateMachine
 import Synchronization

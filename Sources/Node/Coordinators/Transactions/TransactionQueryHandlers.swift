@@ -3,6 +3,7 @@ import Authorization
 import Controller
 import KafkaProtocol
 import LogStorage
+import Networking
 import Replicas
 import Serving
 import Transactions

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import Configuration
 import KafkaProtocol
+import Networking
 import Serving
 import StateMachine
 import Transactions

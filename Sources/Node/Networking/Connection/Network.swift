@@ -77,9 +77,9 @@ package final class Network: Sendable {
         for lane in self.lanes { lane.loop.execute { lane.closeAccepted(reason) } }
     }
 
-    /// Calls `body` once on each loop, with the accepted connections of that loop.
-    package func visitAccepted(_ body: @escaping @Sendable ([Connection]) -> Void) {
-        for lane in self.lanes { lane.loop.execute { body(lane.accepted) } }
+    /// Calls `body` once on each loop, with the index of that loop and its accepted connections.
+    package func visitAccepted(_ body: @escaping @Sendable (Int, [Connection]) -> Void) {
+        for (index, lane) in self.lanes.enumerated() { lane.loop.execute { body(index, lane.accepted) } }
     }
 
     /// Closes all connections, including those opened later. Their handlers are notified on the loops.

@@ -7,6 +7,7 @@ import Inspection
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
+import Networking
 import Serving
 import StateMachine
 import Telemetry
@@ -24,7 +25,26 @@ final class Inspector: @unchecked Sendable {
         var controllers: [NodeID: ClusterView.Answer] = [:]
         var voters: [ClusterView.Voter]?
         var figures = ReportedFigures(groups: GroupsView([], isComplete: false))
-        var others = CheckResults()
+        var others: CheckResults
+
+        enum Part: Sendable {
+            case broker(NodeID, ClusterView.Answer)
+            case quorum([ClusterView.Voter]?, controllers: [NodeID: ClusterView.Answer])
+            case figures(ReportedFigures)
+        }
+
+        init(_ parts: [Part], others: CheckResults) {
+            self.others = others
+            for part in parts {
+                switch part {
+                case .broker(let id, let answer): self.answers[id] = answer
+                case .quorum(let voters, let controllers):
+                    self.voters = voters
+                    self.controllers = controllers
+                case .figures(let figures): self.figures = figures
+                }
+            }
+        }
     }
 
     /// What is forgotten when another broker becomes the inspector.
@@ -113,24 +133,25 @@ final class Inspector: @unchecked Sendable {
 
     private func gather(completion: @escaping @Sendable (Gathered) -> Void) {
         let (loop, image) = (self.parts.loop, self.parts.image)
-        let gathering = Gathering(Gathered(), on: loop)
-        for broker in image.brokerIDs where image.brokers[broker]?.isFenced == false {
-            let part = gathering.expect()
-            self.askForHealth(of: broker) { answer in part { $0.answers[broker] = answer } }
+        let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
+        let others = self.sources.observe(at: loop.clock.wall)
+        let collected = CollectedParts<Gathered.Part>(count: brokers.count + 2, within: Self.patience, on: loop) {
+            completion(Gathered($0, others: others))
         }
-        let (voters, figures, others) = (gathering.expect(), gathering.expect(), gathering.expect())
-        self.describeQuorum { found in
+        for (index, broker) in brokers.enumerated() {
+            self.askForHealth(of: broker) { collected.add(.broker(broker, $0), at: index) }
+        }
+        self.describeQuorum { voters in
             // A controller stays registered when it is removed. The list is empty if brokers may not describe the quorum.
-            let ids = found.map { $0.isEmpty ? Array(image.controllers.keys) : $0.map(\.id) } ?? []
-            for id in ids.sorted() where image.brokers[id] == nil {
-                let part = gathering.expect()
-                self.askForHealth(of: id) { answer in part { $0.controllers[id] = answer } }
+            let ids = voters.map { $0.isEmpty ? Array(image.controllers.keys) : $0.map(\.id) } ?? []
+            let controllers = ids.sorted().filter { image.brokers[$0] == nil }
+            let answers = CollectedParts<ClusterView.Answer>(count: controllers.count) { answers in
+                let byID = Dictionary(zip(controllers, answers)) { $1 }
+                collected.add(.quorum(voters, controllers: byID), at: brokers.count)
             }
-            voters { $0.voters = found }
+            for (index, id) in controllers.enumerated() { self.askForHealth(of: id) { answers.add($0, at: index) } }
         }
-        self.parts.environment.collect { found in figures { $0.figures = found } }
-        others { [found = self.sources.observe(at: loop.clock.wall)] in $0.others = found }
-        gathering.finish(within: Self.patience, completion: completion)
+        self.parts.environment.collect { collected.add(.figures($0), at: brokers.count + 1) }
     }
 
     private func askForHealth(of node: NodeID, completion: @escaping @Sendable (ClusterView.Answer) -> Void) {
@@ -153,17 +174,17 @@ final class Inspector: @unchecked Sendable {
         (topic.topicName, topic.partitions) = ("__cluster_metadata", [DescribeQuorumRequest.PartitionData()])
         var request = DescribeQuorumRequest()
         request.topics = [topic]
-        let gathering = Gathering<[ClusterView.Voter]?>(nil, on: self.parts.loop)
-        let part = gathering.expect()
+        let collected = CollectedParts<[ClusterView.Voter]?>(count: 1, within: Self.callTimeout, on: self.parts.loop) {
+            completion($0.first ?? nil)
+        }
         self.quorum.ask(
             request, of: .broker(self.parts.configuration.nodeID), deadline: self.parts.loop.now + Self.callTimeout
         ) { result in
             self.isAskingQuorum = false
             let voters: [ClusterView.Voter]? =
                 if case .success(let response) = result { Self.voters(in: response) } else { nil }
-            part { $0 = voters }
+            collected.add(voters, at: 0)
         }
-        gathering.finish(within: Self.callTimeout, completion: completion)
     }
 
     private static func voters(in response: DescribeQuorumResponse) -> [ClusterView.Voter]? {

@@ -51,28 +51,27 @@ package final class NodeSampler: Sendable {
 
     /// Call it on `loop`, where `completion` is called too.
     package func measure(on loop: EventLoop, completion: @escaping @Sendable (NodeSample) -> Void) {
-        let gathering = Gathering((), on: loop)
+        var jobs: [@Sendable () -> Void] = []
         for path in self.paths where self.state.withLock({ $0.flushes[path] == nil }) {
             self.state.withLock { $0.flushes[path] = loop.now }
-            self.submit(gathering) { self.flush(path) }
+            jobs.append { self.flush(path) }
         }
-        if !self.state.withLock({ exchange(&$0.isReading, with: true) }) { self.submit(gathering) { self.read() } }
+        if !self.state.withLock({ exchange(&$0.isReading, with: true) }) { jobs.append { self.read() } }
         let loops = [self.platform.control] + (self.broker == nil ? [] : self.platform.dataNetwork.loops.loops)
-        for (index, measured) in loops.enumerated() {
-            let part = gathering.expect()
-            measured.execute {
-                self.noteProcessorTime(of: index)
-                part { _ in }
+        let finished = CollectedParts<Void>(count: loops.count + jobs.count, within: Self.patience, on: loop) { _ in
+            completion(self.current)
+        }
+        for (index, job) in jobs.enumerated() {
+            _ = self.pool.submit {
+                job()
+                finished.add((), at: loops.count + index)
             }
         }
-        gathering.finish(within: Self.patience) { _ in completion(self.current) }
-    }
-
-    private func submit(_ gathering: Gathering<Void>, _ work: @escaping @Sendable () -> Void) {
-        let part = gathering.expect()
-        _ = self.pool.submit {
-            work()
-            part { _ in }
+        for (index, measured) in loops.enumerated() {
+            measured.execute {
+                self.noteProcessorTime(of: index)
+                finished.add((), at: index)
+            }
         }
     }
 

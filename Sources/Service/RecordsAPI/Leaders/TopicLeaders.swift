@@ -50,12 +50,10 @@ struct TopicLeaders: Sendable {
     func send<Message: KafkaRequest>(
         _ requests: [NodeID: Message], timeout: Interval
     ) async -> [NodeID: Result<Message.Response, Failure>] {
-        await withTaskGroup(of: (NodeID, Result<Message.Response, Failure>).self) { tasks in
-            for (broker, request) in requests {
-                tasks.addTask { (broker, await self.send(request, to: broker, timeout: timeout)) }
-            }
-            return await tasks.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        let responses = await requests.concurrentMap { broker, request in
+            (broker, await self.send(request, to: broker, timeout: timeout))
         }
+        return Dictionary(uniqueKeysWithValues: responses)
     }
 
     /// Waits for the throttle time of a response, during which the broker reads no further request.

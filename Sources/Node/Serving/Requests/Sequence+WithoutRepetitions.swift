@@ -1,0 +1,16 @@
+extension Sequence where Element: Hashable {
+    /// The elements without duplicates, in the order of their first appearance. A request that names a group a thousand
+    /// times thus gets one result for it, which limits the size of the response.
+    package var withoutRepetitions: [Element] {
+        var seen: Set<Element> = []
+        return self.filter { seen.insert($0).inserted }
+    }
+}
+
+extension Sequence where Element == String {
+    /// The strings without duplicates. Ids are compared byte by byte, as in Kafka, and not by canonical equivalence.
+    var withoutRepetitions: [String] {
+        var seen: Set<[UInt8]> = []
+        return self.filter { seen.insert(Array($0.utf8)).inserted }
+    }
+}
