@@ -156,7 +156,7 @@ let targets: [Target] =
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones"]),
-            target("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine"]),
+            target("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
     + room(
         "Node",
@@ -230,7 +230,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller",
                     "CoordinatorRuntime", "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Serving", "StateMachine", "Telemetry", "Transactions",
+                    "RequestChannels", "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag",
                 ]),
             target(
                 "Broker",
@@ -278,7 +278,7 @@ let targets: [Target] =
                 "KafkaClient",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "Authorization",
-                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels", "ClusterMetadata",
+                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels", "ClusterMetadata", "Lag",
                 ])
         ])
     + room(
@@ -332,7 +332,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Authorization", "Balancing", "BrokerReports", "ClusterMetadata", "Configuration",
                     "EventLoop", "Inspection", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Reporting", "SASL",
-                    "Scaling", "Serving", "StorageFormat",
+                    "Scaling", "Serving", "StorageFormat", "Lag",
                 ]),
             target(
                 "ThroughputAPI",

@@ -60,7 +60,7 @@ package struct PartitionLag: Hashable, Sendable {
     package init(committed: Offset?, log: UnreadLog?, now: Timestamp, caughtUpAt: Timestamp? = nil) {
         self = .unknown
         guard let committed, committed >= 0, let log, log.end >= 0 else { return }
-        let records = log.end - max(committed, log.start)
+        let records = Self.records(from: committed, to: log.end, logStart: log.start)
         guard records > 0, log.first != .nothing else {
             self = .zero
             return
@@ -82,6 +82,14 @@ package struct PartitionLag: Hashable, Sendable {
                 milliseconds: Self.combine(sum.milliseconds, part.milliseconds, max))
         }
         self = total ?? .unknown
+    }
+
+    /// The lag in records: the offsets from the committed one to the high watermark, and never less than zero.
+    ///
+    /// - Parameter logStart: the records before it are deleted and do not count. Without it they count, as they do in
+    ///   Kafka's tools and in REST v3.
+    package static func records(from committed: Offset, to end: Offset, logStart: Offset? = nil) -> Int64 {
+        max(0, end - max(committed, logStart ?? committed))
     }
 
     /// The milliseconds since `then`, or 0 if it is in the future; nil for a record without a timestamp.

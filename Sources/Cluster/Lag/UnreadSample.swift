@@ -17,7 +17,7 @@ package struct UnreadSample: Hashable, Sendable {
 
     /// The estimate of what is unread between the committed offset, at which the sample begins, and the high watermark.
     package func log(from committed: Offset, to end: Offset) -> UnreadLog {
-        let lag = end.rawValue.subtractingClamped(committed.rawValue)
+        let lag = PartitionLag.records(from: committed, to: end)
         return UnreadLog(end: end, first: .data(self.firstTime), bytes: self.estimatedBytes(lag: lag))
     }
 

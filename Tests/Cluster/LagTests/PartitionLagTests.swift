@@ -34,6 +34,23 @@ struct PartitionLagTests {
         #expect(found == cases.map(\.expected))
     }
 
+    @Test("deleted records count only without the log start, and a lag neither is negative nor overflows")
+    func records() {
+        let cases: [(committed: Offset, end: Offset, logStart: Offset?, expected: Int64)] = [
+            (5, 30, nil, 25), (5, 30, 10, 20), (20, 30, 10, 10), (5, 30, 30, 0), (30, 30, nil, 0), (31, 30, nil, 0),
+            (Offset(.min), Offset(.max), nil, .max), (Offset(.max), Offset(.min), 0, 0),
+        ]
+        let found = cases.map { PartitionLag.records(from: $0.committed, to: $0.end, logStart: $0.logStart) }
+        #expect(found == cases.map(\.expected))
+    }
+
+    @Test("a sample is scaled to the lag")
+    func sample() {
+        let sample = UnreadSample(firstTime: 400, bytes: 100, offsetCount: 4)
+        let found = [10, 31].map { PartitionLag(committed: $0, log: sample.log(from: $0, to: 30), now: 1000) }
+        #expect(found == [Self.lag(20, 500, 600), .zero])
+    }
+
     @Test("a total has the sums and the greatest age, and is unknown if a part is")
     func total() {
         #expect(PartitionLag(total: [Self.lag(1, .max, 7), Self.lag(2, 1, 3)]) == Self.lag(3, .max, 7))

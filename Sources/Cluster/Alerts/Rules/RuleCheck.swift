@@ -1,5 +1,6 @@
 package import ApusCore
 package import Inspection
+import Lag
 
 /// When a topic deletes its records.
 package struct Retention: Hashable, Sendable {
@@ -113,12 +114,16 @@ package struct RuleCheck: Sendable {
     {
         let isTime = rule.measure == .seconds
         let threshold = isTime ? Interval.seconds(rule.threshold ?? 0).milliseconds : rule.threshold ?? 0
-        let lags = zip(group.positions, trails).map { position, trail -> Int64? in
-            guard let unread = position.unread else { return nil }
-            return isTime
-                ? trail.age(unread, limit: threshold, at: now) : rule.measure == .bytes ? unread.bytes : unread.records
+        let measure: KeyPath<PartitionLag, Int64?> =
+            isTime ? \.milliseconds : rule.measure == .bytes ? \.bytes : \.records
+        let parts = zip(group.positions, trails).map { position, trail -> PartitionLag in
+            guard let unread = position.unread else { return .unknown }
+            let age = isTime ? trail.age(unread, limit: threshold, at: now) : nil
+            return PartitionLag(records: unread.records, bytes: unread.bytes, milliseconds: age)
         }
-        let total = lags.compactMap(\.self).reduce(0) { isTime ? max($0, $1) : $0.addingClamped($1) }
+        let lags = parts.map { $0[keyPath: measure] }
+        // The partitions whose lag is known may exceed the threshold by themselves.
+        let total = PartitionLag(total: parts.filter { $0[keyPath: measure] != nil })[keyPath: measure] ?? 0
         guard total > threshold, let worst = lags.indices.max(by: { lags[$0] ?? 0 < lags[$1] ?? 0 }) else {
             return lags.contains(nil) ? .unknown : .clear
         }

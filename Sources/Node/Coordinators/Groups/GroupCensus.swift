@@ -1,6 +1,7 @@
 import ApusCore
 import EventLoop
 import Groups
+import Lag
 import Replicas
 import Serving
 
@@ -64,7 +65,7 @@ final class GroupCensus: Sendable {
         let ends = self.ends.highWatermarks(of: Set(positions.map(\.partition)), patience: Self.patience)
         reading.lags = positions.compactMap { position in
             guard let end = ends[position.partition] else { return nil }
-            return GroupLag(position: position, records: max(0, end - position.offset))
+            return GroupLag(position: position, records: PartitionLag.records(from: position.offset, to: end))
         }
         return reading
     }

@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaClient
+import Lag
 import ManagementAPI
 
 /// Consumer groups, their members and their lag in REST v3.
@@ -11,16 +12,16 @@ enum V3GroupRoutes {
 
     private typealias Consumer = (group: String, member: DescribedGroup.Member)
     private typealias Assignment = (consumer: Consumer, partition: TopicPartition)
-    private typealias LagSummary = (largest: Lag, total: Int64)
+    private typealias LagSummary = (largest: ConsumerLag, total: Int64)
 
-    private struct Lag: Sendable {
+    private struct ConsumerLag: Sendable {
         var group: String
         var partition: TopicPartition
-        var committed: Int64
-        var end: Int64
+        var committed: Offset
+        var end: Offset
         var member: DescribedGroup.Member?
 
-        var records: Int64 { max(0, self.end.subtractingClamped(self.committed)) }
+        var records: Int64 { PartitionLag.records(from: self.committed, to: self.end) }
     }
 
     private static let path = "/consumer-groups/{consumer_group_id}"
@@ -60,13 +61,14 @@ enum V3GroupRoutes {
         o.link("lag") { $0.group($1.consumer.group).child("lag", $1.partition) }
     }
 
-    private static let lag = V3Resource<Lag>("KafkaConsumerLag", at: { $0.group($1.group).child("lag", $1.partition) })
-    { o in
+    private static let lag = V3Resource<ConsumerLag>(
+        "KafkaConsumerLag", at: { $0.group($1.group).child("lag", $1.partition) }
+    ) { o in
         o.field("consumer_group_id", .string) { $0.group }
         o.field("topic_name", .string) { $0.partition.topic }
         o.field("partition_id", .partition) { $0.partition.partition }
-        o.field("current_offset", .number64) { $0.committed }
-        o.field("log_end_offset", .number64) { $0.end }
+        o.field("current_offset", .number64) { $0.committed.rawValue }
+        o.field("log_end_offset", .number64) { $0.end.rawValue }
         o.field("lag", .number64) { $0.records }
         o.field("consumer_id", .string) { $0.member?.id ?? "" }
         o.field("instance_id", .string.orNull) { $0.member?.instanceID }
@@ -115,7 +117,7 @@ enum V3GroupRoutes {
     /// The lag in each partition with a committed offset, sorted. The coordinator omits topics that the caller may not
     /// describe.
     private static func lags(of group: DescribedGroup, in only: TopicPartition? = nil, _ call: Call) async throws
-        -> [Lag]
+        -> [ConsumerLag]
     {
         let committed = try await call.admin.committedOffsets(of: group.id)
             .filter { $0.value >= 0 && (only == nil || $0.key == only) }
@@ -124,8 +126,8 @@ enum V3GroupRoutes {
             group.members.flatMap { member in member.partitions.map { ($0, member) } }, uniquingKeysWith: { $1 })
         return committed.sorted { $0.key < $1.key }.compactMap { partition, offset in
             ranges[partition].map {
-                Lag(
-                    group: group.id, partition: partition, committed: offset.rawValue, end: $0.upperBound.rawValue,
+                ConsumerLag(
+                    group: group.id, partition: partition, committed: offset, end: $0.upperBound,
                     member: owners[partition])
             }
         }

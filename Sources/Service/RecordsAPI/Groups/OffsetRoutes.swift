@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import ClusterMetadata
 import KafkaClient
+import Lag
 import ManagementAPI
 import Reporting
 
@@ -179,7 +180,9 @@ struct OffsetRoutes: Sendable {
             o.include(.groupPartition) { $0.partition }
             o.field("committed", .offset.orNull) { $0.committed }
             o.field("new", .offset) { $0.new }
-            o.field("lag", .int64, "The records after the new offset.") { $0.end - $0.new }
+            o.field("lag", .int64, "The records after the new offset.") {
+                PartitionLag.records(from: $0.new, to: $0.end)
+            }
         }
         o.field("executed", .bool) { $0.isExecuted }
         o.field("offsets", offset.list) { $0.offsets }

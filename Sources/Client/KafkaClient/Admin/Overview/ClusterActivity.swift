@@ -1,4 +1,5 @@
 package import ApusCore
+import Lag
 
 /// What a cluster did between two samples. No side effects.
 ///
@@ -95,7 +96,7 @@ package struct ClusterActivity: Hashable, Sendable {
             var group = Group(id: id, state: current.state)
             for (partition, committed) in current.committed {
                 guard let end = now[partition] else { continue }
-                group.lag = group.lag.addingClamped(max(end - committed, 0))
+                group.lag = group.lag.addingClamped(PartitionLag.records(from: committed, to: end))
                 guard let then = previous[id]?.committed[partition] else { continue }
                 let read = self.rate(from: then.rawValue, to: committed.rawValue)
                 group.recordsPerSecond += read
