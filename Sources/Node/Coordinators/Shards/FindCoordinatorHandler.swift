@@ -81,8 +81,11 @@ struct FindCoordinatorHandler: Sendable {
         guard let refusal = self.topicCreation.refusal(of: type.topic) else {
             return "the topic \(type.topic) is being created"
         }
-        return "the topic \(type.topic) cannot be created: \(refusal) It needs \(type.replicationFactorConfig) brokers "
-            + "that are neither cordoned nor decommissioned; start, uncordon or recommission brokers, or lower that config"
+        let cause = "the topic \(type.topic) cannot be created: \(refusal.reason)"
+        guard refusal.code == .invalidReplicationFactor else { return cause }
+        return cause
+            + " It needs \(type.replicationFactorConfig) brokers that are neither cordoned nor decommissioned; "
+            + "start, uncordon or recommission brokers, or lower that config"
     }
 
     private func coordinator(

@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
 package import Configuration
 import KafkaPrimitives
@@ -11,11 +11,13 @@ import Synchronization
 ///
 /// The creation precedes whatever the client asks of the controller afterwards, because both use the `ForwardingQueue`.
 package final class AutoTopicCreation: Sendable {
+    package typealias Refusal = (code: ErrorCode, reason: String)
+
     private let queue: ForwardingQueue
     private let configuration: BrokerConfiguration
     private let underWay = Mutex<Set<String>>([])
     /// The controller's reasons, only for internal topics, which limits their number.
-    private let refusals = Mutex<[String: String]>([:])
+    private let refusals = Mutex<[String: Refusal]>([:])
 
     package init(queue: ForwardingQueue, configuration: BrokerConfiguration) {
         self.queue = queue
@@ -47,12 +49,13 @@ package final class AutoTopicCreation: Sendable {
     }
 
     /// Why the controller has refused this broker's last request for an internal topic; nil if it has not. Thread-safe.
-    package func refusal(of internalTopic: String) -> String? { self.refusals.withLock { $0[internalTopic] } }
+    package func refusal(of internalTopic: String) -> Refusal? { self.refusals.withLock { $0[internalTopic] } }
 
     private func noteRefusals(in response: CreateTopicsResponse) {
         for topic in response.topics where InternalTopic.isInternal(topic.name) {
             let exists = topic.errorCode == .noError || topic.errorCode == .topicAlreadyExists
-            self.refusals.withLock { $0[topic.name] = exists ? nil : topic.errorMessage ?? "\(topic.errorCode)" }
+            let refusal = (topic.errorCode, topic.errorMessage ?? "\(topic.errorCode)")
+            self.refusals.withLock { $0[topic.name] = exists ? nil : refusal }
         }
     }
 

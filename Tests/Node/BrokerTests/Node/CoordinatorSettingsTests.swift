@@ -49,24 +49,35 @@ import Testing
         return try test.ask(request).errorCode
     }
 
-    @Test("FindCoordinator says why the internal topic cannot be created")
-    func tooFewBrokers() throws {
-        let test = try TestNode(seed: 34, properties: ["offsets.topic.replication.factor": "2"])
+    /// The messages of two FindCoordinator requests, between which the controller refuses the offsets topic.
+    private func messages(_ properties: [String: String]) throws -> [String?] {
+        let test = try TestNode(seed: 34, properties: properties)
         try test.start()
         #expect(test.runUntilServing())
         var request = FindCoordinatorRequest()
         request.coordinatorKeys = ["reports"]
-        let messages = try (0..<2).map { _ in
+        return try (0..<2).map { _ in
             defer { _ = test.machine.run(for: .seconds(1)) { false } }
             return try test.ask(request).coordinators.first?.errorMessage
         }
+    }
+
+    @Test(
+        "FindCoordinator says why the internal topic cannot be created, and asks for brokers only if they are missing")
+    func refusedTopic() throws {
+        let messages =
+            try self.messages(["offsets.topic.replication.factor": "2"])
+            + self.messages(["offsets.topic.replication.factor": "1", "offsets.topic.num.partitions": "20000"])
+        let waiting = "the topic __consumer_offsets is being created"
+        let tooLarge =
+            "the topic __consumer_offsets cannot be created: Excessively large number of partitions per request."
         let refusal = """
             the topic __consumer_offsets cannot be created: Unable to replicate the partition 2 time(s): The target \
             replication factor of 2 cannot be reached because only 1 broker(s) are registered or some brokers have all \
             their log directories cordoned. It needs offsets.topic.replication.factor brokers that are neither cordoned \
             nor decommissioned; start, uncordon or recommission brokers, or lower that config
             """
-        #expect(messages == ["the topic __consumer_offsets is being created", refusal])
+        #expect(messages == [waiting, refusal, waiting, tooLarge])
     }
 
     @Test("Session timeouts outside of the limits are rejected")
