@@ -8,7 +8,9 @@ extension Properties {
     ///
     /// - Parameter file: nil if there are only the overrides.
     init(file: String?, overrides: [String] = []) throws(CommandFailure) {
-        try self.init(overrides: overrides) { () throws(ConfigurationError) in try file.map(Self.parse) ?? Properties()
+        try self.init(overrides: overrides) { () throws(ConfigurationError) in
+            guard let file else { return Properties() }
+            return try Self.parse(file)
         }
     }
 

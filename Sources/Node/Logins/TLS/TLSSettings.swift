@@ -94,17 +94,11 @@ struct TLSSettings {
 
     // MARK: Stores
 
-    private func readStores<Value>(_ read: (TLSStores) throws(TLSStores.Failure) -> Value) throws(StartError) -> Value {
-        do {
-            return try read(TLSStores { self[$0] })
-        } catch {
-            throw self.owner.error(error.message)
-        }
-    }
+    private var stores: TLSStores { TLSStores(of: self.owner) { self[$0] } }
 
     /// Refuses the combinations of configs that a Kafka broker refuses.
     private func identity() throws(StartError) -> TLSConfiguration.Identity? {
-        let isPEM = try self.readStores { stores throws(TLSStores.Failure) in try stores.isPEM("ssl.keystore.type") }
+        let isPEM = try self.stores.isPEM("ssl.keystore.type")
         let hasLocation = self["ssl.keystore.location"] != nil
         let hasChain = self["ssl.keystore.certificate.chain"] != nil
         let password = self["ssl.keystore.password"]
@@ -125,12 +119,12 @@ struct TLSSettings {
             throw self.owner.error("SSL key store is not specified, but key store password is specified.")
         }
         if isPEM { try self.checkNoPassword(password, of: "key") }
-        return try self.readStores { stores throws(TLSStores.Failure) in try stores.identity() }
+        return try self.stores.identity()
     }
 
     /// Refuses the combinations of configs that a Kafka broker refuses.
     private func trust() throws(StartError) -> TLSConfiguration.Trust {
-        let isPEM = try self.readStores { stores throws(TLSStores.Failure) in try stores.isPEM("ssl.truststore.type") }
+        let isPEM = try self.stores.isPEM("ssl.truststore.type")
         let hasLocation = self["ssl.truststore.location"] != nil
         let password = self["ssl.truststore.password"]
         if self["ssl.truststore.certificates"] != nil {
@@ -145,7 +139,7 @@ struct TLSSettings {
             throw self.owner.error("SSL trust store is not specified, but trust store password is specified.")
         }
         if isPEM { try self.checkNoPassword(password, of: "trust") }
-        return try self.readStores { stores throws(TLSStores.Failure) in try stores.trust() }
+        return try self.stores.trust()
     }
 
     private func checkNoPassword(_ password: String?, of kind: String) throws(StartError) {

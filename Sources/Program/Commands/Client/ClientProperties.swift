@@ -3,6 +3,7 @@ import Configuration
 import Logins
 import Networking
 import SASL
+import Serving
 
 /// Kafka's client configs, from a file (`--command-config`) and from options.
 struct ClientProperties {
