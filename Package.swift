@@ -331,13 +331,13 @@ let targets: [Target] =
                 "AdministrationAPI",
                 [
                     "ApusCore", "Authorization", "Balancing", "BrokerReports", "ClusterMetadata", "Configuration",
-                    "EventLoop", "Inspection", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Reporting", "SASL",
+                    "Inspection", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Reporting", "SASL",
                     "Scaling", "Serving", "StorageFormat", "Lag",
                 ]),
             target(
                 "ThroughputAPI",
                 [
-                    "ApusCore", "Authorization", "Configuration", "Elasticity", "EventLoop", "FileSystem",
+                    "ApusCore", "Authorization", "Configuration", "Elasticity", "FileSystem",
                     "KafkaClient", "ManagementAPI", "Metering", "Serving", "Throughput", "Inspector",
                 ]),
             target(

@@ -2,7 +2,6 @@ import ApusCore
 import Authorization
 import Configuration
 package import Elasticity
-import EventLoop
 package import ManagementAPI
 
 /// `/apus/v1/throughput`
@@ -22,7 +21,7 @@ package struct ThroughputRoutes: Sendable {
             r.returns(ThroughputReport.output) { call in
                 try call.require(.describe, on: .cluster)
                 let status = self.leases.status
-                return ThroughputReport(status.plan, rates: status.rates, at: WallClock.now())
+                return ThroughputReport(status.plan, rates: status.rates, at: call.time)
             }
         }
     }

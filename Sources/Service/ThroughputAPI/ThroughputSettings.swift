@@ -1,7 +1,6 @@
 package import ApusCore
 package import Configuration
 import Elasticity
-import EventLoop
 import FileSystem
 package import KafkaClient
 import ManagementAPI
@@ -78,7 +77,9 @@ package struct ThroughputSettings: Sendable {
             guard plan.ignoredSchedules.isEmpty else {
                 throw .init("zone", "\(schedule.zone) is not in /usr/share/zoneinfo")
             }
-            guard plan.period(of: schedule, at: WallClock.now()) != nil else { throw .init("on", "is in the past") }
+            guard plan.period(of: schedule, at: self.admin.cluster.wallTime) != nil else {
+                throw .init("on", "is in the past")
+            }
         } catch {
             throw APIError.invalid(error.reason, field: error.field)
         }

@@ -1,7 +1,6 @@
 import ApusCore
 import Authorization
 import Elasticity
-import EventLoop
 package import Inspector
 package import ManagementAPI
 import Metering
@@ -53,7 +52,7 @@ package struct UsageRoutes: Sendable {
         let account = r.query("account", optional: .text(1...1024), "Only this user and its sub-accounts.")
         let topic = r.query("topic", optional: .topic)
         return { call in
-            let period = try Self.period(from: call[from], to: call[to], now: WallClock.now())
+            let period = try Self.period(from: call[from], to: call[to], now: call.time)
             let seesCluster = call.allows(.describe, on: .cluster)
             let named = call[account].map { $0.hasPrefix("User:") ? String($0.dropFirst(5)) : $0 }
             let accounts = [named, seesCluster ? nil : call.caller.principal.name].compactMap(\.self)

@@ -13,7 +13,7 @@ extension Admin {
         message.topics = [entry]
         let request = message
         // A broker gives the same answer while it creates the topic and if it never will.
-        let deadline = ContinuousClock.now + min(.seconds(3), .nanoseconds(self.timeout.nanoseconds))
+        let deadline = self.cluster.now + min(.seconds(3), self.timeout)
         repeat {
             let found = try await self.cluster.request(request, timeout: self.timeout).topics.first
             switch found?.errorCode ?? .unknownTopicOrPartition {
@@ -21,7 +21,7 @@ extension Admin {
             case .unknownTopicOrPartition, .leaderNotAvailable: await self.pause()
             case let code: throw .refused(code, nil, "looking up topic '\(topic)'")
             }
-        } while ContinuousClock.now < deadline
+        } while self.cluster.now < deadline
         return nil
     }
 }

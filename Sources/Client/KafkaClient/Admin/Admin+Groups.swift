@@ -242,12 +242,12 @@ extension Admin {
     private func repeatingWhileMoving<Answer>(
         _ attempt: () async throws(ClientError) -> Answer, code: (Answer) -> ErrorCode
     ) async throws(ClientError) -> Answer {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         while true {
             let answer = try await attempt()
             switch code(answer) {
             case .coordinatorNotAvailable, .coordinatorLoadInProgress, .notCoordinator:
-                guard ContinuousClock.now < deadline else { return answer }
+                guard self.cluster.now < deadline else { return answer }
             default: return answer
             }
             await self.pause()

@@ -164,7 +164,7 @@ extension Admin {
     private func truncate(
         _ offsets: [TopicPartition: Offset]
     ) async throws(ClientError) -> [TopicPartition: Result<Offset, ClientError>] {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         var results: [TopicPartition: Result<Offset, ClientError>] = [:]
         var left = Array(offsets.keys)
         while !left.isEmpty {
@@ -186,7 +186,7 @@ extension Admin {
                     AdminOutcome(
                         partition, code, words, "deleting records of \(partition)", codes[partition]?.lowWatermark ?? 0
                     ).result
-                return (code == .notLeaderOrFollower || code == .leaderNotAvailable) && ContinuousClock.now < deadline
+                return (code == .notLeaderOrFollower || code == .leaderNotAvailable) && self.cluster.now < deadline
             }
             if !left.isEmpty { await self.pause() }
         }

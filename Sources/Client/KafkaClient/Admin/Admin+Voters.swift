@@ -3,7 +3,7 @@ package import ApusCore
 // Changes of the voters by node id.
 extension Admin {
     /// A controller that has just started needs a moment to fetch and to register its endpoints.
-    private static let appearanceMax = Duration.seconds(3)
+    private static let appearanceMax = Interval.seconds(3)
 
     /// Makes the running controller with this id a voter.
     ///
@@ -52,7 +52,7 @@ extension Admin {
 
     /// The quorum, and the replica of node `id` that is running.
     private func runningReplica(_ id: NodeID) async throws(ClientError) -> (DescribedQuorum, DescribedQuorum.Replica?) {
-        let deadline = ContinuousClock.now + Self.appearanceMax
+        let deadline = self.cluster.now + Self.appearanceMax
         while true {
             let quorum = try await self.dynamicQuorum()
             let voter = quorum.voters.first { $0.id == id }
@@ -61,7 +61,7 @@ extension Admin {
                 voter?.silence.map { $0 < observer.silence ?? .zero } == true ? nil : observer
             }
             let found = replica ?? voter
-            if found?.endpoints.isEmpty == false || ContinuousClock.now >= deadline { return (quorum, found) }
+            if found?.endpoints.isEmpty == false || self.cluster.now >= deadline { return (quorum, found) }
             await self.pause()
         }
     }

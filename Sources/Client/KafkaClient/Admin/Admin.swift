@@ -10,7 +10,7 @@ package struct Admin: Sendable {
     package var timeout: Interval
 
     /// The delay before a request is retried.
-    private static let retryPause = Duration.milliseconds(50)
+    private static let retryPause = Interval.milliseconds(50)
 
     package init(_ cluster: ClusterClient, timeout: Interval = .seconds(30)) {
         self.cluster = cluster
@@ -109,11 +109,11 @@ package struct Admin: Sendable {
     ///
     /// - Throws: `timedOut`.
     package func waitForLeaders(of topic: String, partitionCount: Int) async throws(ClientError) {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         while true {
             let partitions = try await self.topics([topic]).first?.partitions ?? []
             if partitions.count == partitionCount, partitions.allSatisfy({ $0.leader >= 0 }) { return }
-            guard ContinuousClock.now < deadline else {
+            guard self.cluster.now < deadline else {
                 throw ClientError(.timedOut, "topic '\(topic)' has no leaders after \(self.timeout.milliseconds) ms")
             }
             await self.pause()
@@ -148,7 +148,7 @@ package struct Admin: Sendable {
     package func listOffsets(
         _ positions: [TopicPartition: StartPosition], readsCommitted: Bool = false
     ) async throws(ClientError) -> [TopicPartition: ListedOffset] {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         var left = positions
         var found: [TopicPartition: ListedOffset] = [:]
         while true {
@@ -163,7 +163,7 @@ package struct Admin: Sendable {
                 }
             }
             guard let missing = left.keys.min() else { return found }
-            guard ContinuousClock.now < deadline else {
+            guard self.cluster.now < deadline else {
                 throw ClientError(.timedOut, "could not list the offsets of \(missing): no leader")
             }
             await self.pause()
@@ -204,18 +204,18 @@ package struct Admin: Sendable {
         _ what: String, while passing: Set<ErrorCode> = [.notController, .leaderNotAvailable, .brokerNotAvailable],
         _ attempt: () async throws(ClientError) -> (ErrorCode, String?)
     ) async throws(ClientError) {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         while true {
             let (code, words) = try await attempt()
             if code == .noError { return }
-            guard passing.contains(code), ContinuousClock.now < deadline else { throw .refused(code, words, what) }
+            guard passing.contains(code), self.cluster.now < deadline else { throw .refused(code, words, what) }
             await self.pause()
         }
     }
 
     func pause() async {
         do {
-            try await Task.sleep(for: Self.retryPause)
+            try await self.cluster.sleep(for: Self.retryPause)
         } catch {
             // A cancelled task retries without a delay until the deadline.
         }

@@ -77,10 +77,10 @@ extension Admin {
     func askController<Message: KafkaRequest>(
         _ request: Message, through target: RequestTarget = .anyBroker, codes: (Message.Response) -> [ErrorCode]
     ) async throws(ClientError) -> Message.Response {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         while true {
             let response = try await self.cluster.request(request, to: target, timeout: self.timeout)
-            guard codes(response).contains(.notController), ContinuousClock.now < deadline else { return response }
+            guard codes(response).contains(.notController), self.cluster.now < deadline else { return response }
             await self.pause()
         }
     }

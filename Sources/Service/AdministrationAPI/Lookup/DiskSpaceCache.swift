@@ -7,17 +7,18 @@ import Synchronization
 
 /// The space on the brokers' disks. However many callers poll, the brokers are asked once in a few seconds.
 final class DiskSpaceCache: Sendable {
-    private let state = Mutex<(spaces: [NodeID: DiskSpace], due: ContinuousClock.Instant)>(([:], .now))
+    private let state = Mutex<(spaces: [NodeID: DiskSpace], due: Instant?)>(([:], nil))
 
-    private static let ageMax = Duration.seconds(5)
+    private static let ageMax = Interval.seconds(5)
     /// The caller that asks waits this long for a broker whose disk hangs.
     private static let patience = Interval.milliseconds(750)
 
     /// - Parameter call: must be allowed to describe the cluster.
     func spaces(of brokers: [NodeID], _ call: Call) async -> [NodeID: DiskSpace] {
+        let now = call.admin.cluster.now
         let known = self.state.withLock { state -> [NodeID: DiskSpace]? in
-            guard state.due <= .now else { return state.spaces }
-            state.due = .now + Self.ageMax
+            if let due = state.due, now < due { return state.spaces }
+            state.due = now + Self.ageMax
             return nil
         }
         if let known { return known }

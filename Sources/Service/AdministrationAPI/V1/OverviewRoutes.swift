@@ -4,7 +4,6 @@ import Balancing
 import BrokerReports
 import ClusterMetadata
 import Configuration
-import EventLoop
 import ManagementAPI
 import Reporting
 
@@ -106,7 +105,7 @@ struct OverviewRoutes: Sendable {
 
     private func overview(_ call: Call) async -> Overview {
         let figures = await self.reports.figures()
-        let (image, counts, now) = (call.node.image, self.topicCounts.counts(for: call), Timestamp.now)
+        let (image, counts, now) = (call.node.image, self.topicCounts.counts(for: call), call.time)
         let (leaving, seesFigures) = (image.brokers(in: .decommissioned), call.allows(.describe, on: .cluster))
         let reporting = figures.brokers.filter { $0.value.status == .reporting }.map(\.key)
         let disks = seesFigures ? await self.disks.spaces(of: reporting, call) : [:]
@@ -132,7 +131,7 @@ struct OverviewRoutes: Sendable {
                 address: call.endpoint(of: broker).map { HostPort(host: $0.host, port: $0.port).description },
                 state: state, isController: broker.id == call.node.controller,
                 leaders: counts.leaders[broker.id, default: 0], replicas: replicas, figures: shown,
-                age: shown?.reportedAt?.age, disk: shown == nil ? nil : disks[broker.id])
+                age: shown?.reportedAt?.age(at: call.time), disk: shown == nil ? nil : disks[broker.id])
         }
         return Overview(node: call.node, time: now, counts: counts, brokers: brokers)
     }
@@ -144,10 +143,8 @@ extension NodeID {
 }
 
 extension Timestamp {
-    static var now: Timestamp { NodeClock.system.wall }
-
     /// The time since then, from zero to a few weeks.
-    var age: Interval {
-        .milliseconds(Int64(Int32(clamping: Swift.max(0, Self.now.rawValue.subtractingClamped(self.rawValue)))))
+    func age(at now: Timestamp) -> Interval {
+        .milliseconds(Int64(Int32(clamping: Swift.max(0, now.rawValue.subtractingClamped(self.rawValue)))))
     }
 }

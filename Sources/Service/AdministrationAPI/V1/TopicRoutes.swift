@@ -32,7 +32,7 @@ struct TopicRoutes: Sendable {
     }
 
     /// How long a list waits for the notes.
-    private static let patience = Duration.seconds(1)
+    private static let patience = Interval.seconds(1)
 
     private static let topic = Output<Topic>.object("Topic") { o in
         o.field("name", .string) { $0.image.name }
@@ -154,17 +154,18 @@ struct TopicRoutes: Sendable {
     }
 
     private func describe(_ topics: [TopicImage], _ figures: ClusterFigures, _ call: Call) async -> [Topic] {
-        let (notes, image) = (await self.notes(of: topics.map(\.id)), call.node.image)
+        let (notes, image) = (await self.notes(of: topics.map(\.id), call), call.node.image)
         return topics.map { topic in
             let known = figures.topic(topic.id)
             return Topic(
                 image: topic, storage: Self.storage(of: topic.name, image), figures: known,
-                age: known == nil ? nil : figures.time.age, note: notes.map { $0[topic.id] ?? TopicNote() })
+                age: known == nil ? nil : figures.time.age(at: call.time),
+                note: notes.map { $0[topic.id] ?? TopicNote() })
         }
     }
 
     /// Nil if they do not arrive in time.
-    private func notes(of ids: [TopicID]) async -> [TopicID: TopicNote]? {
+    private func notes(of ids: [TopicID], _ call: Call) async -> [TopicID: TopicNote]? {
         guard let notes = self.notes, !ids.isEmpty else { return [:] }
         let (results, continuation) = AsyncStream.makeStream(of: [TopicID: TopicNote].self)
         // A task group would wait for the inspector also after the timer.
@@ -173,7 +174,7 @@ struct TopicRoutes: Sendable {
             continuation.yield(try await notes.notes(of: ids))
         }
         let timer = Task {
-            try await Task.sleep(for: Self.patience)
+            try await call.admin.cluster.sleep(for: Self.patience)
             continuation.finish()
         }
         defer {

@@ -152,7 +152,7 @@ struct V3PartitionRoutes: Sendable {
 extension Call {
     /// The offsets of those partitions that exist. REST v3 cannot mark one as missing, so it waits for leaders.
     func offsetRanges(of partitions: some Sequence<TopicPartition>) async throws -> [TopicPartition: Range<Offset>] {
-        let deadline = ContinuousClock.now + .seconds(10)
+        let deadline = self.admin.cluster.now + .seconds(10)
         var ranges: [TopicPartition: Range<Offset>] = [:]
         while true {
             let image = self.node.image
@@ -162,10 +162,10 @@ extension Call {
             }
             ranges.merge(await self.impatient.offsetRanges(leaders: leaders)) { $1 }
             guard let missing = leaders.keys.filter({ ranges[$0] == nil }).min() else { return ranges }
-            guard ContinuousClock.now < deadline else {
+            guard self.admin.cluster.now < deadline else {
                 throw APIError(.leaderNotAvailable, "the leader of \(missing) does not respond")
             }
-            try await Task.sleep(for: .milliseconds(50))
+            try await self.admin.cluster.sleep(for: .milliseconds(50))
         }
     }
 }

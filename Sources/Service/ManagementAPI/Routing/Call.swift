@@ -81,6 +81,9 @@ package final class Call: Sendable {
 
     package var baseURL: String { self.exchange.baseURL }
 
+    /// The time of the node's wall clock.
+    package var time: Timestamp { self.admin.cluster.wallTime }
+
     // MARK: Access
 
     package var subject: Authorizer.Subject {

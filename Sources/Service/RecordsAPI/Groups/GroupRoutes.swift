@@ -2,7 +2,6 @@ import ApusCore
 import Authorization
 import BrokerReports
 import ClusterMetadata
-import EventLoop
 import KafkaClient
 import Lag
 import ManagementAPI
@@ -55,7 +54,7 @@ struct GroupRoutes: Sendable {
                 }
                 let (groups, figures) = await self.reports.groups(query, for: viewer)
                 return Listing(
-                    page: paging.page(of: groups, call), age: max(0, call.admin.cluster.loop.clock.wall - figures.time),
+                    page: paging.page(of: groups, call), age: max(0, call.time - figures.time),
                     missingBrokers: figures.report.missingBrokers)
             }
         }

@@ -34,9 +34,9 @@ struct TopicLeaders: Sendable {
         self.cluster = call.admin.cluster
     }
 
-    var now: Instant { self.cluster.loop.clock.monotonic }
+    var now: Instant { self.cluster.now }
 
-    var time: Timestamp { self.cluster.loop.clock.wall }
+    var time: Timestamp { self.cluster.wallTime }
 
     /// - Throws: 404 if the topic was deleted meanwhile.
     func topic() throws(APIError) -> TopicImage {
@@ -58,12 +58,12 @@ struct TopicLeaders: Sendable {
 
     /// Waits for the throttle time of a response, during which the broker reads no further request.
     func obey(throttleMs: Int32) async throws {
-        if throttleMs > 0 { try await Self.pause(min(.milliseconds(Int64(throttleMs)), Self.throttleMax)) }
+        if throttleMs > 0 { try await self.pause(min(.milliseconds(Int64(throttleMs)), Self.throttleMax)) }
     }
 
     /// - Throws: `CancellationError` if the client has left.
-    static func pause(_ interval: Interval) async throws {
-        try await Task.sleep(for: .nanoseconds(interval.nanoseconds))
+    func pause(_ interval: Interval) async throws {
+        try await self.cluster.sleep(for: interval)
     }
 
     private func send<Message: KafkaRequest>(

@@ -32,7 +32,7 @@ struct TopicWrite {
                 continue
             }
             guard leaders.now - progressAt < Self.stallMax else { break }
-            try await TopicLeaders.pause(.milliseconds(20))
+            try await leaders.pause(.milliseconds(20))
         }
         var outcomes = write.outcomes
         for var queue in write.queues { queue.giveUp { outcomes[$0] = $1 } }

@@ -88,7 +88,7 @@ extension TopicRead {
                     try await self.leaders.obey(throttleMs: response.throttleTimeMs)
                 }
             }
-            if !left.isEmpty { try await TopicLeaders.pause(Self.retryPause) }
+            if !left.isEmpty { try await self.leaders.pause(Self.retryPause) }
         }
         return found
     }

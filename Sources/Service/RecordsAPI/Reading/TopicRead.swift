@@ -47,7 +47,7 @@ struct TopicRead {
         var stop = try await self.read(waiting: .zero)
         while stop == .end, self.records.isEmpty, self.leaders.now < waitEnd, !self.awaited.isEmpty {
             if self.awaited.contains(where: { self.readers[$0].isBeyondEnd }) {
-                try await TopicLeaders.pause(Self.retryPause)
+                try await self.leaders.pause(Self.retryPause)
             }
             // A waiting fetch cannot be withdrawn, so with several leaders they wait only briefly.
             let topic = try self.leaders.topic()
@@ -85,7 +85,7 @@ struct TopicRead {
             let before = hungry.map { self.readers[$0].fetch.fetchOffset }
             try await self.fetch(hungry, wait: .zero, mayRetry: elapsed < Self.retryMax)
             if self.hungry == hungry, before == hungry.map({ self.readers[$0].fetch.fetchOffset }) {
-                try await TopicLeaders.pause(Self.retryPause)
+                try await self.leaders.pause(Self.retryPause)
             }
         }
     }

@@ -4,7 +4,7 @@ import KafkaProtocol
 extension Admin {
     /// Kafka's resource type of a broker's configs.
     private static let brokerResource: Int8 = 4
-    private static let movePollPause = Duration.milliseconds(200)
+    private static let movePollPause = Interval.milliseconds(200)
 
     /// The log directories of a broker with all replicas.
     ///
@@ -72,7 +72,7 @@ extension Admin {
             guard !progress.running.isEmpty else { return progress }
             report(progress)
             do {
-                try await Task.sleep(for: Self.movePollPause)
+                try await self.cluster.sleep(for: Self.movePollPause)
             } catch {
                 return progress
             }
@@ -99,11 +99,11 @@ extension Admin {
             let response = try await self.cluster.request(final, to: .broker(found.broker), timeout: self.timeout)
             return (response.responses.first?.errorCode ?? .unknownServerError, response.responses.first?.errorMessage)
         }
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         while true {
             let now = try await self.describeLogDirectories(of: found.broker).directory(path)
             if now.isOffline || now.isCordoned == isCordoned { return }
-            guard ContinuousClock.now < deadline else {
+            guard self.cluster.now < deadline else {
                 throw ClientError(.timedOut, "broker \(found.broker) has not applied cordoned.log.dirs in time")
             }
             await self.pause()

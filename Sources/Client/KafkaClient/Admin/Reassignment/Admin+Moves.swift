@@ -27,7 +27,7 @@ package struct StartedReassignment: Sendable {
 
 extension Admin {
     /// How long a broker's metadata may lag behind the controller before a partition counts as different.
-    private static let metadataLagMax = Duration.seconds(2)
+    private static let metadataLagMax = Interval.seconds(2)
 
     /// Plans the replicas of partitions with `ReassignmentPlanner`. Running moves count as done.
     ///
@@ -107,7 +107,7 @@ extension Admin {
 
     /// The progress of a plan, or of all running moves between brokers and between log directories.
     package func progress(of plan: ReassignmentPlan?) async throws(ClientError) -> ReassignmentProgress {
-        let deadline = ContinuousClock.now + Self.metadataLagMax
+        let deadline = self.cluster.now + Self.metadataLagMax
         while true {
             let moves = try await self.runningMoves()
             guard let plan else { return try await self.progress(ofAll: moves) }
@@ -116,7 +116,7 @@ extension Admin {
             let progress = ReassignmentProgress(plan, moves: moves, states: states, disks: disks)
             // A broker that has not seen the end of a move yet lists the old replicas after the new ones.
             let mayLag = progress.rows.contains { $0.state == .different && $0.replicas.starts(with: $0.target) }
-            guard mayLag, ContinuousClock.now < deadline else { return progress }
+            guard mayLag, self.cluster.now < deadline else { return progress }
             await self.pause()
         }
     }
@@ -238,7 +238,7 @@ extension Admin {
     private func setDirectories(
         _ entries: [ReassignmentPlan.Entry], on node: NodeID
     ) async throws(ClientError) -> [TopicPartition: ClientError] {
-        let deadline = ContinuousClock.now + .nanoseconds(self.timeout.nanoseconds)
+        let deadline = self.cluster.now + self.timeout
         let moves = entries.map { ($0.partition, $0.directories[node] ?? "") }
         while true {
             var errors: [TopicPartition: ClientError] = [:]
@@ -248,7 +248,7 @@ extension Admin {
                     "moving \(partition) to another log directory of broker \(node)")
             }
             let isEarly = errors.values.contains { $0.code == .refused(.replicaNotAvailable) }
-            guard isEarly, ContinuousClock.now < deadline else { return errors }
+            guard isEarly, self.cluster.now < deadline else { return errors }
             await self.pause()
         }
     }

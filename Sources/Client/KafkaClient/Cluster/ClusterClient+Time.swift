@@ -1,0 +1,34 @@
+package import ApusCore
+import EventLoop
+import Networking
+import Synchronization
+
+/// The clocks of the client's loop, which are virtual in a simulation. May be used on any thread.
+extension ClusterClient {
+    /// The monotonic time, for deadlines.
+    package var now: Instant { self.loop.clock.monotonic }
+
+    package var wallTime: Timestamp { self.loop.clock.wall }
+
+    /// Suspends the task for `interval`.
+    ///
+    /// - Throws: as soon as the task is cancelled or the loop ends.
+    package func sleep(for interval: Interval) async throws(CancellationError) {
+        let loop = self.loop
+        let state = Mutex<(timer: TimerID?, isCancelled: Bool)>((nil, false))
+        let hasElapsed = await withTaskCancellationHandler {
+            await awaitCompletion(ifDropped: false) { completion in
+                loop.execute {
+                    guard !state.withLock({ $0.isCancelled }) else { return }
+                    let timer = loop.schedule(after: interval) { completion(true) }
+                    state.withLock { $0.timer = timer }
+                }
+            }
+        } onCancel: {
+            state.withLock { $0.isCancelled = true }
+            // Cancelling the timer drops the completion, which resumes the task.
+            loop.execute { if let timer = state.withLock({ $0.timer }) { loop.cancel(timer) } }
+        }
+        guard hasElapsed else { throw CancellationError() }
+    }
+}
