@@ -73,7 +73,7 @@ struct OffsetRoutes: Sendable {
             let executes = r.field("execute", .bool, default: false, "Otherwise nothing is changed.")
             return r.returns(Self.plan) { call in
                 let target = try Self.target(call[goal], call[offset], call[shift], call[time])
-                let committed = try await Self.committedOffsets(of: call[id], call)
+                let committed = try await call.committedOffsets(of: call[id])
                 let partitions = try Self.partitions(call[choices], committed, call)
                 let plan = try await call.admin.planReset(of: partitions, to: target, committed: committed)
                 if call[executes] {
@@ -111,15 +111,6 @@ struct OffsetRoutes: Sendable {
             throw APIError(.nonEmptyGroup, "group '\(group.excerpt)' has members; stop them first")
         }
         self.reports.invalidate()
-    }
-
-    /// Does not create `__consumer_offsets`, so that a preview changes nothing.
-    private static func committedOffsets(of group: String, _ call: Call) async throws -> [TopicPartition: Offset] {
-        guard call.node.image.topic(named: InternalTopic.offsets) == nil else {
-            return try await call.admin.committedOffsets(of: group)
-        }
-        try call.require(.describe, on: .group, group)
-        return [:]
     }
 
     private static func offsets(of cursor: ReadCursor, _ call: Call) throws(APIError) -> [TopicPartition: Offset] {
@@ -186,5 +177,16 @@ struct OffsetRoutes: Sendable {
         }
         o.field("executed", .bool) { $0.isExecuted }
         o.field("offsets", offset.list) { $0.offsets }
+    }
+}
+
+extension Call {
+    /// Does not create `__consumer_offsets`, so that a read or a preview changes nothing and works without that topic.
+    func committedOffsets(of group: String) async throws -> [TopicPartition: Offset] {
+        guard self.node.image.topic(named: InternalTopic.offsets) == nil else {
+            return try await self.admin.committedOffsets(of: group)
+        }
+        try self.require(.describe, on: .group, group)
+        return [:]
     }
 }
