@@ -164,9 +164,9 @@ package final class Call: Sendable {
     /// Returns when there is room for more. Throws if the client has left.
     package func write(_ bytes: [UInt8]) async throws(APIError) { try await self.exchange.writePiece(bytes) }
 
-    /// Ends the response after the handler.
-    func finish(_ error: APIError?) {
-        switch self.progress.withLock({ $0 }) {
+    /// Ends the response; later calls do nothing. The router calls it after the handler.
+    package func finish(_ error: APIError?) {
+        switch self.progress.withLock({ Swift.exchange(&$0, with: .complete) }) {
         case .waiting: self.exchange.respond(error ?? APIError(status: 500, "the handler sent no response"))
         case .streaming: if error == nil { self.exchange.end() } else { self.exchange.abort() }
         case .complete: break

@@ -60,7 +60,15 @@ enum ProduceRoutes {
             while !items.isEmpty {
                 while !isOver, items.count < self.recordsMax, let item = values.nextReceived() { items.append(item) }
                 try await writing.waitForAll()
-                writing.addTask { [items] in try await self.write(items, to: leaders, call, reply) }
+                writing.addTask { [items] in
+                    do {
+                        try await self.write(items, to: leaders, call, reply)
+                    } catch {
+                        // The client may wait for a receipt before it sends more. This also ends the read below.
+                        call.finish(APIError(error))
+                        throw error
+                    }
+                }
                 do throws(APIError) {
                     items = isOver ? [] : try await values.next().map { [$0] } ?? []
                 } catch {
