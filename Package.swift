@@ -566,6 +566,11 @@ let targets: [Target] =
             tests(
                 "ManagementAPI",
                 ["ApusCore", "Authorization", "Configuration", "EventLoop", "KafkaClient", "Serving", "Telemetry"]),
+            .testTarget(
+                name: "ServiceAssemblyTests",
+                dependencies: [
+                    "ApusCore", "EventLoop", "KafkaClient", "KafkaProtocol", "Networking", "SASL", "Simulation",
+                ], swiftSettings: settings),
             tests(
                 "StoreAdministration",
                 [

@@ -1,0 +1,54 @@
+import Testing
+
+struct ThroughputRouteTests {
+    @Test("rates and schedules are checked, and take effect")
+    func limits() throws {
+        try APICluster.run { api in
+            try api.play(
+                #"""
+                GET throughput -> 200 edition=null; produce.ceiling=null
+                PATCH throughput {} -> 400 message~nothing to change
+                PATCH throughput {"edition":"basic","unset":["edition"]} -> 400 field=edition
+                PATCH throughput {"produce_reserved":2000,"produce_ceiling":1000} -> 400 field=produce_ceiling
+                PATCH throughput {"edition":"standard","produce_reserved":1000000} -> 204
+                GET throughput -> 200 produce.reserved=1000000; produce.ceiling=2000000; fetch.reserved=null
+                POST throughput/schedules {"name":"a","on":"2025-12-30","at":"00:00","minutes":5,"produce":1}
+                    -> 400 field=on
+                POST throughput/schedules {"name":"a","on":"daily","at":"24:00","minutes":5,"produce":1} -> 400 field=at
+                # The clocks of the cluster are in the first hour of a Thursday.
+                POST throughput/schedules {"name":"a","on":"Sat-Monday","at":"00:00","minutes":60,"produce":5000000}
+                    -> 204
+                POST throughput/schedules {"name":"b","on":"wed-fri","at":"00:00","minutes":60,"produce":3000000} -> 204
+                POST throughput/schedules {"name":"b","on":"daily","at":"00:00","minutes":1,"produce":1} -> 400
+                GET throughput -> 200 schedules.running=[false,true]; produce.schedule=b; produce.reserved=3000000;
+                    schedules.0.starts_at~2026-01-03T00:00
+                DELETE throughput/schedules?name=b -> 204
+                DELETE throughput/schedules?name=b -> 404 field=name
+                PATCH throughput {"unset":["edition"]} -> 204
+                GET throughput -> 200 edition=null; produce.reserved=1000000; schedules.name=[a]
+                GET usage -> 404 message~apus.inspection.enable
+                """#)
+        }
+    }
+
+    @Test("usage is counted by account and topic, and an account sees only its own")
+    func usage() throws {
+        try APICluster.run(APICluster.inspection) { api in
+            try api.createTopic("t")
+            try api.allow("acme", "WRITE TOPIC t")
+            // A batch with one empty record has a header of 61 bytes and 7 more.
+            try api.play(
+                #"""
+                POST v3/topics/t/records {} -> 200 error_code=200
+                acme: POST v3/topics/t/records {} -> 200 error_code=200
+                until acme: GET usage?by=account&by=topic -> 200 data.account=[User:acme]; data.bytes_in=[68]
+                GET usage?topic=t -> 200 total.bytes_in=136
+                acme: GET usage?account=admin -> 200 data=[]; hours.0.elastic_bytes_in=null
+                bob: GET usage -> 200 data=[]
+                GET usage.csv?account=acme -> 200 @Content-Type~text/csv; ~User:acme,topic:t,68,
+                GET usage?from=2026-01-02T00:00:00Z -> 400 field=from
+                GET usage?from=0 -> 400 message~100 days
+                """#)
+        }
+    }
+}
