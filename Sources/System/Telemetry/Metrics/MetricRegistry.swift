@@ -92,16 +92,18 @@ package final class MetricRegistry: Sendable {
     @discardableResult
     private func register(_ name: MetricName, _ help: String, _ labels: MetricLabels, _ metric: Metric) -> Metric {
         self.content.withLock { content in
-            var family = content.families[name.text] ?? Family(help: help, type: metric.type, series: [:])
-            precondition(family.type == metric.type, "\(name.text) is registered as a \(family.type)")
-            if let existing = family.series[labels] { return existing }
+            if let family = content.families[name.text] {
+                precondition(family.type == metric.type, "\(name.text) is registered as a \(family.type)")
+                if let existing = family.series[labels] { return existing }
+            }
             guard content.seriesCount < Self.seriesMax else {
                 self.refused.increment()
                 return metric
             }
             content.seriesCount += 1
-            family.series[labels] = metric
-            content.families[name.text] = family
+            // In place, because a copy of the family would copy all its series.
+            content.families[name.text, default: Family(help: help, type: metric.type, series: [:])].series[labels] =
+                metric
             return metric
         }
     }
