@@ -370,6 +370,10 @@ let targets: [Target] =
             preloaded("CSourceAddress"),
             .executableTarget(name: "FaultClockProbe"),
             .executableTarget(name: "FaultDiskProbe"),
+            target("TestSupport"),
+            target(
+                "KafkaClientTestSupport",
+                ["ApusCore", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "Networking"]),
             target("History", ["ApusCore"]),
             target("SimulatedStorage", ["ApusCore", "FileSystem", "ByteSlices", "ObjectStore"]),
             target(
@@ -428,15 +432,15 @@ let targets: [Target] =
             "transaction-load", in: "Transactions",
             ["ApusCore", "CommandLineArguments", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol"]),
     ]
-    + [tests("ApusCore")]
+    + [tests("ApusCore", ["TestSupport"])]
     + room(
         "System",
         [
-            tests("EventLoop", ["ApusCore", "CSystem"]),
+            tests("EventLoop", ["ApusCore", "CSystem", "TestSupport"]),
             tests("Telemetry", ["ApusCore"]),
             tests("CommandLineArguments"),
             tests("RegularExpressions"),
-            tests("FileSystem", ["ByteSlices", "SimulatedStorage"]),
+            tests("FileSystem", ["ByteSlices", "SimulatedStorage", "TestSupport"]),
             tests("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem", "SimulatedStorage"]),
             tests("WebClient", ["ApusCore", "ByteSlices", "COpenSSL", "EventLoop"]),
             tests("S3Store", ["ApusCore", "ByteSlices", "WebClient"]),
@@ -453,7 +457,7 @@ let targets: [Target] =
                 "KafkaStoredMessages", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
                 resources: [.copy("Golden")]),
             tests("Configuration", ["ApusCore"], resources: [.copy("Fixtures")]),
-            tests("KafkaRecords", ["ApusCore", "KafkaPrimitives"], resources: [.copy("Golden")]),
+            tests("KafkaRecords", ["ApusCore", "KafkaPrimitives", "TestSupport"], resources: [.copy("Golden")]),
             tests("TimeZones", ["ApusCore"]),
             tests("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])
@@ -461,7 +465,8 @@ let targets: [Target] =
         "Storage",
         [
             tests(
-                "LogStorage", ["ApusCore", "FileSystem", "SimulatedStorage", "KafkaPrimitives", "KafkaRecords"],
+                "LogStorage",
+                ["ApusCore", "FileSystem", "SimulatedStorage", "KafkaPrimitives", "KafkaRecords", "TestSupport"],
                 resources: [.copy("ProducerState/ProducerGolden"), .copy("Fixtures")]),
             tests(
                 "StorageFormat",
@@ -473,7 +478,7 @@ let targets: [Target] =
                 name: "RemoteLogTests",
                 dependencies: [
                     "ApusCore", "FileSystem", "KafkaPrimitives", "KafkaRecords", "LogStorage", "SimulatedStorage",
-                    "StoredObjects",
+                    "StoredObjects", "TestSupport",
                 ], swiftSettings: settings),
         ])
     + room(
@@ -481,26 +486,27 @@ let targets: [Target] =
         [
             tests("StateMachine"),
             tests("Raft", ["ApusCore"]),
-            tests("Authorization", ["ApusCore"]),
+            tests("Authorization", ["ApusCore", "TestSupport"]),
             tests("ClusterMetadata", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),
             tests(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Quotas",
+                    "Authorization", "ClusterMetadata", "Quotas", "TestSupport",
                 ],
                 resources: [.copy("Golden")]),
             tests(
-                "Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages"]),
+                "Balancing",
+                ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages", "TestSupport"]),
             tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "ClusterMetadata",
+                    "ClusterMetadata", "TestSupport",
                 ]),
-            tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine"]),
+            tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
@@ -517,16 +523,19 @@ let targets: [Target] =
                 "Quorum",
                 [
                     "ApusCore", "FileSystem", "SimulatedStorage", "KafkaPrimitives", "KafkaProtocol",
-                    "KafkaStoredMessages", "KafkaRecords", "Raft", "LogStorage",
+                    "KafkaStoredMessages", "KafkaRecords", "Raft", "LogStorage", "TestSupport",
                 ]),
             tests("CoordinatorRuntime", ["ApusCore", "EventLoop", "StateMachine"]),
             tests("SASL", ["ApusCore"]),
-            tests("Networking", ["ApusCore", "CSystem", "EventLoop", "KafkaPrimitives", "Quotas", "Serving"]),
+            tests(
+                "Networking",
+                ["ApusCore", "CSystem", "EventLoop", "KafkaPrimitives", "Quotas", "Serving", "TestSupport"]),
             tests(
                 "Replicas",
                 [
                     "ApusCore", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaRecords", "LogStorage",
                     "Replication", "SimulatedStorage", "Telemetry", "ClusterMetadata", "KafkaStoredMessages",
+                    "TestSupport",
                 ]),
             tests("ColdReads", ["KafkaPrimitives"]),
             tests(
@@ -537,8 +546,9 @@ let targets: [Target] =
                     "KafkaRecords", "Raft", "Authorization", "ClusterMetadata", "LogStorage", "Networking",
                     "Replication", "KafkaClient", "StorageFormat", "CSystem", "Fuzz", "Groups", "Transactions",
                     "ControllerRole", "Coordinators", "Logins", "NodeAssembly", "RequestChannels", "Serving",
+                    "TestSupport",
                 ]),
-            tests("Monitoring", ["ApusCore", "Configuration", "Telemetry"]),
+            tests("Monitoring", ["ApusCore", "Configuration", "Telemetry", "TestSupport"]),
         ])
     + room(
         "Client",
@@ -547,7 +557,7 @@ let targets: [Target] =
                 "KafkaClient",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "LocalCluster",
-                    "Networking", "SASL",
+                    "SASL", "TestSupport", "KafkaClientTestSupport",
                 ])
         ])
     + room(
@@ -581,8 +591,10 @@ let targets: [Target] =
     + room(
         "Proof",
         [
-            .testTarget(name: "CFaultClockTests", dependencies: ["FaultClockProbe"], swiftSettings: settings),
-            .testTarget(name: "CFaultDiskTests", dependencies: ["FaultDiskProbe"], swiftSettings: settings),
+            .testTarget(
+                name: "CFaultClockTests", dependencies: ["FaultClockProbe", "TestSupport"], swiftSettings: settings),
+            .testTarget(
+                name: "CFaultDiskTests", dependencies: ["FaultDiskProbe", "TestSupport"], swiftSettings: settings),
             tests("History", ["ApusCore"]),
             .testTarget(
                 name: "StoreScenarioTests",
@@ -596,10 +608,11 @@ let targets: [Target] =
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
+                    "TestSupport",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives"], resources: [.copy("Corpus")]),
-            tests("Chaos", ["ApusCore"]),
+            tests("Chaos", ["ApusCore", "TestSupport"]),
         ])
     + room(
         "Program",

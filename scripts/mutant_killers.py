@@ -82,7 +82,7 @@ class Killers:
 
     def start(self, program: str, arguments: list[str], mutant: str, output: int) -> "subprocess.Popen[bytes]":
         """Starts a program. Only the simulator writes its standard output to `output`; the tests open it by name."""
-        environment = {**os.environ, "APUS_MUTANT": mutant, "SWIFT_BACKTRACE": "enable=no"}
+        environment = {**os.environ, "APUS_MUTANT": mutant, "APUS_THOROUGH": "1", "SWIFT_BACKTRACE": "enable=no"}
         try:
             return subprocess.Popen(
                 [self.tree / ".build" / "debug" / program, *arguments], cwd=self.tree, env=environment, pass_fds=[output],

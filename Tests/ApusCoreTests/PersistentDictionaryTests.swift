@@ -1,5 +1,6 @@
 import ApusCore
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct PersistentDictionaryTests {
@@ -21,7 +22,9 @@ import Testing
         }
     }
 
-    @Test("All versions have the same entries as a Dictionary", arguments: UInt64(1)...3, [3, 40, UInt64.max])
+    @Test(
+        "All versions have the same entries as a Dictionary", arguments: UInt64(1)...scaled(1, thorough: 3),
+        [3, 40, UInt64.max])
     func model(seed: UInt64, hashCount: UInt64) {
         var random = SeededRandom(seed: seed)
         var (tree, model) = (PersistentDictionary<Key, Int>(), [Key: Int]())

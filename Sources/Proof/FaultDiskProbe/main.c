@@ -1,7 +1,8 @@
 // Calls file functions, to test the disk fault library.
 //
-// Reads lines `CALL PATH [NUMBER]` and prints `RESULT MILLISECONDS` for each: the error number of the call, or 0, and its
-// duration. A file is opened with its first call and stays open. NUMBER is a size in bytes; writes append to the file.
+// Reads lines `CALL PATH [NUMBER]` and prints `RESULT MILLISECONDS` for each: the error number of the call, or 0, and
+// the delay that the library has asked for. A file is opened with its first call and stays open. NUMBER is a size in
+// bytes; writes append to the file.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -64,6 +65,14 @@ static long long now(void) {
     return (long long)time.tv_sec * 1000 + time.tv_nsec / 1000000;
 }
 
+static long long awake_at;
+
+/// Replaces the function of the C library, which the fault library calls with an absolute time. It returns at once.
+int clock_nanosleep(clockid_t clock, int flags, const struct timespec *until, struct timespec *left) {
+    awake_at = (long long)until->tv_sec * 1000 + until->tv_nsec / 1000000;
+    return 0;
+}
+
 int main(void) {
     char line[1024];
     char call[32];
@@ -72,8 +81,9 @@ int main(void) {
         size_t size = 0;
         if (sscanf(line, "%31s %511s %zu", call, path, &size) < 2) return 2;
         long long began = now();
+        awake_at = began;
         int result = perform(call, path, size);
-        printf("%d %lld\n", result, now() - began);
+        printf("%d %lld\n", result, awake_at - began);
         fflush(stdout);
     }
     return 0;

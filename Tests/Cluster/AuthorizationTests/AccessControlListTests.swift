@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import TestSupport
 import Testing
 
 @Suite struct AccessControlListTests {
@@ -37,7 +38,7 @@ import Testing
         return isAllowed
     }
 
-    @Test("Decisions follow from the entries that are left", arguments: UInt64(1)...40)
+    @Test("Decisions follow from the entries that are left", arguments: UInt64(1)...scaled(5, thorough: 40))
     func decisionsFollowFromTheEntriesThatAreLeft(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let authorizer = Authorizer(superUsers: [], allowsWithoutEntries: false)

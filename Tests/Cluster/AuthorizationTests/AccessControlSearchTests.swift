@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import TestSupport
 import Testing
 
 /// The indexes of ACLs give the same answers as a scan of all ACLs.
@@ -48,7 +49,9 @@ import Testing
         }
     }
 
-    @Test("Searches, duplicates and permissions on any topic follow from the entries", arguments: UInt64(1)...10)
+    @Test(
+        "Searches, duplicates and permissions on any topic follow from the entries",
+        arguments: UInt64(1)...scaled(2, thorough: 10))
     func model(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let authorizer = Authorizer(superUsers: [], allowsWithoutEntries: false)

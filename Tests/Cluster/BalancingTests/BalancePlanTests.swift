@@ -2,6 +2,7 @@ import ApusCore
 import Balancing
 import ClusterMetadata
 import KafkaProtocol
+import TestSupport
 import Testing
 
 struct BalancePlanTests {
@@ -240,7 +241,9 @@ struct BalancePlanTests {
         #expect(load.plan().bytes == .max)
     }
 
-    @Test("In any cluster, one plan reaches the goals and the next is empty", arguments: UInt64(1)...150)
+    @Test(
+        "In any cluster, one plan reaches the goals and the next is empty",
+        arguments: UInt64(1)...scaled(15, thorough: 150))
     func randomClusters(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let letters = "abcd".prefix(Int.random(in: 1...4, using: &random))

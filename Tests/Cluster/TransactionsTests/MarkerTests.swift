@@ -1,5 +1,6 @@
 import ApusCore
 import StateMachine
+import TestSupport
 import Testing
 import Transactions
 
@@ -33,20 +34,21 @@ struct MarkerTests {
         #expect(coordinator.machine.nextDeadline > coordinator.context.now + .seconds(1))
     }
 
-    @Test("The time for a transaction with 40,000 partitions is linear")
+    @Test("A transaction with many partitions is committed at a linear cost")
     func manyPartitions() {
+        #expect(hasLinearCost(upTo: 40_000, Self.commit))
+    }
+
+    private static func commit(partitionCount: Int) {
         var coordinator = Coordinator()
         _ = coordinator.initialize("t")
-        let partitions = (0..<40_000).map { TopicPartition(topic: "a", partition: PartitionIndex(rawValue: $0)) }
+        let partitions = (0..<Int32(partitionCount)).map { TopicPartition(topic: "a", partition: PartitionIndex($0)) }
         let addition = PartitionAddition(
             transactionalID: "t", producer: .of(1001, 0), partitions: partitions, clientVersion: 2)
         _ = coordinator.run { machine, call, context, _ in machine.addPartitions(call, [addition], context) }
         _ = coordinator.end("t", .of(1001, 0), isCommit: true)
-        let duration = ContinuousClock().measure { coordinator.answerMarkers() }
+        coordinator.answerMarkers()
         #expect(coordinator.machine["t"]?.state == .completeCommit)
-        // This takes less than a second. If each response copied the set of all partitions, it would take almost a
-        // minute.
-        #expect(duration < .seconds(10))
     }
 
     @Test("Partitions that are added one by one are stored once and in order")

@@ -4,6 +4,7 @@ import Foundation
 import Monitoring
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite("HTTP server for metrics and health")
@@ -148,12 +149,11 @@ struct MonitoringServerTests {
             // From now on, accepting fails at once, as it does without free file descriptors.
             shutdown(listening, Int32(SHUT_RDWR))
             var sleeping = 0
-            let deadline = Date.now + 20
-            while sleeping < 30, Date.now < deadline {
-                _ = poll(nil, 0, 1)
+            let staysAsleep = eventually {
                 sleeping = Self.areServersSleeping ? sleeping + 1 : 0
+                return sleeping == 30
             }
-            #expect(sleeping == 30)
+            #expect(staysAsleep)
             #expect(listen(listening, 16) == 0)
             let port = try #require(Self.listeningPort(of: listening))
             let response = try Self.exchange(

@@ -8,11 +8,21 @@ import Testing
 private final class Issuer: Sendable {
     let folder: URL
 
-    init() throws {
+    /// The private keys by file name. They are created once for all tests.
+    private static let privateKeys = Result {
+        let issuer = try Issuer(files: [:])
+        return [
+            "rsa.pem": try issuer.openssl("genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048"),
+            "ec.pem": try issuer.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256"),
+        ]
+    }
+
+    convenience init() throws { try self.init(files: try Self.privateKeys.get()) }
+
+    private init(files: [String: [UInt8]]) throws {
         self.folder = FileManager.default.temporaryDirectory.appending(path: "apus-bearer-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: self.folder, withIntermediateDirectories: true)
-        _ = try self.openssl("genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out rsa.pem")
-        _ = try self.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out ec.pem")
+        for (name, bytes) in files { try Data(bytes).write(to: self.folder.appending(path: name)) }
     }
 
     deinit {

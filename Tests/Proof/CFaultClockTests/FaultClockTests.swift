@@ -11,8 +11,8 @@ struct FaultClockTests {
     private static let others: [(name: String, clock: clockid_t)] = [
         ("monotonic", CLOCK_MONOTONIC), ("monotonic-coarse", CLOCK_MONOTONIC), ("boottime", CLOCK_BOOTTIME),
     ]
-    /// `time` returns whole seconds, and a busy machine responds slowly.
-    private static let tolerance = 60.0
+    /// `time` returns whole seconds, and coarse clocks are late.
+    private static let resolution: Int64 = 2_000_000_000
 
     private static func with(_ body: (ProbedClock) throws -> Void) throws {
         let clock = try ProbedClock()
@@ -20,13 +20,11 @@ struct FaultClockTests {
         try clock.end()
     }
 
-    private static func expect(shift: Double, _ clock: ProbedClock) throws {
-        for (name, id) in Self.timesOfDay {
-            let difference = try clock.difference(name, from: id)
-            #expect(abs(difference - shift) < Self.tolerance, "\(name) is \(difference) s ahead")
-        }
-        for (name, id) in Self.others {
-            #expect(abs(try clock.difference(name, from: id)) < Self.tolerance, "\(name)")
+    private static func expect(shift seconds: Int64, _ clock: ProbedClock) throws {
+        for (clocks, shift) in [(Self.timesOfDay, seconds * 1_000_000_000), (Self.others, 0)] {
+            for (name, id) in clocks {
+                #expect(try clock.lead(of: name, over: id).overlaps((shift - Self.resolution)...shift), "\(name)")
+            }
         }
     }
 
@@ -41,15 +39,17 @@ struct FaultClockTests {
         }
     }
 
-    @Test("shifts the wall clock, but not monotonic clocks", arguments: [3600.0, -3600.0, 86_400.0, -86_400.0])
-    func jump(seconds: Double) throws {
+    @Test(
+        "shifts the wall clock, but not monotonic clocks",
+        arguments: [3600, -3600, -86_400, 100 * 366 * 86_400] as [Int64])
+    func jump(seconds: Int64) throws {
         try Self.with { clock in
             try Self.expect(shift: 0, clock)
-            try clock.ask("shift \(Int(seconds * 1000))\n")
+            try clock.ask("shift \(seconds * 1000)\n")
             try Self.expect(shift: seconds, clock)
             try clock.ask("# in order\nshift 0\n")
             try Self.expect(shift: 0, clock)
-            try clock.ask("# again\nshift \(Int(seconds * 1000))\n")
+            try clock.ask("# again\nshift \(seconds * 1000)\n")
             try Self.expect(shift: seconds, clock)
             try clock.removeControl()
             try Self.expect(shift: 0, clock)
@@ -68,10 +68,8 @@ struct FaultClockTests {
         try Self.with { clock in
             try clock.ask("shift \(milliseconds)\n")
             // With these shifts, almost every fraction of a second causes a carry.
-            let differences = try (0..<100).map { _ in try clock.difference("realtime", from: CLOCK_REALTIME) }
-            let nearest = differences.map { abs($0 - Double(milliseconds) / 1000) }.min() ?? .infinity
-            #expect(nearest < 0.5, "\(differences)")
-            #expect(differences.allSatisfy { abs($0) < Self.tolerance })
+            let leads = try (0..<100).map { _ in try clock.lead(of: "realtime", over: CLOCK_REALTIME) }
+            #expect(leads.filter { !$0.contains(milliseconds * 1_000_000) } == [])
         }
     }
 
@@ -79,7 +77,7 @@ struct FaultClockTests {
     func notUnderstood() throws {
         try Self.with { clock in
             for text in [
-                "3600000", "shift", "shift ", "shift 1h", "shift 3600000 now", "shift 99999999999999", "jump 1",
+                "3600000", "shift", "shift ", "shift 1h", "shift 3600000 now", "shift 3162240000001", "jump 1",
             ] {
                 try clock.ask("shift -3600000\n")
                 try Self.expect(shift: -3600, clock)

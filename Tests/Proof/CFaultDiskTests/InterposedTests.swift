@@ -28,22 +28,19 @@ struct InterposedTests {
     @Test("delays all write functions and no others", arguments: Self.writes + ["ftruncate"])
     func slowWrite(call: String) throws {
         try Self.with { disk in
-            try disk.ask("slow-write 80")
-            let answer = try disk.call(call, "disk/file", 100)
-            #expect(answer.error == 0)
-            #expect(answer.milliseconds >= 80)
-            #expect(try disk.call(call, "elsewhere/file", 100).milliseconds < 80)
+            try disk.ask("slow-write 7200000")
+            #expect(try disk.call(call, "disk/file", 100) == .init(error: 0, delayHours: 2))
+            #expect(try disk.call(call, "elsewhere/file", 100) == .init(error: 0, delayHours: 0))
+            #expect(try disk.call("fsync") == .init(error: 0, delayHours: 0))
         }
     }
 
     @Test("delays synchronization, also of directories", arguments: Self.synchronizations)
     func slowSynchronization(call: String) throws {
         try Self.with { disk in
-            try disk.ask("slow-fsync 80")
+            try disk.ask("slow-fsync 7200000")
             for path in ["disk/file", "disk"] {
-                let answer = try disk.call(call, path)
-                #expect(answer.error == 0)
-                #expect(answer.milliseconds >= 80)
+                #expect(try disk.call(call, path) == .init(error: 0, delayHours: 2))
             }
         }
     }

@@ -2,6 +2,7 @@ import ApusCore
 import KafkaPrimitives
 import LogStorage
 import SimulatedStorage
+import TestSupport
 import Testing
 
 /// A log that was compacted locally before its topic became tiered.
@@ -56,7 +57,7 @@ struct CompactedUploadTests {
         let path = "/log/\(SegmentFileName.name(0, .log))"
         let offsets = keys.enumerated().filter { $0.element != "." }.map(\.offset)
         for batch in offsets.indices {
-            for bit in 0..<7 {
+            for bit in stride(from: 0, to: 7, by: scaled(6, thorough: 1)) {
                 // The upload that meets the damage begins at the start of the log, or with the damaged batch.
                 for start in batch > 0 ? [0, offsets[batch - 1] + 1] : [0] {
                     let tiered = try isCopied ? self.copied(keys) : self.compacted(keys)

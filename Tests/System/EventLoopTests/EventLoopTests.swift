@@ -3,6 +3,7 @@ import CSystem
 import EventLoop
 import Glibc
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Event loop")
@@ -174,27 +175,24 @@ struct EventLoopTests {
     func idle() throws {
         let loop = try EventLoop(name: "test")
         try loop.start()
-        let clock = Mutex<clockid_t>(0)
-        let known = Mutex(false)
+        let clock = Mutex<clockid_t?>(nil)
         loop.execute {
             var id = clockid_t()
             pthread_getcpuclockid(pthread_self(), &id)
             clock.withLock { $0 = id }
-            known.withLock { $0 = true }
         }
-        while !known.withLock({ $0 }) { sched_yield() }
-        func used() -> Int {
+        var last = timespec()
+        var unchangedCount = 0
+        // The CPU time of a thread advances whenever the thread wakes up.
+        let staysAsleep = eventually {
+            guard let id = clock.withLock({ $0 }) else { return false }
             var time = timespec()
-            clock_gettime(clock.withLock { $0 }, &time)
-            return time.tv_sec * 1_000_000_000 + time.tv_nsec
+            clock_gettime(id, &time)
+            unchangedCount = (time.tv_sec, time.tv_nsec) == (last.tv_sec, last.tv_nsec) ? unchangedCount + 1 : 0
+            last = time
+            return unchangedCount == 100
         }
-        // The loop's thread must use almost no CPU time during 200 ms.
-        let end = MonotonicClock.now() + .milliseconds(20)
-        while MonotonicClock.now() < end { sched_yield() }
-        let before = used()
-        let secondEnd = MonotonicClock.now() + .milliseconds(200)
-        while MonotonicClock.now() < secondEnd { sched_yield() }
-        #expect(used() - before < 1_000_000)
+        #expect(staysAsleep)
         loop.stop()
         loop.join()
     }

@@ -2,6 +2,7 @@ import ByteSlices
 import FileSystem
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 @Suite("POSIX file system")
@@ -101,11 +102,8 @@ struct PosixFileSystemTests {
                 withExtendedLifetime(held) {}
             }
             // A process that another test has just created holds the lock, too, until it executes its program.
-            let deadline = ContinuousClock.now + .seconds(10)
-            while (try? self.fileSystem.lock(path)) == nil {
-                try #require(ContinuousClock.now < deadline)
-                sched_yield()
-            }
+            let isReleased = eventually { (try? self.fileSystem.lock(path)) != nil }
+            #expect(isReleased)
         }
     }
 

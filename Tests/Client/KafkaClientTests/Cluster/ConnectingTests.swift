@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaClient
+import KafkaClientTestSupport
 import KafkaProtocol
 import SASL
 import Synchronization

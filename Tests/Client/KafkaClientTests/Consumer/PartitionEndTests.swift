@@ -1,6 +1,7 @@
 import ApusCore
 import EventLoop
 import KafkaClient
+import KafkaClientTestSupport
 import KafkaProtocol
 import Testing
 

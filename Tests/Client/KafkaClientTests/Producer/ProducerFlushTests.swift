@@ -2,10 +2,12 @@ import ApusCore
 import Dispatch
 import EventLoop
 import KafkaClient
+import KafkaClientTestSupport
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("A flush")
@@ -28,7 +30,8 @@ struct ProducerFlushTests {
         let cluster = ClusterClient(broker.configuration, runtime: runtime)
         let writer = UnacknowledgedWriter(batchCount: 64) { isReading.signal() }
         try await writer.write(cluster)
-        while received.withLock({ $0 }) < 64 { await Task.yield() }
+        let hasAll = eventually { received.withLock { $0 } == 64 }
+        #expect(hasAll)
     }
 }
 

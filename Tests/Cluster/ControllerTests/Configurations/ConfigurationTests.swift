@@ -4,6 +4,7 @@ import Controller
 import KafkaProtocol
 import KafkaStoredMessages
 import StateMachine
+import TestSupport
 import Testing
 
 struct ConfigurationTests {
@@ -106,20 +107,20 @@ struct ConfigurationTests {
         }
     }
 
-    @Test("The time to append to a list is linear")
+    @Test("A long list is appended and subtracted at a linear cost")
     func longList() throws {
+        #expect(try hasLinearCost(upTo: 100_000, self.changeList))
+    }
+
+    private func changeList(count: Int) throws {
         var test = try self.cluster()
-        let list = (0..<100_000).map(String.init).joined(separator: ",")
+        let list = (0..<count).map(String.init).joined(separator: ",")
         for (topic, code) in [("t", ErrorCode.noError), ("x", .unknownTopicOrPartition)] {
             for operation in [Operation.append, .subtract] {
                 let asked = self.request(2, topic, [(operation, "cleanup.policy", list)])
-                let duration = try ContinuousClock().measure {
-                    let result = try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
-                    let expected = operation == .subtract ? code : .invalidConfig
-                    #expect(result.response.responses.map(\.errorCode) == [expected])
-                }
-                // This takes less than a second. Comparing each element with all others takes minutes.
-                #expect(duration < .seconds(10))
+                let result = try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
+                let expected = operation == .subtract ? code : .invalidConfig
+                #expect(result.response.responses.map(\.errorCode) == [expected])
             }
         }
     }

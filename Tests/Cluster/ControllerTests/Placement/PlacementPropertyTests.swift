@@ -1,5 +1,6 @@
 import ApusCore
 import Controller
+import TestSupport
 import Testing
 
 /// Properties of placements in random topologies.
@@ -58,7 +59,7 @@ struct PlacementPropertyTests {
 
     @Test("No zone has two replicas of a partition while another has none, or an unused broker and two fewer")
     func zonesOfOnePartition() throws {
-        for seed in 0..<400 as Range<UInt64> {
+        for seed in 0..<scaled(40, thorough: 400) as Range<UInt64> {
             var random = SeededRandom(seed: seed)
             let topology = Topology(random: &random, fencedPercent: 20)
             for replicas in try topology.place(&random) {
@@ -78,7 +79,7 @@ struct PlacementPropertyTests {
 
     @Test("Leaders per zone differ by one at most, and by one at most over the brokers of a zone")
     func leaders() throws {
-        for seed in 0..<400 as Range<UInt64> {
+        for seed in 0..<scaled(40, thorough: 400) as Range<UInt64> {
             var random = SeededRandom(seed: seed)
             let topology = Topology(random: &random, fencedPercent: 20)
             let placements = try topology.place(&random)
@@ -98,7 +99,7 @@ struct PlacementPropertyTests {
 
     @Test("Replicas per zone differ by two at most, where every zone is large enough")
     func replicasOfZones() throws {
-        for seed in 0..<400 as Range<UInt64> {
+        for seed in 0..<scaled(40, thorough: 400) as Range<UInt64> {
             var random = SeededRandom(seed: seed)
             let topology = Topology(random: &random, fencedPercent: 0)
             let zones = topology.zones
@@ -112,7 +113,7 @@ struct PlacementPropertyTests {
 
     @Test("Replicas per broker of one zone differ by two at most")
     func replicasOfBrokers() throws {
-        for seed in 0..<400 as Range<UInt64> {
+        for seed in 0..<scaled(40, thorough: 400) as Range<UInt64> {
             var random = SeededRandom(seed: seed)
             let topology = Topology(random: &random, fencedPercent: 0)
             let held = self.counts(try topology.place(&random).flatMap { $0 })
@@ -142,7 +143,7 @@ struct PlacementPropertyTests {
 
     @Test("A topic that grows partition by partition is as balanced as one that is created at once")
     func growth() throws {
-        for seed in 0..<50 as Range<UInt64> {
+        for seed in 0..<scaled(10, thorough: 50) as Range<UInt64> {
             var random = SeededRandom(seed: seed)
             let topology = Topology(random: &random, fencedPercent: 0)
             var present: [[NodeID]] = []

@@ -5,6 +5,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
 import StateMachine
+import TestSupport
 import Testing
 
 /// Conversions between group types, and members with the classic protocol in consumer groups.
@@ -93,18 +94,21 @@ struct MigrationTests {
 
     @Test("Partitions that do not exist are dropped from a classic assignment")
     func unknownPartitions() throws {
-        let (harness, classic) = try Self.classicGroup(assigned: [-1, .min] + Array(0..<250_000))
-        let start = ContinuousClock.now
-        #expect(try harness.beat(Harness.joinRequest(consumer: "b")).errorCode == .noError)
-        let duration = ContinuousClock.now - start
-        let member = try #require(try harness.describeConsumers().members.first { $0.memberId == classic })
-        #expect(member.assignment.topicPartitions.map(\.partitions) == [[0, 1, 2, 3]])
-        // This takes less than a second. Copying all partitions for each of them takes minutes.
-        #expect(duration < .seconds(10))
+        let isLinear = try hasLinearCost(upTo: 250_000) { count in
+            let (harness, classic) = try Self.classicGroup(assigned: [-1, .min] + Array(0..<Int32(count)))
+            #expect(try harness.beat(Harness.joinRequest(consumer: "b")).errorCode == .noError)
+            let member = try #require(try harness.describeConsumers().members.first { $0.memberId == classic })
+            #expect(member.assignment.topicPartitions.map(\.partitions) == [[0, 1, 2, 3]])
+        }
+        #expect(isLinear)
     }
 
-    @Test("The time to load a member is linear in the number of its partitions")
+    @Test("A member with many partitions is loaded at a linear cost")
     func manyPartitions() throws {
+        #expect(try hasLinearCost(upTo: 250_000, Self.loadMember))
+    }
+
+    private static func loadMember(partitionCount: Int) throws {
         let harness = Harness()
         try harness.createTopics(["t": 4])
         #expect(try harness.beat(Harness.joinRequest(consumer: "a")).errorCode == .noError)
@@ -113,15 +117,13 @@ struct MigrationTests {
         key.memberId = "a"
         var partitions = ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions()
         partitions.topicId = Harness.topicID(1)
-        partitions.partitions = (0..<250_000).map { PartitionIndex(rawValue: $0) }
+        partitions.partitions = (0..<Int32(partitionCount)).map { PartitionIndex(rawValue: $0) }
         var value = ConsumerGroupCurrentMemberAssignmentValue()
         value.memberEpoch = 1
         value.assignedPartitions = [partitions]
-        let records = harness.log.map(\.record) + [try GroupRecord.consumerMemberAssignment(key, value).encoded()]
-        let duration = try ContinuousClock().measure { try harness.load(records) }
+        try harness.load(harness.log.map(\.record) + [try GroupRecord.consumerMemberAssignment(key, value).encoded()])
         let member = try #require(try harness.describeConsumers().members.first)
         #expect(member.assignment.topicPartitions.map(\.partitions) == [partitions.partitions])
-        #expect(duration < .seconds(10))
     }
 
     /// The assignment in the version of the member's subscription.

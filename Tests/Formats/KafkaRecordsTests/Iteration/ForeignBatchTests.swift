@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaPrimitives
 import KafkaRecords
+import TestSupport
 import Testing
 
 /// Batches of other producers can be read and validated, and any corruption is detected.
@@ -57,7 +58,7 @@ struct ForeignBatchTests {
         for codec in CompressionCodec.allCases {
             let original = try Golden.bytes("\(library)-\(codec.name).log").array
             var random = SeededRandom(seed: UInt64(original.count))
-            for position in 0..<original.count {
+            for position in stride(from: 0, to: original.count, by: scaled(13, thorough: 1)) {
                 var flipped = original
                 flipped[position] ^= 1 << UInt8.random(in: 0..<8, using: &random)
                 self.readWhatIsThere(ByteSlice(flipped), scratch: scratch)

@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaPrimitives
 import KafkaRecords
+import TestSupport
 import Testing
 
 /// Messages of clients before 0.11 are converted to batches, and batches to these messages.
@@ -196,7 +197,7 @@ struct LegacyMessageTests {
         for codec in Self.codecs {
             let original = try self.golden(client, codec).array
             var random = SeededRandom(seed: UInt64(original.count))
-            for position in 0..<original.count {
+            for position in stride(from: 0, to: original.count, by: scaled(13, thorough: 1)) {
                 var flipped = original
                 flipped[position] ^= 1 << UInt8.random(in: 0..<8, using: &random)
                 self.take(Self.sealed(flipped))

@@ -4,6 +4,7 @@ import Fuzz
 import KafkaPrimitives
 import KafkaProtocol
 import NodeAssembly
+import TestSupport
 import Testing
 
 @Suite("Invalid requests")
@@ -145,7 +146,7 @@ struct HostileRequestTests {
         #expect(try node.createTopic("after") == .noError)
     }
 
-    @Test("a node survives generated requests on all its listeners", arguments: 1...4)
+    @Test("a node survives generated requests on all its listeners", arguments: 1...scaled(1, thorough: 4))
     func generated(seed: UInt64) throws {
         let node = try self.startedNode(seed: seed)
         var root = URL(fileURLWithPath: #filePath)
@@ -155,7 +156,7 @@ struct HostileRequestTests {
             let apis = try self.served(by: node, port: port)
             var generator = RequestGenerator(schemas: schemas, apis: apis, clusterID: "test-cluster", seed: seed)
             var peer = RawPeer(node, port: port)
-            for _ in 0..<600 {
+            for _ in 0..<scaled(100, thorough: 600) {
                 if peer.isClosed { peer = RawPeer(node, port: port) }
                 peer.send(generator.next())
                 _ = peer.answer(within: .milliseconds(60))

@@ -2,6 +2,7 @@ import ApusCore
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
+import TestSupport
 import Testing
 
 /// A node with coordinators, and one connection to it.
@@ -60,7 +61,9 @@ struct RequestOrderTests {
         #expect(served.sorted() == Set(OrderCases().subjects.joined().map(\.key.rawValue)).sorted())
     }
 
-    @Test("pipelined pairs and triples have the same responses and effects as single requests", arguments: 1...6)
+    @Test(
+        "pipelined pairs and triples have the same responses and effects as single requests",
+        arguments: 1...scaled(1, thorough: 6))
     func pairsAndTriples(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let (pipelining, waiting) = (try OrderedNode(seed: seed), try OrderedNode(seed: seed))
@@ -73,7 +76,7 @@ struct RequestOrderTests {
         }
         var cases = OrderCases()
         _ = try both([cases.findCoordinator(type: 0), cases.findCoordinator(type: 1)], "seed \(seed)")
-        for round in 0..<40 {
+        for round in 0..<scaled(20, thorough: 40) {
             // Ends the open transaction first.
             let start = try both([cases.createTopic, cases.initProducer, cases.initProducer, cases.join], "\(round)")
             let producer = try #require(start[2] as? InitProducerIdResponse)

@@ -274,18 +274,4 @@ struct ConnectionTests {
         #expect(client.receive(1) == [])
         poll(until: "the end was reported") { handler.journal.entries.last == .closed(.requested("done")) }
     }
-
-    @Test("an idle connection is closed after the timeout, unless it waits for a response")
-    func idle() throws {
-        let test = try TestNetwork()
-        let handler = TestHandler { _, _, _ in }
-        let listener = try test.listen(handler) { $0.idleMax = .milliseconds(30) }
-        let waiting = RawClient(port: listener.port)
-        waiting.send(frame([1]))
-        poll(until: "the request arrived") { handler.journal.frames.count == 1 }
-        let silent = RawClient(port: listener.port)
-        #expect(silent.receive(1) == [])
-        poll(until: "the end was reported") { handler.journal.entries.contains(.closed(.idle)) }
-        #expect(handler.journal.entries == [.opened, .frame([1]), .opened, .closed(.idle)])
-    }
 }

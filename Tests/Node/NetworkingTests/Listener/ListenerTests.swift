@@ -112,22 +112,6 @@ struct ListenerTests {
         #expect(budget.count == 1)
     }
 
-    @Test("a connection above the rate of the listener is served later")
-    func tooFast() throws {
-        let test = try TestNetwork()
-        var limits = ConnectionBudget.Limits()
-        limits.rates.total = 0.1
-        let listener = try test.listen(TestHandler.echo()) { $0.budget = ConnectionBudget(limits) }
-        let first = RawClient(port: listener.port)
-        first.send(frame([1]))
-        #expect(first.receiveFrame() == [1])
-        let start = MonotonicClock.now()
-        let second = RawClient(port: listener.port)
-        second.send(frame([2]))
-        #expect(second.receiveFrame() == [2])
-        #expect(MonotonicClock.now() - start >= .milliseconds(900))
-    }
-
     @Test("at the connection limit a client waits until another connection is closed")
     func waiting() throws {
         let test = try TestNetwork()

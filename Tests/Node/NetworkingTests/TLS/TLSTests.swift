@@ -2,6 +2,7 @@ import ApusCore
 import KafkaPrimitives
 import Networking
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("TLS")
@@ -58,7 +59,7 @@ struct TLSTests {
         let observer = TestObserver()
         let server = TestHandler.echo()
         let listener = try self.listen(test, server, self.server(), observer: observer)
-        let payloads = [0, 1, 5_000, 16_384, 65_536, 1_000_000, 3_000_001].map { size in
+        let payloads = [0, 1, 5_000, 16_384, 65_536, 1_000_000, scaled(100_001, thorough: 3_000_001)].map { size in
             [UInt8](repeating: UInt8(truncatingIfNeeded: size), count: size)
         }
         let handler = TestOutgoingHandler { connection in
@@ -319,7 +320,7 @@ struct TLSTests {
             }
         }
         poll(until: "the reader reads") { found.withLock { !$0.isEmpty } }
-        for _ in 0..<300 { try tls.reload(configuration) }
+        for _ in 0..<scaled(30, thorough: 300) { try tls.reload(configuration) }
         isOver.withLock { $0 = true }
         reader.join()
         #expect(found.withLock { $0 } == [expected])

@@ -9,10 +9,19 @@ final class TestCertificates: Sendable {
         var output: String
     }
 
+    /// The files are created once. Each test gets a copy, which it may change.
+    private static let files = Result { try TestCertificates(files: [:]).create() }
+
     /// A certificate authority, a server for `localhost` and 127.0.0.1, a client, and a client of another authority.
-    init() throws {
+    convenience init() throws { try self.init(files: try Self.files.get()) }
+
+    private init(files: [String: Data]) throws {
         self.folder = FileManager.default.temporaryDirectory.appending(path: "apus-tls-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: self.folder, withIntermediateDirectories: true)
+        for (name, content) in files { try content.write(to: self.folder.appending(path: name)) }
+    }
+
+    private func create() throws -> [String: Data] {
         try self.authority("ca", subject: "/CN=Test Authority")
         try self.authority("stranger", subject: "/CN=Stranger")
         try self.leaf("server", subject: "/CN=server", authority: "ca", alternatives: "DNS:localhost,IP:127.0.0.1")
@@ -23,6 +32,11 @@ final class TestCertificates: Sendable {
             "pkcs12 -export -in client.crt -inkey client.key -certfile ca.crt -out client.p12 -passout pass:secret")
         try self.openssl("pkcs12 -export -nokeys -in ca.crt -out trust.p12 -passout pass:secret")
         try self.openssl("ec -in server.key -aes128 -passout pass:secret -out server-locked.key")
+        var files: [String: Data] = [:]
+        for name in try FileManager.default.contentsOfDirectory(atPath: self.folder.path) {
+            files[name] = try Data(contentsOf: self.folder.appending(path: name))
+        }
+        return files
     }
 
     deinit {

@@ -11,10 +11,12 @@ import Testing
 @Suite struct VirtualConnectionTests {
     private let machine = VirtualMachine()
 
-    private func listen(_ handler: TestHandler) throws -> Listener {
-        try Listener(
-            ListenerConfiguration(name: "TEST", host: "10.0.0.1", port: 9092), network: self.machine.network,
-            handler: handler)
+    private func listen(
+        _ handler: TestHandler, configure: (inout ListenerConfiguration) -> Void = { _ in }
+    ) throws -> Listener {
+        var configuration = ListenerConfiguration(name: "TEST", host: "10.0.0.1", port: 9092)
+        configure(&configuration)
+        return try Listener(configuration, network: self.machine.network, handler: handler)
     }
 
     private func connect(_ handler: TestOutgoingHandler) -> OutgoingConnection {
@@ -40,6 +42,41 @@ import Testing
         self.machine.run()
         #expect(self.machine.listening?.isClosed == true)
         #expect(!peer.isClosed)
+    }
+
+    @Test("A connection above the rate of the listener is served a second later")
+    func tooFast() throws {
+        var limits = ConnectionBudget.Limits()
+        limits.rates.total = 0.1
+        let listener = try self.listen(TestHandler.echo()) { $0.budget = ConnectionBudget(limits) }
+        listener.start()
+        let peers = [FarEnd(), FarEnd()]
+        for peer in peers {
+            self.machine.listening?.offer(peer)
+            peer.deliver([1])
+        }
+        self.machine.run(for: .milliseconds(999))
+        #expect(peers.map(\.sent) == [[0, 0, 0, 1, 1], []])
+        self.machine.run(for: .milliseconds(1))
+        #expect(peers[1].sent == [0, 0, 0, 1, 1])
+    }
+
+    @Test("An idle connection is closed after the timeout, unless it waits for a response")
+    func idle() throws {
+        let handler = TestHandler { _, _, _ in }
+        let listener = try self.listen(handler) { $0.idleMax = .seconds(30) }
+        listener.start()
+        let peers = [FarEnd(), FarEnd()]
+        peers[0].deliver([1])
+        for peer in peers {
+            self.machine.listening?.offer(peer)
+            self.machine.run()
+        }
+        self.machine.run(for: .seconds(29))
+        #expect(peers.map(\.isClosed) == [false, false])
+        self.machine.run(for: .seconds(100))
+        #expect(peers.map(\.isClosed) == [false, true])
+        #expect(handler.journal.entries == [.opened, .frame([1]), .opened, .closed(.idle)])
     }
 
     @Test("A port that is taken is refused")

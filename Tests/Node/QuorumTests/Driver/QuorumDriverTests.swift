@@ -6,6 +6,7 @@ import LogStorage
 import Quorum
 import Raft
 import SimulatedStorage
+import TestSupport
 import Testing
 
 @Suite("The quorum with real logs")
@@ -240,7 +241,7 @@ struct QuorumDriverTests {
 
     @Test("with crashes, power losses and network partitions all nodes apply the same records")
     func faults() throws {
-        for seed in 1...25 as ClosedRange<UInt64> {
+        for seed in 1...scaled(2, thorough: 25) as ClosedRange<UInt64> {
             do {
                 try Self.history(seed: seed)
             } catch {

@@ -9,6 +9,7 @@ import LogStorage
 import Replication
 import SimulatedStorage
 import Telemetry
+import TestSupport
 import Testing
 
 @testable import Replicas
@@ -164,9 +165,11 @@ struct FutureLogTests {
     }
 
     /// - Parameter seed: that of a power loss; nil for `kill -9`.
-    @Test("loses nothing in a crash at any point, and arrives afterwards", arguments: [nil, 1, 2, 3] as [UInt64?])
+    @Test(
+        "loses nothing in a crash at any point, and arrives afterwards",
+        arguments: scaled([nil, 1], thorough: [nil, 1, 2, 3]) as [UInt64?])
     func crashes(seed: UInt64?) throws {
-        for operations in 0... {
+        for operations in stride(from: 0, to: Int.max, by: scaled(3, thorough: 1)) {
             let disks = try TwoDisks()
             var store = try disks.start().store
             var partition = try disks.open(in: store)

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestSupport
 
 /// A process with the clock fault library, which returns times.
 final class ProbedClock {
@@ -46,15 +47,18 @@ final class ProbedClock {
         self.waitForCheck()
     }
 
-    /// The library reads the file every 10 ms, according to a clock that may be 4 ms late.
+    /// The library reads the file every 10 ms of the coarse clock.
     private func waitForCheck() {
-        usleep(20_000)
+        let due = timespec.now(CLOCK_MONOTONIC_COARSE) + 10_000_000
+        _ = eventually { timespec.now(CLOCK_MONOTONIC_COARSE) >= due }
     }
 
-    /// The difference between the process's clock and the same clock here, in seconds.
-    func difference(_ clock: String, from id: clockid_t) throws -> Double {
-        let here = timespec.now(id)
-        return Double(try self.tell(clock).nanoseconds - here) / 1e9
+    /// The bounds of what the process's clock is ahead of a clock here, in nanoseconds.
+    func lead(of clock: String, over id: clockid_t) throws -> ClosedRange<Int64> {
+        let before = timespec.now(id)
+        let time = try self.tell(clock).nanoseconds
+        let after = max(before, timespec.now(id))
+        return (time - after)...(time - before)
     }
 
     /// The result of a clock or function in the process, and `errno` after the call, which was 77 before.

@@ -1,12 +1,13 @@
 import Foundation
 import Glibc
+import TestSupport
 
 /// A directory with simulated disk faults, a directory without, and a process that accesses files in both.
 final class ProbedDisk {
-    /// The result and the duration of a call.
-    struct Answer {
+    /// The result of a call, and the delay that the library has asked for. The process does not wait for it.
+    struct Answer: Equatable {
         var error: Int32
-        var milliseconds: Int
+        var delayHours: Int
     }
 
     struct NoAnswer: Error {}
@@ -47,17 +48,18 @@ final class ProbedDisk {
     func ask(_ lines: String...) throws {
         let file = self.root.appending(path: "faults")
         try Data((lines.joined(separator: "\n") + "\n").utf8).write(to: file, options: .atomic)
-        try self.waitForCheck()
+        self.waitForCheck()
     }
 
     func removeControl() throws {
         try FileManager.default.removeItem(at: self.root.appending(path: "faults"))
-        try self.waitForCheck()
+        self.waitForCheck()
     }
 
     /// The library reads the file every 10 ms.
-    private func waitForCheck() throws {
-        usleep(15_000)
+    private func waitForCheck() {
+        let due = SuspendingClock.now + .milliseconds(10)
+        _ = eventually { SuspendingClock.now >= due }
     }
 
     func call(_ call: String, _ path: String = "disk/file", _ size: Int = 0) throws -> Answer {
@@ -72,7 +74,7 @@ final class ProbedDisk {
         }
         let words = String(decoding: answer, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         guard words.count == 2, let error = Int32(words[0]), let milliseconds = Int(words[1]) else { throw NoAnswer() }
-        return Answer(error: error, milliseconds: milliseconds)
+        return Answer(error: error, delayHours: milliseconds / 3_600_000)
     }
 
     /// A file that the build placed beside the tests.

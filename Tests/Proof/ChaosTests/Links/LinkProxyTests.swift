@@ -2,11 +2,15 @@ import ApusCore
 import Chaos
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 /// A blocking TCP socket for tests.
 private final class Plug {
     let descriptor: Int32
+
+    /// In milliseconds. Only a test that fails waits for this long.
+    static let waitMax: Int32 = 60_000
 
     init(_ descriptor: Int32 = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)) {
         self.descriptor = descriptor
@@ -36,7 +40,7 @@ private final class Plug {
     func send(_ text: String) { _ = Glibc.send(self.descriptor, text, text.utf8.count, Int32(MSG_NOSIGNAL)) }
 
     /// Returns nil after a timeout; empty at the end of the stream.
-    func receive(milliseconds: Int32) -> String? {
+    func receive(milliseconds: Int32 = Plug.waitMax) -> String? {
         var poll = pollfd(fd: self.descriptor, events: Int16(POLLIN), revents: 0)
         guard Glibc.poll(&poll, 1, milliseconds) > 0 else { return nil }
         var buffer = [UInt8](repeating: 0, count: 1000)
@@ -44,7 +48,7 @@ private final class Plug {
         return String(decoding: buffer.prefix(max(0, count)), as: UTF8.self)
     }
 
-    func accept(milliseconds: Int32) -> Plug? {
+    func accept(milliseconds: Int32 = Plug.waitMax) -> Plug? {
         var poll = pollfd(fd: self.descriptor, events: Int16(POLLIN), revents: 0)
         guard Glibc.poll(&poll, 1, milliseconds) > 0 else { return nil }
         return Plug(Glibc.accept(self.descriptor, nil, nil))
@@ -73,7 +77,7 @@ private final class Stage {
                         target: LinkAddress(host: addresses.host(of: 1), port: Self.port))
                 ], hosts: [addresses.host(of: 0): 0, addresses.host(of: 1): 1])
             // The proxy checks whether the node listens.
-            _ = try #require(self.server.accept(milliseconds: 5000))
+            _ = try #require(self.server.accept())
             return
         }
         throw CocoaError(.fileNoSuchFile)
@@ -81,20 +85,20 @@ private final class Stage {
 
     /// Connects as node 0 or as a client when the proxy listens.
     func connect(asNode: Bool) throws -> Plug {
-        let deadline = ContinuousClock.now + .seconds(5)
-        while ContinuousClock.now < deadline {
-            let plug = Plug()
+        var plug = Plug()
+        let isConnected = eventually {
+            plug = Plug()
             if asNode { _ = plug.with(self.addresses.host(of: 0), 0) { bind($0, $1, $2) } }
-            if plug.with(self.addresses.proxiedHost(of: 1), Self.port, { Glibc.connect($0, $1, $2) }) { return plug }
-            usleep(2000)
+            return plug.with(self.addresses.proxiedHost(of: 1), Self.port) { Glibc.connect($0, $1, $2) }
         }
-        throw CocoaError(.fileNoSuchFile)
+        try #require(isConnected)
+        return plug
     }
 
     /// Both ends of a connection through the proxy.
     func pair(asNode: Bool) throws -> (near: Plug, far: Plug) {
         let near = try self.connect(asNode: asNode)
-        return (near, try #require(self.server.accept(milliseconds: 5000)))
+        return (near, try #require(self.server.accept()))
     }
 
     deinit {
@@ -115,11 +119,11 @@ struct LinkProxyTests {
         let stage = try Stage()
         let (near, far) = try stage.pair(asNode: true)
         near.send("question")
-        #expect(far.receive(milliseconds: 5000) == "question")
+        #expect(far.receive() == "question")
         far.send("answer")
-        #expect(near.receive(milliseconds: 5000) == "answer")
+        #expect(near.receive() == "answer")
         shutdown(near.descriptor, Int32(SHUT_WR))
-        #expect(far.receive(milliseconds: 5000) == "")
+        #expect(far.receive() == "")
     }
 
     @Test("during a partition bytes are delayed for both ends, and delivered afterwards")
@@ -129,16 +133,16 @@ struct LinkProxyTests {
         let (client, clientFar) = try stage.pair(asNode: false)
         stage.proxy.apply(Self.cut([(.node(0), .node(1)), (.node(1), .node(0))]))
         client.send("a")
-        #expect(clientFar.receive(milliseconds: 5000) == "a")
+        #expect(clientFar.receive() == "a")
         node.send("b")
         #expect(nodeFar.receive(milliseconds: 100) == nil)
         let hanging = try stage.connect(asNode: true)
         hanging.send("c")
         #expect(stage.server.accept(milliseconds: 100) == nil)
         stage.proxy.apply(LinkConditions())
-        #expect(nodeFar.receive(milliseconds: 5000) == "b")
-        let late = try #require(stage.server.accept(milliseconds: 5000))
-        #expect(late.receive(milliseconds: 5000) == "c")
+        #expect(nodeFar.receive() == "b")
+        let late = try #require(stage.server.accept())
+        #expect(late.receive() == "c")
     }
 
     @Test("a one-way partition delays one direction")
@@ -147,7 +151,7 @@ struct LinkProxyTests {
         let (near, far) = try stage.pair(asNode: true)
         stage.proxy.apply(Self.cut([(.node(1), .node(0))]))
         near.send("heard")
-        #expect(far.receive(milliseconds: 5000) == "heard")
+        #expect(far.receive() == "heard")
         far.send("lost")
         #expect(near.receive(milliseconds: 100) == nil)
     }
@@ -162,7 +166,7 @@ struct LinkProxyTests {
         far = nil
         #expect(near.receive(milliseconds: 100) == nil)
         stage.proxy.apply(LinkConditions())
-        #expect(near.receive(milliseconds: 5000) == "")
+        #expect(near.receive() == "")
     }
 
     @Test("latency delays every byte, and a reset closes connections with an error")
@@ -170,16 +174,18 @@ struct LinkProxyTests {
         let stage = try Stage()
         let (near, far) = try stage.pair(asNode: true)
         var conditions = LinkConditions()
-        conditions[.node(0), .node(1)].latency = .milliseconds(150)
+        conditions[.node(0), .node(1)].latency = .milliseconds(5)
         stage.proxy.apply(conditions)
-        let began = ContinuousClock.now
         near.send("slow")
-        #expect(far.receive(milliseconds: 5000) == "slow")
-        #expect(ContinuousClock.now - began >= .milliseconds(140))
+        #expect(far.receive() == "slow")
+        conditions[.node(0), .node(1)].latency = .seconds(3600)
+        stage.proxy.apply(conditions)
+        near.send("slower")
+        #expect(far.receive(milliseconds: 100) == nil)
         stage.proxy.reset([0])
         var byte: UInt8 = 0
         var poll = pollfd(fd: far.descriptor, events: Int16(POLLIN), revents: 0)
-        #expect(Glibc.poll(&poll, 1, 5000) == 1)
+        #expect(Glibc.poll(&poll, 1, Plug.waitMax) == 1)
         #expect(recv(far.descriptor, &byte, 1, 0) == -1 && errno == ECONNRESET)
     }
 
@@ -189,14 +195,10 @@ struct LinkProxyTests {
         _ = try stage.pair(asNode: true)
         shutdown(stage.server.descriptor, Int32(SHUT_RDWR))
         stage.proxy.nodeEnded(1)
-        let deadline = ContinuousClock.now + .seconds(5)
-        var isRefused = false
-        while !isRefused, ContinuousClock.now < deadline {
+        let isRefused = eventually {
             let plug = Plug()
-            isRefused =
-                !plug.with(stage.addresses.proxiedHost(of: 1), Stage.port) { Glibc.connect($0, $1, $2) }
+            return !plug.with(stage.addresses.proxiedHost(of: 1), Stage.port) { Glibc.connect($0, $1, $2) }
                 && errno == ECONNREFUSED
-            usleep(2000)
         }
         #expect(isRefused)
     }

@@ -4,6 +4,7 @@ import FileSystem
 import NodeAssembly
 import SimulatedStorage
 import Simulation
+import TestSupport
 import Testing
 
 @testable import Serving
@@ -83,18 +84,20 @@ import Testing
 
     @Test("What is written while every node is killed in turn is read once and in order")
     func recordsSurviveKills() throws {
-        let run = self.rollingKills(seed: 3, count: 2000)
+        let count = scaled(300, thorough: 2000)
+        let run = self.rollingKills(seed: 3, count: count)
         #expect(run.failed == 0)
-        #expect(run.read == (0..<2000).map { "record \($0)" })
+        #expect(run.read == (0..<count).map { "record \($0)" })
     }
 
     @Test("The same seed gives the same trace, another seed another")
     func deterministicTrace() throws {
-        let one = self.rollingKills(seed: 4, count: 200)
-        let two = self.rollingKills(seed: 4, count: 200)
+        let count = scaled(10, thorough: 200)
+        let one = self.rollingKills(seed: 4, count: count)
+        let two = self.rollingKills(seed: 4, count: count)
         #expect(one.world.trace.hash == two.world.trace.hash)
         #expect(one.world.eventCount == two.world.eventCount)
-        let other = self.rollingKills(seed: 5, count: 200)
+        let other = self.rollingKills(seed: 5, count: count)
         #expect(one.world.trace.hash != other.world.trace.hash)
     }
 
@@ -125,12 +128,16 @@ import Testing
         cluster.close()
     }
 
-    @Test("A zone that is cut off with the active controller is fenced in time", arguments: [UInt64(1), 2, 3])
+    @Test(
+        "A zone that is cut off with the active controller is fenced in time",
+        arguments: 1...scaled(1, thorough: 3) as ClosedRange<UInt64>)
     func activeZoneCut(seed: UInt64) throws {
         try self.cutActiveZone(.combined(3), seed: seed)
     }
 
-    @Test("Brokers that are cut off with the active controller are fenced in time", arguments: [UInt64(1), 2, 3])
+    @Test(
+        "Brokers that are cut off with the active controller are fenced in time",
+        arguments: 1...scaled(1, thorough: 3) as ClosedRange<UInt64>)
     func activeBrokersCut(seed: UInt64) throws {
         let nodes = (1...6).map { number in
             NodeShape(

@@ -1,5 +1,6 @@
 import ApusCore
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct FaultInjectorTests {
@@ -17,6 +18,7 @@ import Testing
     /// Writes while the steps strike, heals, and expects every acknowledged record where it was stored.
     private func survive(_ seed: UInt64, _ faults: [Fault], on shape: ClusterShape = .combined(3), lasting: Interval) {
         let (world, cluster, client) = self.serving(seed, shape)
+        client.pause = scaled(.milliseconds(20), thorough: .zero)
         client.write(1_000_000, to: "numbers")
         client.startReading("numbers")
         let steps = faults.enumerated().map { index, fault in

@@ -1,11 +1,12 @@
 import Configuration
 import Simulation
+import TestSupport
 import Testing
 
 struct ScenarioTests {
     @Test("No seed has a configuration that a node warns of")
     func noWarnings() throws {
-        for seed in UInt64(1)...60 {
+        for seed in UInt64(1)...scaled(4, thorough: 60) {
             let scenario = SeedPlan(seed: seed)
             let world = World(seed: seed)
             defer { withExtendedLifetime(world) {} }

@@ -1,10 +1,11 @@
 import ApusCore
 import History
 import Simulation
+import TestSupport
 import Testing
 
 struct SimulatorTests {
-    @Test("A seed always results in the same history", arguments: [UInt64(1), 4])
+    @Test("A seed always results in the same history", arguments: scaled([1], thorough: [1, 4]) as [UInt64])
     func sameHistory(seed: UInt64) {
         let one = Simulator.run(seed: seed, events: 2000)
         let two = Simulator.run(seed: seed, events: 2000)
@@ -13,7 +14,8 @@ struct SimulatorTests {
     }
 
     @Test(
-        "Without faults there are no violations, and all acknowledged records are read", arguments: [UInt64(2), 5, 6])
+        "Without faults there are no violations, and all acknowledged records are read",
+        arguments: scaled([2], thorough: [2, 5, 6]) as [UInt64])
     func noFaults(seed: UInt64) {
         var options = Narrowing()
         options.steps = []

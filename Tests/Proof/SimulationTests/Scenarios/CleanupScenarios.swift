@@ -1,6 +1,7 @@
 import ApusCore
 import Replicas
 import Simulation
+import TestSupport
 import Testing
 
 /// Compaction, retention and DeleteRecords remove only what they may. A segment holds four or five records.
@@ -43,14 +44,14 @@ struct CleanupScenarios {
     func crashWhileCompacting() throws {
         try Scenario.run(.brokers(1)) { s in
             let table = try s.topic("table", on: [1], Self.table)
-            for operations in stride(from: 0, to: 90, by: 3) {
+            for operations in stride(from: 0, to: 90, by: scaled(9, thorough: 3)) {
                 try s.write(key: "key \(operations)", to: table)
                 try s.write(4, key: "other", to: table)
                 try s.inflict(.killWithinWrite(1, operations: operations))
                 try s.pass(.milliseconds(500))
                 s.node(1).cancelCrash()
             }
-            #expect(s.node(1).starts > 10)
+            #expect(s.node(1).starts > scaled(3, thorough: 10))
         }
     }
 

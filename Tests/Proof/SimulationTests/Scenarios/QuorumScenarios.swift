@@ -7,13 +7,14 @@ import Replicas
 import Serving
 import SimulatedStorage
 import Simulation
+import TestSupport
 import Testing
 
 /// Elections of the quorum, and the snapshots of its log.
 struct QuorumScenarios {
     @Test("A killed controller has a successor within 250 ms")
     func failover() throws {
-        try Scenario.run(.combined(3), times: 5) { s in
+        try Scenario.run(.combined(3), times: scaled(1, thorough: 5)) { s in
             let first = try #require(s.controller)
             try s.pass(.seconds(2))
             try s.inflict(.kill(first))
@@ -23,7 +24,7 @@ struct QuorumScenarios {
 
     @Test("A controller that shuts down hands over within 50 ms")
     func handOver() throws {
-        try Scenario.run(.combined(3), times: 5) { s in
+        try Scenario.run(.combined(3), times: scaled(1, thorough: 5)) { s in
             let first = try #require(s.controller)
             try s.pass(.seconds(2))
             try s.inflict(.shutDown(first))

@@ -17,6 +17,8 @@ final class TestClient: ProducerHandler, ConsumerHandler, @unchecked Sendable {
     private let readers: ClusterClient
     private var producer: Producer?
     private var consumer: Consumer?
+    /// The time between the outcome of a record and the next record.
+    var pause = Interval.zero
     private var next = 0
     private var wanted = 0
     private(set) var acknowledged: [Int: Offset] = [:]
@@ -131,7 +133,8 @@ final class TestClient: ProducerHandler, ConsumerHandler, @unchecked Sendable {
         } else {
             self.failed.append(self.next - 1)
         }
-        self.writeNext()
+        guard self.pause > .zero else { return self.writeNext() }
+        _ = self.runtime.loop.schedule(after: self.pause) { self.writeNext() }
     }
 
     func producerHasRoom() {}

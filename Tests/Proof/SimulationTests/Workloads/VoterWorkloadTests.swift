@@ -1,5 +1,6 @@
 import ApusCore
 import Simulation
+import TestSupport
 import Testing
 
 @Suite("Changes of the voters in simulations")
@@ -36,14 +37,14 @@ struct VoterWorkloadTests {
         shape.nodes.append(NodeShape(id: 4, isController: false, zone: "zone-1"))
         var plan = Self.plan(shape, VoterPlan(initialVoters: [1, 2, 3], pause: .milliseconds(100)))
         plan.rolls = true
-        plan.events = 20_000
+        plan.events = scaled(10_000, thorough: 20_000)
         let steps = ["the operator stops node", "empty disk for its metadata log", "wrongly adding 4"]
         var counts = [0, 0, 0]
         let run = SimulationRun(plan) { line in
             for index in steps.indices where line.contains(steps[index]) { counts[index] += 1 }
         }
         #expect(run.run().violation == nil)
-        #expect(counts.allSatisfy { $0 >= 2 }, "\(counts)")
+        #expect(counts.allSatisfy { $0 >= scaled(1, thorough: 2) }, "\(counts)")
     }
 
     /// One producer and no faults.

@@ -3,6 +3,7 @@ import FileSystem
 import Glibc
 import LogStorage
 import SimulatedStorage
+import TestSupport
 import Testing
 
 /// Interrupts compactions at every disk operation and checks the recovered log.
@@ -90,7 +91,7 @@ struct CompactionCrashTests {
             try Self.expectWhole(found, as: before, comment)
             #expect(Set(try found.records().compactMap(\.key)).count == (try found.records().count), comment)
             guard isCrashed else { break }
-            operations += 1
+            operations += scaled(7, thorough: 1)
         }
         #expect(operations > 40)
     }

@@ -3,6 +3,7 @@ import FileSystem
 import KafkaRecords
 import LogStorage
 import SimulatedStorage
+import TestSupport
 import Testing
 
 /// Compares random histories of a compacted log with the appended records.
@@ -112,7 +113,9 @@ struct CompactionHistoryTests {
         }
     }
 
-    @Test("preserve the latest value of each key and the producer state", arguments: 0..<12 as Range<UInt64>)
+    @Test(
+        "preserve the latest value of each key and the producer state",
+        arguments: 0..<scaled(2, thorough: 12) as Range<UInt64>)
     func newestValues(seed: UInt64) throws {
         let history = try History(seed: seed)
         var compactions = 0

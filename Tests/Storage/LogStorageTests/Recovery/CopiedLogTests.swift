@@ -3,6 +3,7 @@ import FileSystem
 import KafkaPrimitives
 import LogStorage
 import SimulatedStorage
+import TestSupport
 import Testing
 
 /// The directory has the files of a later copy, and those of an earlier one that the later one lacks.
@@ -51,7 +52,7 @@ struct CopiedLogTests {
 
     @Test(
         "has the records of the later copy whenever the first was made, and is compacted again",
-        arguments: [UInt64](0..<12), [false, true])
+        arguments: [UInt64](0..<scaled(2, thorough: 12)), [false, true])
     func everyMoment(seed: UInt64, isClean: Bool) throws {
         var random = SeededRandom(seed: seed)
         let log = try self.fixture.open()

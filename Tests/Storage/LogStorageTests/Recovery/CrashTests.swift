@@ -3,6 +3,7 @@ import FileSystem
 import KafkaPrimitives
 import LogStorage
 import SimulatedStorage
+import TestSupport
 import Testing
 
 /// Runs a sequence of operations on a log, interrupts it at every disk operation, and checks the recovered log.
@@ -105,7 +106,7 @@ struct CrashTests {
 
     @Test(
         "has all flushed records and a prefix of the others, and accepts appends", arguments: Ending.allCases,
-        0..<4 as Range<UInt64>)
+        0..<scaled(1, thorough: 4) as Range<UInt64>)
     func everyOperation(ending: Ending, seed: UInt64) throws {
         var operations = 0
         while true {
@@ -125,7 +126,7 @@ struct CrashTests {
             }
             try Self.check(fileSystem, record, ending, "\(ending), seed \(seed), operation \(operations)")
             guard isCrashed else { break }
-            operations += 1
+            operations += scaled(3, thorough: 1)
         }
         #expect(operations > 50, "the history of seed \(seed) is too short to be worth a test")
     }

@@ -3,6 +3,7 @@ import FileSystem
 import Glibc
 import KafkaPrimitives
 import LogStorage
+import TestSupport
 import Testing
 
 /// The table of `docs/recovery.md` for the entries of a partition directory, on the real file system.
@@ -125,7 +126,10 @@ struct PartitionEntryTests {
 
     @Test("has the outcome of the table, and nothing is changed through a link", arguments: Self.rows)
     func table(row: Row) throws {
-        for fault in Fault.allCases {
+        // By default, each row has every fourth fault, and the next row begins one further.
+        let step = scaled(4, thorough: 1)
+        let first = (Self.rows.firstIndex { $0.name == row.name } ?? 0) % step
+        for (index, fault) in Fault.allCases.enumerated() where index % step == first {
             for isClean in [true, false] {
                 let outcomes = row.outcomes[fault] ?? (.whole, .whole)
                 try self.check(row.name, fault, isClean: isClean, isClean ? outcomes.clean : outcomes.killed)

@@ -2,6 +2,7 @@ import ApusCore
 import KafkaRecords
 import LogStorage
 import SimulatedStorage
+import TestSupport
 import Testing
 
 /// Snapshots of producers' states are written behind the appends: whatever comes in between, the states are right.
@@ -51,7 +52,8 @@ struct ProducerCrashTests {
     }
 
     @Test(
-        "are those of the batches that are found", arguments: CrashTests.Ending.allCases, 0..<4 as Range<UInt64>)
+        "are those of the batches that are found", arguments: CrashTests.Ending.allCases,
+        0..<scaled(1, thorough: 4) as Range<UInt64>)
     func everyOperation(ending: CrashTests.Ending, seed: UInt64) throws {
         var (operations, isCrashed) = (0, true)
         while isCrashed {
@@ -85,7 +87,7 @@ struct ProducerCrashTests {
                 log.producerStates.entries.map { "\($0.id): \($0.entry.lastSequence)" }
                     == expected.entries.map { "\($0.id): \($0.entry.lastSequence)" },
                 "\(ending), seed \(seed), operation \(operations)")
-            operations += 1
+            operations += scaled(3, thorough: 1)
         }
         #expect(operations > 50, "the history of seed \(seed) is too short to be worth a test")
     }

@@ -1,20 +1,20 @@
-import ApusCore
+package import ApusCore
 import EventLoop
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import Networking
+package import KafkaClient
+package import KafkaPrimitives
+package import KafkaProtocol
+package import Networking
 import Synchronization
 
 /// A broker that gives prepared answers. It is the only one of its cluster and leads partition 0 of the topic `t`.
-final class FakeBroker: FrameHandler {
-    struct Request {
-        var key: APIKey
-        var version: Int16
-        var body: ByteReader
+package final class FakeBroker: FrameHandler {
+    package struct Request {
+        package var key: APIKey
+        package var version: Int16
+        package var body: ByteReader
     }
 
-    enum Answer {
+    package enum Answer {
         /// The normal answer: supported versions and metadata.
         case usual
         case message(any KafkaResponse, version: Int16? = nil, after: Interval = .zero)
@@ -30,7 +30,9 @@ final class FakeBroker: FrameHandler {
     private let port = Mutex<UInt16>(0)
 
     /// - Parameter unsupported: APIs that the broker does not know.
-    init(unsupported: Set<APIKey> = [], _ answer: @escaping @Sendable (Request) -> Answer = { _ in .usual }) throws {
+    package init(unsupported: Set<APIKey> = [], _ answer: @escaping @Sendable (Request) -> Answer = { _ in .usual })
+        throws
+    {
         self.answer = answer
         self.unsupported = unsupported
         self.loops = try EventLoopGroup(count: 1, name: "broker")
@@ -44,22 +46,22 @@ final class FakeBroker: FrameHandler {
         listener.start()
     }
 
-    func stop() {
+    package func stop() {
         self.network.closeAll()
         self.loops.stop()
         self.network.lookups.stop()
         self.blocking.stop()
     }
 
-    var configuration: ClientConfiguration {
+    package var configuration: ClientConfiguration {
         ClientConfiguration(bootstrapServers: [BootstrapServer(host: "127.0.0.1", port: self.port.withLock { $0 })])
     }
 
-    func connectionOpened(_ connection: Connection) {}
+    package func connectionOpened(_ connection: Connection) {}
 
-    func connectionClosed(_ connection: Connection, reason: CloseReason) {}
+    package func connectionClosed(_ connection: Connection, reason: CloseReason) {}
 
-    func receive(_ frame: ByteSlice, slot: ResponseSlot, on connection: Connection) {
+    package func receive(_ frame: ByteSlice, slot: ResponseSlot, on connection: Connection) {
         var reader = ByteReader(frame)
         do throws(DecodeError) {
             let key = APIKey(rawValue: try reader.readInt16())
@@ -95,7 +97,7 @@ final class FakeBroker: FrameHandler {
     }
 
     /// All APIs in all versions, except the unsupported ones.
-    static func versions(without unsupported: Set<APIKey> = []) -> ApiVersionsResponse {
+    package static func versions(without unsupported: Set<APIKey> = []) -> ApiVersionsResponse {
         var response = ApiVersionsResponse()
         response.apiKeys = APITable.all.filter { !unsupported.contains($0.key) }.map {
             var entry = ApiVersionsResponse.ApiVersion()
