@@ -563,7 +563,12 @@ let targets: [Target] =
     + room(
         "Service",
         [
-            tests("Scaling", ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient"]),
+            tests(
+                "Scaling",
+                [
+                    "ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient",
+                    "KafkaClientTestSupport", "KafkaPrimitives", "KafkaProtocol",
+                ]),
             tests(
                 "Inspector",
                 [
@@ -585,7 +590,8 @@ let targets: [Target] =
                 "StoreAdministration",
                 [
                     "ApusCore", "ClusterMetadata", "Groups", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine",
-                    "StoredObjects",
+                    "StoredObjects", "Configuration", "FileSystem", "KafkaRecords", "ObjectStore", "SimulatedStorage",
+                    "StorageFormat",
                 ]),
         ])
     + room(
