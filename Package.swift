@@ -443,7 +443,7 @@ let targets: [Target] =
             tests("FileSystem", ["ByteSlices", "SimulatedStorage", "TestSupport"]),
             tests("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem", "SimulatedStorage"]),
             tests("WebClient", ["ApusCore", "ByteSlices", "COpenSSL", "EventLoop"]),
-            tests("S3Store", ["ApusCore", "ByteSlices", "WebClient"]),
+            tests("S3Store", ["ApusCore", "ByteSlices", "WebClient", "EventLoop", "ObjectStore"]),
         ])
     + room(
         "Formats",

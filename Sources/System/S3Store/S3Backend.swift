@@ -9,12 +9,15 @@ extension ObjectStore {
     /// Opens the store in a bucket. It sends no request.
     ///
     /// - Parameter environment: the variables of the process, for credentials, region, endpoint and proxy.
-    package static func s3(_ settings: S3Settings, environment: [String: String]) throws(S3SettingsError) -> ObjectStore
-    {
+    /// - Parameter transport: replaces the connections of all lanes.
+    package static func s3(
+        _ settings: S3Settings, environment: [String: String], transport: (any S3Transport)? = nil
+    ) throws(S3SettingsError) -> ObjectStore {
         let environment = environment.filter { !$0.value.isEmpty }
         let bucket = try S3Bucket(settings, environment: environment)
         do throws(SystemError) {
-            let client = try S3Client(bucket: bucket, configured: settings.credentials, environment: environment)
+            let client = try S3Client(
+                bucket: bucket, configured: settings.credentials, environment: environment, transport: transport)
             let name = "s3://\(settings.bucket)/\(settings.prefix)".dropLast()
             return ObjectStore(name: String(name), backend: S3Backend(client))
         } catch {
@@ -239,7 +242,9 @@ private final class S3Backend: ObjectStoreBackend {
         let document = XMLText(response)
         // In quiet mode, OSS sends no document if all keys are deleted.
         guard !response.body.isEmpty else { return }
-        guard response.text.contains("<DeleteResult"), response.text.trimmed.hasSuffix(">") else {
+        let text = response.text.trimmed
+        let isEmptyElement = text.hasSuffix("/>") && text.split(separator: "<").last?.hasPrefix("DeleteResult") == true
+        guard isEmptyElement || !document.elements("DeleteResult").isEmpty else {
             throw .damaged("an incomplete response")
         }
         guard let code = document.elements("Error").map({ $0.errorCode ?? "" }).first(where: { $0 != "NoSuchKey" })

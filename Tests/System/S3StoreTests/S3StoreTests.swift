@@ -26,6 +26,26 @@ struct S3StoreTests {
         #expect(header.hasSuffix("=1d45417fdca07930e13ec76bbe854648e01f82530f97c2885958a81008779736"))
     }
 
+    @Test("the signatures of a range, and of bodies with and without TLS, equal those of botocore 1.45")
+    func signedHeaders() throws {
+        var get = S3Request("GET", key: "a/b")
+        get.headers = ["range": "bytes=0-9"]
+        var put = S3Request("PUT", key: "a/b")
+        put.body = [ByteSlice([97, 98, 99])]
+        var delete = S3Request("POST")
+        delete.query = ["delete": ""]
+        delete.body = put.body
+        let signed = try [
+            Self.request(get), Self.request(put), Self.request(delete, endpoint: "http://127.0.0.1:9000"),
+        ]
+        let expected = [
+            "a1b5cd48efb4bdb7e386abe539f1893e5f183808bbe4723668e9ab6a3cc489c2",
+            "43e045e37691a141676d93d0810c38c459f1b0a30e3fb6dbfe1d21b3dc423c6c",
+            "e5cf51f3c32757bec50c4f4d78170d8012b77e3854f0981650dd429f228de90c",
+        ]
+        #expect(signed.map { String($0.headers["authorization", default: ""].suffix(64)) } == expected)
+    }
+
     @Test("the bucket is in the host name where servers want it, and in the path elsewhere")
     func addressing() throws {
         let cases: [(bucket: String, endpoint: String?, url: String)] = [

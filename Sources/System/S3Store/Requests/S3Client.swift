@@ -21,16 +21,20 @@ final class S3Client: Sendable {
 
     let bucket: S3Bucket
     /// By lane.
-    private let loops: [TransferLoop]
+    private let loops: [any S3Transport]
     /// Reads files and waits for the services that hand out credentials.
     private let renewals: BlockingPool
     private let credentials: CredentialCache
     /// What the server's clock is ahead, in milliseconds.
     private let skew = Atomic<Int64>(0)
 
-    init(bucket: S3Bucket, configured: Credentials?, environment: [String: String]) throws(SystemError) {
-        let loops = try ObjectLane.allCases.map { lane throws(SystemError) in
-            try TransferLoop(
+    init(
+        bucket: S3Bucket, configured: Credentials?, environment: [String: String],
+        transport: (any S3Transport)?
+    ) throws(SystemError) {
+        let loops = try ObjectLane.allCases.map { lane throws(SystemError) -> any S3Transport in
+            if let transport { return transport }
+            return try TransferLoop(
                 name: "store-\(lane.rawValue)", connectionsMax: lane.width, isBackground: lane.isBackground)
         }
         let renewals = try BlockingPool(threadCount: 1, name: "credentials")
@@ -114,12 +118,12 @@ final class S3Client: Sendable {
     }
 }
 
-extension TransferLoop {
+extension S3Transport {
     /// Sends a request and blocks until it has ended.
-    fileprivate func wait(for request: WebRequest) -> Outcome {
+    fileprivate func wait(for request: WebRequest) -> TransferLoop.Outcome {
         let done = ThreadSignal()
-        let result = Mutex(Outcome.failure(TransferError("the store was closed")))
-        self.send {
+        let result = Mutex(TransferLoop.Outcome.failure(TransferError("the store was closed")))
+        self.send(after: .zero) {
             request
         } completion: { outcome in
             result.withLock { $0 = outcome }
