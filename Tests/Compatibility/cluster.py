@@ -12,6 +12,7 @@ import socket
 import subprocess
 import threading
 import time
+import urllib.request
 
 from confluent_kafka import KafkaError, KafkaException
 from kafka.protocol.admin import IncrementalAlterConfigsRequest
@@ -248,6 +249,11 @@ class Cluster:
             if answer.error_code or any(len(one.isr_nodes) < len(one.replica_nodes) for one in answer.partitions):
                 return False
         return True
+
+    def scrape(self, node=0):
+        """The metrics of a node whose `apus.http.listener` is on port + 250 + i."""
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.port + 250 + node}/metrics", timeout=15 * PATIENCE) as answer:
+            return answer.read().decode()
 
     def kill(self, node):
         self.processes[node].send_signal(signal.SIGKILL)

@@ -11,7 +11,6 @@ import re
 import subprocess
 import sys
 import tempfile
-import urllib.request
 
 from cluster import PATIENCE, Cluster, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
@@ -69,8 +68,7 @@ def metrics(cluster):
     """Types and labels of the metrics that the nodes show now."""
     found = set()
     for node in cluster.processes:
-        with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics", timeout=60) as response:
-            text = response.read().decode()
+        text = cluster.scrape(node)
         found |= {f"metric {name} {kind}" for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE)}
         for name, labels in SAMPLE.findall(text):
             found |= {f"metric {name} label {label}" for label in re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', labels)}
@@ -109,8 +107,11 @@ def used_cluster(program, folder):
         cluster.stop()
 
 
-def offered(cluster):
-    return commands(cluster.program) | configs_in_page(cluster.program) | api_versions(cluster) | metrics(cluster)
+def offered(program, folder):
+    """The cluster inspects itself twice a second, so it does not run while the many help texts are read."""
+    with used_cluster(program, folder) as cluster:
+        served = api_versions(cluster) | metrics(cluster)
+    return commands(program) | configs_in_page(program) | served
 
 
 def natural_order(line):
@@ -118,8 +119,8 @@ def natural_order(line):
 
 
 def main(program):
-    with tempfile.TemporaryDirectory() as folder, used_cluster(program, pathlib.Path(folder) / "cluster") as cluster:
-        new = offered(cluster) - listed()
+    with tempfile.TemporaryDirectory() as folder:
+        new = offered(program, pathlib.Path(folder) / "cluster") - listed()
     header = [line for line in LIST.read_text().splitlines() if line.startswith("#")]
     LIST.write_text("\n".join([*header, *sorted(listed() | new, key=natural_order)]) + "\n")
     print(f"added {len(new)} lines to {LIST.name}")

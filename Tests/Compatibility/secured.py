@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import urllib.request
 
 from cluster import Cluster
 
@@ -89,8 +88,7 @@ def plain(user):
 
 
 def logins(cluster, node, listener, kind, result):
-    with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics", timeout=10) as answer:
-        lines = answer.read().decode().splitlines()
+    lines = cluster.scrape(node).splitlines()
     wanted = {f'listener="{listener}"', f'kind="{kind}"', f'result="{result}"'}
     return sum(float(line.split()[-1]) for line in lines
                if line.startswith("apus_logins_total{") and all(part in line for part in wanted))

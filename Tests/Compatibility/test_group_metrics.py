@@ -32,10 +32,9 @@ def samples(cluster, name):
     """The samples of a metric from all running brokers, as (labels, value)."""
     found = []
     for node in cluster.processes:
-        with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics", timeout=10) as answer:
-            for line in answer.read().decode().splitlines():
-                if (match := LINE.fullmatch(line)) and match[1] == name:
-                    found.append((dict(re.findall(r'(\w+)="([^"]*)"', match[2] or "")), float(match[3])))
+        for line in cluster.scrape(node).splitlines():
+            if (match := LINE.fullmatch(line)) and match[1] == name:
+                found.append((dict(re.findall(r'(\w+)="([^"]*)"', match[2] or "")), float(match[3])))
     return found
 
 

@@ -1,13 +1,12 @@
 """The program offers every interface in interfaces.txt, and the list has every interface of the program."""
 
 import pytest
-from interfaces import listed, offered, used_cluster
+from interfaces import listed, offered
 
 
 @pytest.fixture(scope="module")
 def found(apus, tmp_path_factory):
-    with used_cluster(apus, tmp_path_factory.mktemp("interfaces")) as cluster:
-        return offered(cluster)
+    return offered(apus, tmp_path_factory.mktemp("interfaces"))
 
 
 def test_no_interface_is_gone(found):

@@ -32,11 +32,21 @@ def receivers():
         yield server
 
 
+def shown_if_available(api):
+    """None while the inspector is too busy with its start to answer in time."""
+    try:
+        return shown(api)
+    except AssertionError as failure:
+        if "the inspector does not answer" not in str(failure):
+            raise
+        return None
+
+
 @pytest.fixture(scope="module")
 def released(apus, archive, receivers, tmp_path_factory):
     """The running cluster. `at_start` is what its API has shown before any test changed it."""
     with opened(apus, archive, tmp_path_factory.mktemp("released"), receivers.url) as cluster:
-        cluster.at_start = shown(cluster.api)
+        cluster.at_start = wait_until(lambda: shown_if_available(cluster.api), 20, "the inspector answers")
         yield cluster
 
 

@@ -16,7 +16,7 @@ from confluent_kafka.admin import (
     AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType, ScramCredentialInfo,
     ScramMechanism, UserScramCredentialUpsertion)
 
-from cluster import create_topic, free_port, wait_until
+from cluster import PATIENCE, create_topic, free_port, wait_until
 from command_line import apus_tool
 from delegation_tokens import can_log_in, create, token_file
 from raw_connections import Raw
@@ -131,7 +131,7 @@ def test_no_secret_is_written_or_answered(cluster):
     told = work(cluster, token) + configs(cluster)
     for node in range(3):
         for path in ("metrics", "health"):
-            with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/{path}", timeout=10) as answer:
+            with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/{path}", timeout=15 * PATIENCE) as answer:
                 told.append(answer.read().decode())
     check = [cluster.program, "server", "--check", cluster._properties(0)]
     for extra in ([], ["--override", f"ssl.keystore.password={CHANGED}"],

@@ -10,7 +10,6 @@ import subprocess
 import tempfile
 import threading
 import time
-import urllib.request
 import uuid
 
 import pytest
@@ -75,8 +74,7 @@ def listed(cluster):
 
 def metrics(cluster, node, name):
     """The values of a metric on a node, by their labels."""
-    with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics", timeout=10) as answer:
-        text = answer.read().decode()
+    text = cluster.scrape(node)
     found = re.findall(rf"^{name}(?:{{(.*?)}})? ([0-9.e+]+)", text, re.MULTILINE)
     return {tuple(sorted(re.findall(r'(\w+)="(.*?)"', labels))): float(value) for labels, value in found}
 
