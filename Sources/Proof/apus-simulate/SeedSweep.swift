@@ -23,12 +23,12 @@ final class SeedSweep: Sendable {
         /// The first seeds of the parts that are running.
         var underWay: Set<UInt64> = []
         var virtualSeconds = 0.0
-        var failures: [WorldReport] = []
         var workers: [Int32: Date] = [:]
-        var lastFailure = ""
     }
 
     private let seeds: ClosedRange<UInt64>
+    /// The seeds of the range that run, in ascending order; nil if all do.
+    private let chosen: [UInt64]?
     private let arguments: [String]
     private let narrowing: Narrowing
     private let jobs: Int
@@ -41,6 +41,8 @@ final class SeedSweep: Sendable {
 
     /// The number of seeds per process. A process completes all of them even if the time is up.
     private static let piece: UInt64 = 4
+    /// `--each` sets up the cluster of every seed in the range before the first one runs.
+    private static let candidatesMax: UInt64 = 10_000
     /// A simulation without output for this time counts as a hang.
     private static let patience: TimeInterval = 180
 
@@ -53,6 +55,7 @@ final class SeedSweep: Sendable {
         } else {
             self.seeds = try SeedRange.parse(parsed)
         }
+        self.chosen = try Self.choose(from: self.seeds, parsed, terminal)
         self.narrowing = try SimulationOptions.narrowing(parsed)
         self.arguments = self.narrowing.arguments + (SimulationOptions.workload(parsed).map { ["--with", $0] } ?? [])
         self.jobs = try parsed.integer("--jobs", least: 1) ?? 2
@@ -67,6 +70,24 @@ final class SeedSweep: Sendable {
         let next = max(saved.next, self.seeds.lowerBound)
         self.progress = Mutex(
             Progress(saved: saved, unclaimed: self.seeds.contains(next) ? next : nil))
+    }
+
+    /// Applies `--each`, and prints the seeds of each workload.
+    private static func choose(
+        from seeds: ClosedRange<UInt64>, _ parsed: ParsedCommand, _ terminal: Terminal
+    ) throws -> [UInt64]? {
+        guard let count = try parsed.integer("--each", least: 1) else { return nil }
+        guard parsed.value("--seeds") != nil, seeds.upperBound - seeds.lowerBound < Self.candidatesMax else {
+            throw parsed.invalid("--each", "used with --seeds and at most \(Self.candidatesMax) of them")
+        }
+        let choice = SeedChoice(from: seeds, each: count, workloads: Simulator.workloads)
+        for (workload, seeds) in choice.seedsByWorkload.sorted(by: { $0.key < $1.key }) {
+            guard seeds.count >= count else {
+                throw parsed.invalid("--each", "at most \(seeds.count), because no more of the seeds have \(workload)")
+            }
+            terminal.line("\(workload): \(seeds.count) seeds (\(seeds.map(String.init).joined(separator: " ")))")
+        }
+        return choice.seeds
     }
 
     func run() throws -> Int32 {
@@ -87,7 +108,12 @@ final class SeedSweep: Sendable {
         }
         self.terminal.progress("")
         self.terminal.line(self.line)
-        return self.progress.withLock { $0.saved.failures } == 0 ? 0 : 1
+        let saved = self.progress.withLock { $0.saved }
+        guard saved.worlds > 0 else {
+            self.terminal.complain("no simulation has run; give more seeds or more time")
+            return 1
+        }
+        return saved.failures == 0 ? 0 : 1
     }
 
     private var line: String {
@@ -104,8 +130,10 @@ final class SeedSweep: Sendable {
 
     private func claim() -> ClosedRange<UInt64>? {
         self.progress.withLock { progress in
-            guard let first = progress.unclaimed, self.deadline.map({ Date() < $0 }) ?? true else { return nil }
-            let last = min(first + Self.piece - 1, self.seeds.upperBound)
+            guard let next = progress.unclaimed, self.deadline.map({ Date() < $0 }) ?? true,
+                let first = self.chosen == nil ? next : self.chosen?.first(where: { $0 >= next })
+            else { return nil }
+            let last = self.chosen == nil ? min(first + Self.piece - 1, self.seeds.upperBound) : first
             progress.unclaimed = last < self.seeds.upperBound ? last + 1 : nil
             progress.underWay.insert(first)
             return first...last
@@ -139,6 +167,7 @@ final class SeedSweep: Sendable {
             try process.run()
         } catch {
             self.terminal.complain("cannot start a worker process: \(error)")
+            self.progress.withLock { $0.saved.failures += 1 }
             return seeds.upperBound
         }
         let pid = process.processIdentifier

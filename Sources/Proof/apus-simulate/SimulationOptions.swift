@@ -18,6 +18,7 @@ enum SimulationOptions {
                 "--events", value: "M", "The number of events before faults end; default: \(SeedPlan.eventsDefault)."),
             OptionDeclaration(
                 "--with", value: "WORKLOAD", "Skip seeds without this workload, such as retention, tiered or cloud."),
+            OptionDeclaration("--each", value: "N", "Of --seeds, run only enough for N seeds of each workload."),
             OptionDeclaration("--jobs", value: "N", "The number of processes; default: 2."),
             OptionDeclaration("--seconds", value: "N", "Start no new seed after this time."),
             OptionDeclaration(
@@ -43,6 +44,7 @@ enum SimulationOptions {
         ],
         exclusive: [
             ["--seed", "--seeds", "--fresh"], ["--transactions", "--no-transactions"], ["--transactions", "--with"],
+            ["--each", "--with"], ["--each", "--transactions"],
         ],
         examples: [
             "apus-simulate --seed 1", "apus-simulate --seed 1 --trace",

@@ -36,7 +36,7 @@ enum SeedRange {
     static func parse(_ parsed: ParsedCommand) throws -> ClosedRange<UInt64> {
         guard let text = parsed.value("--seeds") else { return 1...1 }
         let parts = text.components(separatedBy: "..").map { UInt64($0) }
-        guard parts.count == 2, let first = parts[0], let last = parts[1], first <= last else {
+        guard parts.count == 2, let first = parts[0], let last = parts[1], first <= last, last <= Int.max else {
             throw parsed.invalid("--seeds", "two numbers as in 1..1000")
         }
         return first...last

@@ -6,7 +6,9 @@ import Simulation
 
 func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
     if parsed.has("--worker") { return try SimulationWorker(parsed).run(terminal) }
-    if parsed.value("--seeds") != nil || parsed.has("--fresh") { return try SeedSweep(parsed, terminal).run() }
+    if parsed.value("--seeds") != nil || parsed.value("--each") != nil || parsed.has("--fresh") {
+        return try SeedSweep(parsed, terminal).run()
+    }
     return try runOne(parsed, terminal)
 }
 
