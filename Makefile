@@ -11,7 +11,7 @@ PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
 .PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
-.PHONY: setup-build install uninstall deb image test-packaging
+.PHONY: setup-build install uninstall deb image test-packaging verify
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
@@ -29,11 +29,7 @@ build:
 
 ## make release  build .build/release/apus, which needs only packages of the distribution and no Swift
 release: setup-build
-	packaging/link_re2.sh .build/pkgconfig
-	$(SWIFT) build -c release --static-swift-stdlib --pkg-config-path .build/pkgconfig -Xlinker --strip-all --product apus
-	$(SWIFT) build -c release --product apus-fault-clock
-	$(SWIFT) build -c release --product apus-fault-disk
-	$(SWIFT) build -c release --product apus-source-address
+	SWIFT=$(SWIFT) scripts/release.sh apus apus-fault-clock apus-fault-disk apus-source-address
 
 ## make install  install the program, its scenarios and manual pages in DESTDIR and PREFIX (/usr/local)
 install: $(PACKAGED_BUILD)
@@ -59,9 +55,13 @@ test-packaging: $(PACKAGED_BUILD)
 quick: setup
 	SWIFT=$(SWIFT) scripts/quick.py $(BASE)
 
-## make test     run the static checks and all tests; those with Apache Kafka need KAFKA_HOME
-test: setup
+## make test     run the static checks and the tests of every feature; those with Apache Kafka need KAFKA_HOME
+test: setup-build
 	SWIFT=$(SWIFT) scripts/test.sh
+
+## make verify   run all longer checks, which takes hours; PARTS="chaos seeds" selects some, PARTS=--status lists them
+verify:
+	SWIFT=$(SWIFT) scripts/verify.py $(PARTS)
 
 ## make test-sanitized  run the unit tests under the address sanitizer and the thread sanitizer
 test-sanitized:
@@ -93,38 +93,34 @@ compatibility:
 	scripts/compatibility.sh -n 3
 
 ## make demo     start three nodes on this machine, kill one, and check every record
-demo: setup release
+demo: release
 	.build/release/apus demo
 
 ## make chaos    run all scenarios in chaos/ and write reports to .local/chaos; takes 15 minutes
 ## make chaos-secured  the same with TLS, SASL and ACLs on all listeners
 chaos-secured: CHAOS_OPTIONS = --secured
-chaos chaos-secured: setup release
+chaos chaos-secured: release
 	@for scenario in chaos/*.yaml; do \
 		.build/release/apus chaos run $$scenario $(CHAOS_OPTIONS) --report .local/chaos || failed=1; \
 	done; test -z "$$failed"
 
 ## make chaos-cloud  the scenarios that kill, pause and cut, with tiered and with cloud topics
-CLOUD_SCENARIOS = healthy rolling-kills rolling-kills-in-sync rolling-restart all-killed leader-and-controller \
-	zone-killed zones-apart producer-storm quorum-lost replace-voter grow-and-shrink clocks-back paused-leader \
-	minority-cut majority-cut one-way-cut every-node-alone flapping-link zone-cut zone-cut-with-controller \
-	group-coordinator-killed group-paused-coordinator group-rolling-restart group-zone-killed transactions \
-	slow-store store-down
-chaos-cloud: setup release
+CLOUD_SCENARIOS = $(shell cat chaos/with-store.txt)
+chaos-cloud: release
 	@for storage in tiered cloud; do for scenario in $(CLOUD_SCENARIOS); do \
 		.build/release/apus chaos run $$scenario --storage $$storage --report .local/chaos || failed=1; \
 	done; done; test -z "$$failed"
 
 ## make demo-cloud  write to a cloud topic, kill a broker and delete its disk, and add another
-demo-cloud: setup release
+demo-cloud: release
 	.build/release/apus demo-cloud
 
 ## make demo-zones  start three zones of two nodes, and kill a zone
-demo-zones: setup release
+demo-zones: release
 	.build/release/apus demo-zones
 
 ## make demo-secure  start a cluster with TLS, SASL and ACLs, and print commands to try
-demo-secure: setup release
+demo-secure: release
 	.build/release/apus demo-secure
 
 ## make format   format the sources
@@ -156,8 +152,7 @@ bench-setup:
 
 ## make bench    compare a cluster with Apache Kafka; takes an hour
 bench: bench-setup release
-	$(SWIFT) build -c release --product transaction-load
-	$(SWIFT) build -c release --product planning-benchmark
+	SWIFT=$(SWIFT) scripts/release.sh transaction-load planning-benchmark
 	$(BENCH_PYTHON) Benchmarks/bench.py
 
 ## make clean    delete build products

@@ -8,8 +8,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 build="${FUZZ_BUILD:-debug}"
-swift build -c release --product apus
-swift build -c "$build" --product apus-fuzz
+scripts/release.sh apus
+if [ "$build" = release ]; then scripts/release.sh apus-fuzz; else swift build --product apus-fuzz; fi
 mkdir -p .local
 exec ".build/$build/apus-fuzz" --program .build/release/apus --nodes "${FUZZ_NODES:-1}" \
     ${FUZZ_SECONDS:+--seconds "$FUZZ_SECONDS"} ${FUZZ_FRAMES:+--frames "$FUZZ_FRAMES"} ${FUZZ_SEED:+--seed "$FUZZ_SEED"}

@@ -42,7 +42,9 @@ def check_folders(targets: list[dict], dependencies: dict[str, set[str]]) -> lis
 
 
 def main() -> int:
-    dump = subprocess.run(["swift", "package", "dump-package"], cwd=ROOT, check=True, capture_output=True, text=True)
+    # With its own directory, it does not wait for a build that is running.
+    dump = subprocess.run(["swift", "package", "--scratch-path", ".build/manifest", "dump-package"], cwd=ROOT, check=True,
+                          capture_output=True, text=True)
     targets = json.loads(dump.stdout)["targets"]
     order = {target["name"]: index for index, target in enumerate(targets)}
     # A test may depend on a program that it starts but does not import.

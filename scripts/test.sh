@@ -1,17 +1,16 @@
 #!/usr/bin/env bash
-# `make test`: builds everything and runs all tests and static checks. The last lines list the parts with their duration
-# and CPU time.
+# `make test`: installs what is missing, builds everything, and runs the static checks and the tests, cheap ones first.
 #
-# The tests with real clients mostly wait. The parts that only compute run beside them, at a low priority so that they do
-# not delay a node. Their output is printed at the end. A failure skips the parts that follow it, and a failure in the
-# foreground also stops the background.
-set -euo pipefail
-cd "$(dirname "$0")/.."
+# Every part runs, also after a failure; only a failed build leaves out the parts that need it. The last lines list the
+# parts with their duration and CPU time, and the tests that were skipped. With CI=true, a missing tool is a failure.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
 swift=${SWIFT:-swift}
 scratch=$(mktemp -d)
-background=
+builder=
+export SKIPPED_LOG=$scratch/skipped
 
-row() { printf '%-40s %8s %10s  %s\n' "$@"; }
+row() { printf '%-40s %8s %10s  %s\n' "$@" >>"$scratch/table"; }
 
 part() { # part NAME COMMAND...
     local name=$1 status=0 times real user system
@@ -23,39 +22,60 @@ part() { # part NAME COMMAND...
         { time "$@" >&3 2>&4; } 2>&1
     ) || status=$?
     read -r real user system <<<"${times##*$'\n'}"
-    row "$name" "$real" $((user + system)) "$([ $status -eq 0 ] || echo failed)" >>"$scratch/table"
+    row "$name" "$real" $((user + system)) "$([ $status -eq 0 ] && echo passed || echo failed)"
     return $status
 }
 
+built_part() { # built_part NAME COMMAND...
+    if [ "$built" -eq 0 ]; then part "$@"; else row "$1" - - "not run"; fi
+}
+
+skip() { # skip REASON
+    if [ "${CI:-}" = true ]; then row "tools" - - "failed: $1"; else echo "skipped: $1" >>"$SKIPPED_LOG"; fi
+}
+
+swift_tests() {
+    "$swift" test --disable-xctest --skip-build 2>&1 | tee "$scratch/swift" | grep -vE '(◇|✔) (Test|Suite) (case|"|\w+(\(| started| passed))'
+    [ "${PIPESTATUS[0]}" -eq 0 ] || return 1
+    grep -qE 'Test run with [1-9][0-9]* tests' "$scratch/swift" || { echo "no Swift test has run" >&2; return 1; }
+}
+
 finish() {
-    [ -z "$background" ] || kill -- "-$background" 2>/dev/null || true
-    [ ! -f "$scratch/background" ] || cat "$scratch/background"
+    [ -z "$builder" ] || kill -- "-$builder" 2>/dev/null
     echo
-    cat "$scratch/table"
+    cat "$scratch/table" "$SKIPPED_LOG"
     rm -rf "$scratch"
 }
 
-row "" seconds processor "" >"$scratch/table"
+: >"$SKIPPED_LOG"
+row "" seconds processor ""
 trap finish EXIT
 
-part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts
-part "build of the programs" "$swift" build
-
-# Job control gives the background a process group, which `finish` can stop as a whole.
+# The build needs none of the tools that the setup installs, and leaves a core idle at times. Job control gives it a
+# process group, which `finish` can stop as a whole.
 set -m
-(
-    set +m
-    part "build of the tests" nice "$swift" build --build-tests
-    part "static checks" nice scripts/soundness.sh
-    part "whole clusters in virtual time" nice scripts/simulate.sh
-) </dev/null >"$scratch/background" 2>&1 &
-background=$!
+part "build" "$swift" build --build-tests </dev/null >"$scratch/build" 2>&1 &
+builder=$!
 set +m
 
-part "real clients and Kafka's tools" scripts/compatibility.sh -n 3 -m "not long"
-# Like the simulator's new seeds, the requests depend only on the commit.
-seed=$((16#$(git rev-parse HEAD 2>/dev/null | cut -c1-8 || echo 1)))
-part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --seconds 30 --seed "$seed"
+part "setup" scripts/setup.sh
+part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts
+part "static checks" scripts/soundness.sh
 
-wait "$background"
-part "tests of targets" "$swift" test --disable-xctest --skip-build
+echo "== waiting for the build"
+wait "$builder"
+built=$?
+builder=
+[ $built -eq 0 ] || cat "$scratch/build"
+
+if [ -z "${KAFKA_HOME:-}" ]; then
+    skip "the Swift tests with Apache Kafka need KAFKA_HOME; see scripts/kafka/README.md"
+elif [ ! -d "$KAFKA_HOME/spec" ]; then
+    skip "the comparison with Kafka's schemas needs $KAFKA_HOME/spec; see scripts/kafka/README.md"
+fi
+built_part "Swift tests and scenarios" swift_tests
+built_part "whole clusters in virtual time" scripts/simulate.sh
+built_part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --frames 20000 --seed 1
+built_part "real clients and Kafka's tools" scripts/compatibility.sh --gate -n 3
+
+! grep -q ' failed' "$scratch/table"

@@ -1,49 +1,23 @@
 """The scripts behind `make test`, `make quick` and `make check`, in a small repository with stand-in commands."""
 
 import json
-import os
-import pathlib
 import shutil
-import subprocess
 import sys
 
 import pytest
+from small_repository import ROOT, Repository
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-# Reading a named pipe blocks until another part writes to it, so these two end only if they run at the same time.
 STAND_INS = {
-    "swift": 'if [ "$1" = package ]; then cat targets.json; else echo "swift $*"; fi',
+    "swift": 'if [ "$1" = package ]; then cat targets.json; else echo "swift $*$RESULT"; fi',
+    "scripts/setup.sh": "echo installed",
     ".local/venv/bin/python": "echo scripts passed",
-    ".build/debug/apus-fuzz": "echo fuzzer passed",
     "scripts/soundness.sh": 'echo "soundness $*"',
-    "scripts/compatibility.sh": "cat meeting",
-    "scripts/simulate.sh": "echo clients passed >meeting; echo simulator passed at $(nice)",
+    "scripts/simulate.sh": "echo simulator passed",
+    ".build/debug/apus-fuzz": "echo fuzzer passed",
+    "scripts/compatibility.sh": "echo clients passed",
 }
-
-
-class Repository:
-    def __init__(self, path):
-        self.path = path
-
-    def write(self, name, text):
-        file = self.path / name
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(text)
-        file.chmod(0o755 if text.startswith("#!") else 0o644)
-
-    def stand_in(self, name, commands):
-        self.write(name, f"#!/bin/sh\n{commands}\n")
-
-    def run(self, *command):
-        """The exit status and the lines of the output."""
-        result = subprocess.run(command, cwd=self.path, env={**os.environ, "SWIFT": "./swift"}, timeout=300, text=True,
-                                check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        return result.returncode, result.stdout.splitlines()
-
-    def commit(self):
-        self.run("git", "add", ".")
-        identity = ["-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]
-        assert self.run("git", *identity, "commit", "--no-verify", "-m", "test")[0] == 0
+PARTS = ["build", "setup", "tests of scripts", "static checks", "Swift tests and scenarios", "whole clusters in virtual time",
+         "generated requests", "real clients and Kafka's tools"]
 
 
 @pytest.fixture
@@ -61,34 +35,58 @@ def repository(tmp_path):
                                    ("Raft", []), ("RaftTests", ["Raft", "Log"])]]}))
     repository.run("git", "init")
     repository.commit()
-    os.mkfifo(tmp_path / "meeting")
     return repository
 
 
-def test_the_simulator_runs_beside_the_clients_at_a_lower_priority_and_all_results_are_printed(repository):
-    status, lines = repository.run("scripts/test.sh")
-    assert (status, [line for line in lines[:lines.index("")] if not line.startswith("==")]) == (0, [
-        "scripts passed", "swift build", "clients passed", "fuzzer passed", "swift test --disable-xctest --skip-build",
-        "swift build --build-tests", "soundness ", f"simulator passed at {min(os.nice(0) + 10, 19)}"])
+def gate(repository, **variables):
+    """The exit status of `make test`, the result of each row of its table, and its output."""
+    repository.write("kafka/spec/README", "")
+    defaults = {"KAFKA_HOME": "kafka", "RESULT": ": Test run with 20 tests passed"}
+    status, lines = repository.run("scripts/test.sh", **(defaults | variables))
+    rows = [line for line in lines[lines.index("") + 2:] if not line.startswith("skipped: ")]
+    return status, {row[:40].strip(): row[62:] for row in rows}, lines
+
+
+def test_cheap_parts_run_first(repository):
+    status, results, lines = gate(repository)
+    assert (status, results) == (0, dict.fromkeys(PARTS, "passed"))
+    assert [line.split()[0] for line in lines[:lines.index("")] if not line.startswith("==")] == [
+        "installed", "scripts", "soundness", "swift", "simulator", "fuzzer", "clients"]
 
 
 @pytest.mark.parametrize("script, part", [
-    ("swift", "build"), ("scripts/soundness.sh", "static checks"), ("scripts/simulate.sh", "whole clusters"),
-    ("scripts/compatibility.sh", "real clients"), (".build/debug/apus-fuzz", "generated requests")])
-def test_a_failure_of_any_part_fails_the_run(repository, script, part):
-    for name in ("scripts/compatibility.sh", "scripts/simulate.sh"):
-        repository.stand_in(name, "true")
+    ("scripts/setup.sh", "setup"), (".local/venv/bin/python", "tests of scripts"), ("scripts/soundness.sh", "static checks"),
+    ("scripts/simulate.sh", "whole clusters in virtual time"), (".build/debug/apus-fuzz", "generated requests"),
+    ("scripts/compatibility.sh", "real clients and Kafka's tools")])
+def test_a_failure_fails_the_run_and_hides_no_other_part(repository, script, part):
     repository.stand_in(script, "echo the reason; exit 3")
-    status, lines = repository.run("scripts/test.sh")
-    assert (status, "the reason" in lines) == (3, True)
-    assert [line.startswith(part) for line in lines if line.endswith("failed")] == [True]
+    status, results, lines = gate(repository)
+    assert (status, results, "the reason" in lines) == (1, dict.fromkeys(PARTS, "passed") | {part: "failed"}, True)
 
 
-def test_a_failure_in_the_foreground_stops_the_background(repository):
-    repository.stand_in("scripts/simulate.sh", "exec 9>lock; flock 9; echo >meeting; exec sleep 1000")
-    repository.stand_in("scripts/compatibility.sh", "cat meeting; exit 1")
-    assert repository.run("scripts/test.sh")[0] == 1
-    assert repository.run("flock", "lock", "true")[0] == 0
+def test_a_failed_build_leaves_out_only_what_needs_it(repository):
+    repository.stand_in("swift", "echo the reason; exit 3")
+    status, results, lines = gate(repository)
+    assert (status, "the reason" in lines) == (1, True)
+    assert [results[part] for part in PARTS] == ["failed", *["passed"] * 3, *["not run"] * 4]
+
+
+@pytest.mark.parametrize("swift", ["echo Test run with 0 tests passed", "echo Test run with 2 tests failed; [ $1 = build ]"])
+def test_the_swift_tests_must_run_and_pass(repository, swift):
+    repository.stand_in("swift", swift)
+    assert gate(repository)[:2] == (1, dict.fromkeys(PARTS, "passed") | {"Swift tests and scenarios": "failed"})
+
+
+def test_the_last_lines_say_what_was_skipped(repository):
+    repository.stand_in("scripts/compatibility.sh", 'echo "skipped: 3 client tests" >>"$SKIPPED_LOG"')
+    status, _, lines = gate(repository, KAFKA_HOME="")
+    assert (status, lines[-2:]) == (0, [
+        "skipped: the Swift tests with Apache Kafka need KAFKA_HOME; see scripts/kafka/README.md", "skipped: 3 client tests"])
+
+
+def test_a_missing_kafka_is_a_failure_in_ci(repository):
+    status, results, _ = gate(repository, KAFKA_HOME="", CI="true")
+    assert (status, results.pop("tools").split(":")[0], results) == (1, "failed", dict.fromkeys(PARTS, "passed"))
 
 
 @pytest.mark.parametrize("path, command", [

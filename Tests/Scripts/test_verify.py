@@ -1,0 +1,83 @@
+"""`make verify`, with a program that only notes which scenario it was to run."""
+
+import shutil
+
+import pytest
+from small_repository import ROOT, Repository
+
+
+@pytest.fixture
+def repository(tmp_path):
+    repository = Repository(tmp_path)
+    for name in ("a", "b", "c"):
+        repository.write(f"chaos/{name}.yaml", "")
+    repository.write("chaos/with-store.txt", "b\n")
+    repository.write(".gitignore", "/.local/\n/.build/\n")
+    repository.write("Makefile", "setup release:\n\t@test ! -e .build/broken\n")
+    # A file in .build with the name of a scenario holds the commands that this scenario runs.
+    repository.stand_in(".build/release/apus", """name=$(basename "$3" .yaml); printf "$name" >>.build/ran
+                                                  [ ! -e ".build/$name" ] || . ".build/$name" """)
+    (tmp_path / "scripts").mkdir()
+    shutil.copy(ROOT / "scripts/verify.py", tmp_path / "scripts")
+    repository.run("git", "init")
+    repository.commit()
+    return repository
+
+
+def verify(repository, *arguments):
+    """The exit status, and the scenarios that ran."""
+    repository.write(".build/ran", "")
+    return repository.run("scripts/verify.py", *arguments)[0], (repository.path / ".build/ran").read_text()
+
+
+def last_passed(repository, part):
+    words = next(line.split() for line in repository.run("scripts/verify.py", "--status")[1] if line.startswith(f"{part} "))
+    return words[-2]
+
+
+def head(repository):
+    return repository.run("git", "rev-parse", "HEAD")[1][0][:10]
+
+
+def test_a_failure_hides_nothing_and_only_it_is_repeated(repository):
+    repository.write(".build/a", "exit 1")
+    assert verify(repository, "chaos", "chaos-cloud") == (1, "abcb")
+    assert (last_passed(repository, "chaos"), last_passed(repository, "chaos-cloud")) == ("never", head(repository))
+    repository.write(".build/a", "")
+    assert verify(repository, "chaos", "chaos-cloud") == (0, "a")
+    assert verify(repository, "chaos") == (0, "")
+    assert verify(repository, "chaos", "--again") == (0, "abc")
+
+
+def test_it_continues_after_kill_9(repository):
+    repository.write(".build/b", "kill -9 $(cat .build/pid)")
+    assert repository.run("sh", "-c", "echo $$ >.build/pid; exec scripts/verify.py chaos")[0] == -9
+    repository.write(".build/b", "")
+    assert verify(repository, "chaos") == (0, "bc")
+
+
+def test_a_change_of_the_sources_repeats_all_steps_and_keeps_the_last_success(repository):
+    assert verify(repository, "chaos") == (0, "abc")
+    first = head(repository)
+    repository.write("new", "")
+    assert verify(repository, "chaos") == (0, "abc")
+    uncommitted = last_passed(repository, "chaos")
+    assert uncommitted.startswith(f"{first}+")
+    repository.commit()
+    repository.write(".build/c", "exit 1")
+    assert verify(repository, "chaos") == (1, "abc")
+    assert last_passed(repository, "chaos") == uncommitted
+
+
+def test_a_step_does_not_count_if_the_sources_change_under_it(repository):
+    repository.write(".build/b", "touch new")
+    assert verify(repository, "chaos") == (1, "ab")
+    (repository.path / "new").unlink()
+    repository.write(".build/b", "")
+    assert verify(repository, "chaos") == (0, "bc")
+
+
+def test_nothing_passes_after_a_failed_build_or_with_a_wrong_name(repository):
+    assert verify(repository, "chaos", "chaoss") == (2, "")
+    repository.write(".build/broken", "")
+    assert verify(repository, "chaos") == (1, "")

@@ -1,0 +1,176 @@
+#!/usr/bin/env python3
+"""`make verify`: runs the checks that are too long for `make test`.
+
+A step that has passed is not repeated until the sources change, so the same command continues after an interruption or a
+failure. .local/verify has the output of each step, and state.json with the commit on which each part last passed.
+"""
+import argparse
+import hashlib
+import json
+import os
+import shlex
+import subprocess
+import sys
+import time
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+FOLDER = ROOT / ".local" / "verify"
+PROGRAM = ".build/release/apus"
+SEEDS = 1000
+
+
+@dataclass
+class Part:
+    # Shell commands by the name of the step.
+    steps: dict[str, str]
+    # The make targets that the steps need.
+    needs: tuple[str, ...] = ("setup", "release")
+
+
+@dataclass
+class Record:
+    # The sources on which all steps have last passed, and when.
+    passed: str = ""
+    date: str = ""
+    # The sources on which the steps in `done` have passed.
+    sources: str = ""
+    done: list[str] = field(default_factory=list)
+
+
+def git(*arguments: str) -> bytes:
+    return subprocess.run(["git", *arguments], cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout
+
+
+def current_sources() -> str:
+    """The commit, followed by a digest of the uncommitted changes if there are any."""
+    changes = git("diff", "--binary", "HEAD")
+    for name in git("ls-files", "-z", "--others", "--exclude-standard").split(b"\0"):
+        if (file := ROOT / os.fsdecode(name)).is_file():
+            changes += name + file.read_bytes()
+    commit = git("rev-parse", "HEAD").decode()[:10]
+    return f"{commit}+{hashlib.sha256(changes).hexdigest()[:6]}" if changes else commit
+
+
+def chaos(scenarios: list[str], options: str) -> Part:
+    return Part({name: f"{PROGRAM} chaos run chaos/{name}.yaml {options} --report .local/chaos" for name in scenarios})
+
+
+def parts(sources: str) -> dict[str, Part]:
+    """All parts, in the order in which they run."""
+    scenarios = sorted(path.stem for path in ROOT.glob("chaos/*.yaml"))
+    with_store = (ROOT / "chaos" / "with-store.txt").read_text(encoding="utf-8").split()
+    clients = f"APUS={shlex.quote(str(ROOT / PROGRAM))} scripts/compatibility.sh -n 3"
+    files = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("Tests/Compatibility/test_*.py"))
+    # A step has enough files to keep three processes busy.
+    groups = [files[start:start + 15] for start in range(0, len(files), 15)]
+    # Each commit has its own seeds.
+    first = int(sources[:10], 16)
+    return {
+        "seeds": Part({
+            f"from-{start}": f"SIMULATE_SEEDS={start}..{start + 249} scripts/simulate.sh"
+            for start in range(first, first + SEEDS, 250)}),
+        "clients": Part({"gate": f"{clients} --gate"} | {
+            f"from-{Path(group[0]).stem}": f"{clients} --rest {shlex.join(group)}" for group in groups}),
+        "chaos": chaos(scenarios, ""),
+        "chaos-secured": chaos(scenarios, "--secured"),
+        "chaos-tiered": chaos(with_store, "--storage tiered"),
+        "chaos-cloud": chaos(with_store, "--storage cloud"),
+        "requests": Part({
+            f"nodes-{nodes}": f"FUZZ_SECONDS=120 FUZZ_NODES={nodes} FUZZ_SEED={first} scripts/fuzz.sh" for nodes in (1, 3)}),
+        "packaging": Part({"all": f"packaging/check.sh {PROGRAM}"}),
+        "repetitions": Part({"all": 'APUS_THOROUGH=1 "${SWIFT:-swift}" test --disable-xctest'}, needs=("setup-build",)),
+        "mutants": Part({"all": "scripts/mutants.py"}, needs=("setup-build",)),
+        "libfuzzer": Part({"all": "FUZZ_SECONDS=600 scripts/fuzz_inputs.py"}, needs=("setup-build",)),
+        "sanitizers": Part({name: f"scripts/sanitize.sh {name}" for name in ("address", "thread")}, needs=("setup-build",)),
+    }
+
+
+def load() -> dict[str, Record]:
+    file = FOLDER / "state.json"
+    if not file.exists():
+        return {}
+    try:
+        return {name: Record(**fields) for name, fields in json.loads(file.read_text(encoding="utf-8")).items()}
+    except (ValueError, TypeError, AttributeError) as error:
+        sys.exit(f"verify: cannot read {file}: {error}. Delete it to start again.")
+
+
+def save(records: dict[str, Record]) -> None:
+    """After kill -9, the file has the old records or the new ones."""
+    temporary = FOLDER / "state.new"
+    temporary.write_text(json.dumps({name: asdict(record) for name, record in records.items()}, indent=2), encoding="utf-8")
+    temporary.replace(FOLDER / "state.json")
+
+
+def run_step(name: str, command: str) -> bool:
+    log = FOLDER / f"{name}.log"
+    log.parent.mkdir(parents=True, exist_ok=True)
+    print(f"{name}: ", end="", flush=True)
+    started = time.monotonic()
+    with log.open("wb") as output:
+        # As in CI, a test whose tool is missing fails. A part would otherwise count as passed without it.
+        status = subprocess.run(command, shell=True, cwd=ROOT, env={**os.environ, "CI": "true"}, check=False,
+                                stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT).returncode
+    seconds = f"{time.monotonic() - started:.0f} s"
+    print(f"passed in {seconds}" if status == 0 else f"FAILED after {seconds}; see {log.relative_to(ROOT)}\n    {command}",
+          flush=True)
+    return status == 0
+
+
+def run_part(name: str, part: Part, sources: str, records: dict[str, Record]) -> bool:
+    record = records[name]
+    pending = {step: command for step, command in part.steps.items() if step not in record.done}
+    if pending and subprocess.run(["make", "--no-print-directory", *part.needs], cwd=ROOT, check=False).returncode != 0:
+        return False
+    for step, command in pending.items():
+        is_passed = run_step(f"{name}/{step}", command)
+        if current_sources() != sources:
+            sys.exit("verify: the sources have changed during a step, so its result does not count. Run it again.")
+        if is_passed:
+            record.done.append(step)
+            save(records)
+    if not part.steps or not set(part.steps) <= set(record.done):
+        return False
+    if pending or record.passed != sources:
+        record.passed, record.date = sources, time.strftime("%Y-%m-%d")
+        save(records)
+    return True
+
+
+def status(part: Part, record: Record, sources: str) -> str:
+    last = f"last passed on {record.passed} ({record.date})" if record.passed else "never passed"
+    done = len(record.done) if record.sources == sources else 0
+    return f"{done:3} of {len(part.steps):2} steps   {last}"
+
+
+def main() -> int:
+    sources = current_sources()
+    known = parts(sources)
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"default: all of {', '.join(known)}")
+    parser.add_argument("--again", action="store_true", help="also repeat the steps that have passed")
+    parser.add_argument("--status", action="store_true", help="only show what has passed")
+    options = parser.parse_args()
+    if unknown := [name for name in options.parts if name not in known]:
+        parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(known)}")
+    records = {name: Record() for name in known} | load()
+    selected = [] if options.status else [name for name in known if name in (options.parts or known)]
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    for name in selected:
+        if options.again or records[name].sources != sources:
+            records[name].sources, records[name].done = sources, []
+            save(records)
+    failed = [name for name in selected if not run_part(name, known[name], sources, records)]
+    print(f"\non {sources}:")
+    for name, part in known.items():
+        print(f"{name:14} {status(part, records[name], sources)}{'   FAILED' if name in failed else ''}")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit("\nverify: interrupted. The same command continues with this step.")
