@@ -62,7 +62,7 @@ def parts(sources: str) -> dict[str, Part]:
     scenarios = sorted(path.stem for path in ROOT.glob("chaos/*.yaml"))
     with_store = (ROOT / "chaos" / "with-store.txt").read_text(encoding="utf-8").split()
     clients = f"APUS={shlex.quote(str(ROOT / PROGRAM))} scripts/compatibility.sh -n 3"
-    files = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("Tests/Compatibility/test_*.py"))
+    files = sorted(path.name for path in ROOT.glob("Tests/Compatibility/test_*.py"))
     # A step has enough files to keep three processes busy.
     groups = [files[start:start + 15] for start in range(0, len(files), 15)]
     # Each commit has its own seeds.
@@ -72,7 +72,7 @@ def parts(sources: str) -> dict[str, Part]:
             f"from-{start}": f"SIMULATE_SEEDS={start}..{start + 249} scripts/simulate.sh"
             for start in range(first, first + SEEDS, 250)}),
         "clients": Part({"gate": f"{clients} --gate"} | {
-            f"from-{Path(group[0]).stem}": f"{clients} --rest {shlex.join(group)}" for group in groups}),
+            f"from-{Path(group[0]).stem}": f"{clients} --rest -k '{' or '.join(group)}'" for group in groups}),
         "chaos": chaos(scenarios, ""),
         "chaos-secured": chaos(scenarios, "--secured"),
         "chaos-tiered": chaos(with_store, "--storage tiered"),

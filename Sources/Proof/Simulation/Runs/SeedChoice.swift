@@ -10,7 +10,9 @@ package struct SeedChoice {
         var chosen: [String: [UInt64]] = [:]
         func gain(of names: Set<String>) -> Int { names.count { chosen[$0, default: []].count < count } }
         // The next seed is the lowest of those that add the most.
-        while let best = candidates.indices.max(by: { gain(of: candidates[$0].workloads) < gain(of: candidates[$1].workloads) }),
+        while let best = candidates.indices.max(by: {
+            gain(of: candidates[$0].workloads) < gain(of: candidates[$1].workloads)
+        }),
             gain(of: candidates[best].workloads) > 0
         {
             let (seed, names) = candidates.remove(at: best)
