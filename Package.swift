@@ -4,29 +4,53 @@ import PackageDescription
 // A target may depend only on targets above it in this file. Avoid new dependencies: the state machines in `Cluster` can be
 // tested and simulated only because they depend on no I/O. `docs/architecture.md` describes the directories of `Sources`.
 
-let settings: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    .treatAllWarnings(as: .error),
-    // Specializes generic functions for callers in other modules, which saves 6 % of the processor time of a broker.
-    .unsafeFlags(["-cross-module-optimization"], .when(configuration: .release)),
-    // Overlapping accesses are found by the compiler, and at run time by the tests, the fuzzer and the simulator in debug
-    // builds. Checks of bounds and overflows remain in every build.
-    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
+/// These make a clean build much shorter. `APUS_DEBUG=1` leaves them out, for a debugger or for lines in a backtrace.
+let shortBuild: [SwiftSetting] = [
+    .unsafeFlags(["-Xfrontend", "-gnone"]),
+    // A debug build compiles each target in one piece. With `-num-threads`, the compiler still writes the object file that
+    // the package manager expects for each source file.
+    .unsafeFlags(
+        [
+            "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
+            "-Xfrontend", "-enable-single-module-llvm-emission", "-index-ignore-system-modules",
+        ], .when(configuration: .debug)),
 ]
+
+let settings: [SwiftSetting] =
+    [
+        .swiftLanguageMode(.v6),
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("InternalImportsByDefault"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+        .treatAllWarnings(as: .error),
+        // Overlapping accesses are found by the compiler, and at run time by the tests, the fuzzer and the simulator in debug
+        // builds. Checks of bounds and overflows remain in every build.
+        .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
+    ] + (Context.environment["APUS_DEBUG"] == nil ? shortBuild : [])
+
+/// A release build does not optimize these targets, which compiles them five times as fast. A node runs none of their
+/// code for each record, or for each request of a Kafka client.
+let unoptimized: Set = [
+    "Chaos", "CommandLineArguments", "Commands", "InspectionAPI", "LocalCluster", "StoreAdministration",
+    "ThroughputAPI",
+]
+
+func optimization(of name: String) -> SwiftSetting {
+    // Specializing generic functions for callers in other modules saves 6 % of the processor time of a broker.
+    let flags = unoptimized.contains(name) ? ["-Onone", "-assert-config", "Release"] : ["-cross-module-optimization"]
+    return .unsafeFlags(flags, .when(configuration: .release))
+}
 
 func target(_ name: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {
     .target(
         name: name, dependencies: dependencies.map { .byName(name: $0) }, exclude: ["README.md"] + exclude,
-        swiftSettings: settings)
+        swiftSettings: settings + [optimization(of: name)])
 }
 
 func program(_ name: String, _ dependencies: [String]) -> Target {
     .executableTarget(
         name: name, dependencies: dependencies.map { .byName(name: $0) }, exclude: ["README.md"],
-        swiftSettings: settings)
+        swiftSettings: settings + [optimization(of: name)])
 }
 
 /// A C target that Swift targets import.
@@ -413,15 +437,21 @@ let targets: [Target] =
         "Program",
         [
             target(
+                "RecordTools",
+                [
+                    "ApusCore", "CommandLineArguments", "EventLoop", "FileSystem", "Groups", "KafkaClient",
+                    "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "StateMachine",
+                ]),
+            target(
                 "Commands",
                 [
-                    "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "Configuration",
-                    "EventLoop", "FileSystem", "Telemetry", "CommandLineArguments", "KafkaRecords", "Authorization",
-                    "ClusterMetadata", "StateMachine", "Groups", "LogStorage", "Networking", "StorageFormat",
-                    "KafkaClient", "Monitoring", "SASL", "LocalCluster", "Chaos", "Coordinators", "NodeAssembly",
-                    "Logins", "ServiceAssembly", "Lag", "ObjectStore", "StoreAdministration", "StoredObjects",
-                    "Elasticity", "ManagementAPI", "Throughput", "ThroughputAPI", "Alerts", "Inspection", "Serving",
-                    "Metering", "JavaPatterns",
+                    "Alerts", "ApusCore", "Authorization", "Balancing", "Chaos", "ClusterMetadata",
+                    "CommandLineArguments", "Configuration", "Coordinators", "Elasticity", "EventLoop", "FileSystem",
+                    "Groups", "Inspection", "JavaPatterns", "KafkaClient", "KafkaPrimitives", "KafkaRecords",
+                    "KafkaStoredMessages", "Lag", "LocalCluster", "Logins", "ManagementAPI", "Metering", "Monitoring",
+                    "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
+                    "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
+                    "Throughput", "ThroughputAPI",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -623,13 +653,10 @@ let targets: [Target] =
     + room(
         "Program",
         [
+            tests("RecordTools", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests(
-                "Commands",
-                [
-                    "ApusCore", "Authorization", "CommandLineArguments", "KafkaClient", "KafkaPrimitives",
-                    "KafkaRecords", "Lag",
-                ],
-                resources: [.copy("DumpLog/Fixtures")])
+                "Commands", ["ApusCore", "Authorization", "CommandLineArguments", "KafkaClient", "Lag"],
+                resources: [.copy("DumpLog/Fixtures")]),
         ])
 
 // Chaos tests load these into other processes. No program links them.

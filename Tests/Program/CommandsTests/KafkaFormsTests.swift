@@ -1,4 +1,5 @@
 import ApusCore
+import CommandLineArguments
 import Commands
 import Testing
 

@@ -1,4 +1,5 @@
 import ApusCore
+import CommandLineArguments
 import FoundationEssentials
 
 /// Finds the files of chaos scenarios.

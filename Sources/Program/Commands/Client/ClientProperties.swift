@@ -1,4 +1,5 @@
 import ApusCore
+import CommandLineArguments
 import Configuration
 import Logins
 import Networking

@@ -1,5 +1,5 @@
 import ApusCore
-import CommandLineArguments
+package import CommandLineArguments
 
 /// Configs as users write them on a command line: `retention.ms=7d`, or Kafka's `a=1,b=[x,y]`.
 package enum ConfigText {

@@ -2,6 +2,7 @@ import ApusCore
 import CommandLineArguments
 import EventLoop
 import KafkaClient
+import RecordTools
 
 /// `apus consume`: like Kafka's `kafka-console-consumer`.
 enum ConsumeCommand {

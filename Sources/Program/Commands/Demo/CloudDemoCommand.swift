@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import EventLoop
 import KafkaClient
 import LocalCluster
 

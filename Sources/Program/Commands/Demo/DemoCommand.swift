@@ -1,7 +1,9 @@
 import ApusCore
 import CommandLineArguments
+import EventLoop
 import KafkaClient
 import LocalCluster
+import RecordTools
 
 /// `apus demo`: kills a node while records are written and read, and checks that no record is lost.
 struct DemoCommand {

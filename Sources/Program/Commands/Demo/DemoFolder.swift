@@ -1,3 +1,4 @@
+import CommandLineArguments
 import FoundationEssentials
 import Glibc
 import LocalCluster

@@ -4,6 +4,7 @@ import EventLoop
 import FoundationEssentials
 import KafkaClient
 import LocalCluster
+import RecordTools
 
 /// Shared by the demos: the local cluster, the topic, the writer and the result.
 struct DemoStage {

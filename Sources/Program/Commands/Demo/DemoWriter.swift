@@ -1,6 +1,7 @@
 import ApusCore
 import EventLoop
 import KafkaClient
+import RecordTools
 import Synchronization
 
 /// Writes numbered records at a constant rate to all partitions in turn, and records the results.

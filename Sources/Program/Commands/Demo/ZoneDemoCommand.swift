@@ -3,6 +3,7 @@ import CommandLineArguments
 import Glibc
 import KafkaClient
 import LocalCluster
+import RecordTools
 
 /// `apus demo-zones`: kills a zone while records are written, and checks that no record is lost.
 struct ZoneDemoCommand {

@@ -2,6 +2,7 @@ import ApusCore
 import CommandLineArguments
 import Glibc
 import LocalCluster
+import RecordTools
 
 /// The steps of the zone demo: kill a zone, wait until all partitions are writable, restart the zone, wait until all
 /// replicas are in sync.

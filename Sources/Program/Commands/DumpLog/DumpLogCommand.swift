@@ -1,6 +1,5 @@
-import ApusCore
 import CommandLineArguments
-import FileSystem
+import RecordTools
 
 /// `apus dump-log`: like Kafka's `kafka-dump-log`.
 enum DumpLogCommand {
@@ -51,45 +50,6 @@ enum DumpLogCommand {
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let paths = AdminInput.list("--files", parsed) + parsed.operands
         guard !paths.isEmpty else { throw CommandLineError(missingOperand: "FILE", of: ["apus"] + parsed.path) }
-        let options = try DumpOptions(parsed)
-        var report = DumpReport(terminal: terminal, isJSON: options.isJSON)
-        let fileSystem = PosixFileSystem()
-        for path in paths {
-            do throws(FileSystemError) {
-                try self.dump(path, options, fileSystem, &report)
-            } catch {
-                report.problem("\(error)")
-            }
-            report.end()
-        }
-        return report.problemCount == 0 ? 0 : 1
-    }
-
-    private static func dump(
-        _ path: String, _ options: DumpOptions, _ fileSystem: PosixFileSystem, _ report: inout DumpReport
-    ) throws(FileSystemError) {
-        guard let file = StoredFile(path) else {
-            report.begin(path, "unknown")
-            report.problem("unknown type of file")
-            return
-        }
-        report.begin(path, file.kind.rawValue)
-        switch file.kind {
-        case .segment, .metadataSnapshot:
-            var dump = LogDump(file, options, try fileSystem.open(path, .readOnly))
-            try dump.run(&report)
-        case .offsetIndex, .timeIndex:
-            try IndexDump(file, fileSystem).run(&report)
-        case .transactionIndex: try TransactionIndexDump.run(file, fileSystem, &report)
-        case .producerSnapshot: try ProducerSnapshotDump.run(file, fileSystem, &report)
-        case .leaderEpochs, .offsetCheckpoint:
-            CheckpointDump(file.kind).run(try fileSystem.wholeText(of: path), &report)
-        case .partitionMetadata, .metaProperties:
-            PropertiesDump.run(file.kind, try fileSystem.wholeText(of: path), &report)
-        case .quorumState: JSONFileDump.quorumState(try fileSystem.wholeText(of: path), &report)
-        // A start accepts any content of a marker, so it only has to be readable.
-        case .recoveryMarker: _ = try fileSystem.wholeText(of: path)
-        case .cleanShutdown: JSONFileDump.cleanShutdown(try fileSystem.wholeText(of: path), &report)
-        }
+        return FileDump.run(paths, try DumpOptions(parsed), terminal) == 0 ? 0 : 1
     }
 }

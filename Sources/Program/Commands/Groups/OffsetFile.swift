@@ -1,4 +1,5 @@
 package import ApusCore
+package import CommandLineArguments
 
 /// The CSV file of `kafka-consumer-groups --export` and `--from-file`. A line is `topic,partition,offset` for one group, or
 /// `group,topic,partition,offset`.

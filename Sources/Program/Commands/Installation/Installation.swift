@@ -1,3 +1,4 @@
+import CommandLineArguments
 import FoundationEssentials
 
 /// The files that come with the program. They are found relative to it, so an installation can be moved.

@@ -3,6 +3,7 @@ import CommandLineArguments
 import Glibc
 import KafkaClient
 import LocalCluster
+import RecordTools
 
 /// `apus perf`: measures throughput, latency and CPU usage.
 enum PerfCommand {
@@ -91,7 +92,7 @@ enum PerfCommand {
         let usage = try BrokerUsage(parsed)
         let producer = try PerfProducer(load, configuration, cluster: cluster)
         producer.start()
-        var report = PerfReport()
+        var report: PerfReport
         while true {
             let isEnded = producer.ended.wait(seconds: 1) != nil
             report = producer.report()
@@ -117,7 +118,7 @@ enum PerfCommand {
             topic: topic, partitionCount: partitionCount, limit: try parsed.integer("--num-records", least: 1),
             configuration, cluster: cluster)
         consumer.start()
-        var report = PerfReport()
+        var report: PerfReport
         while true {
             let ended = consumer.ended.wait(seconds: 1)
             report = consumer.report()

@@ -1,9 +1,11 @@
 import ApusCore
 import CommandLineArguments
+import EventLoop
 import Glibc
 import KafkaClient
 import KafkaPrimitives
 import KafkaRecords
+import RecordTools
 
 /// `apus produce`: writes lines of standard input as records.
 enum ProduceCommand {

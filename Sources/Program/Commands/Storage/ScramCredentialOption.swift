@@ -1,4 +1,5 @@
 import ClusterMetadata
+import CommandLineArguments
 import KafkaPrimitives
 import KafkaStoredMessages
 import SASL

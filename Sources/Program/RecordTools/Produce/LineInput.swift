@@ -1,24 +1,25 @@
+package import CommandLineArguments
 import Glibc
-import KafkaPrimitives
+package import KafkaPrimitives
 
 /// Reads complete lines of a file descriptor in chunks, without copying them again.
-struct LineInput {
+package struct LineInput {
     private let descriptor: Int32
     private var rest: [UInt8] = []
     private var isAtEnd = false
 
     private static let chunkBytes = 256 << 10
     /// The maximum length of a line. Brokers do not accept larger records.
-    static let lineBytesMax = 64 << 20
+    package static let lineBytesMax = 64 << 20
 
-    init(descriptor: Int32) {
+    package init(descriptor: Int32) {
         self.descriptor = descriptor
     }
 
     /// The next lines with their newlines, or nil at the end. The last line may have no newline.
     ///
     /// - Parameter isWanted: asked while there is no input. The input ends when it returns false.
-    mutating func next(while isWanted: () -> Bool = { true }) throws(CommandFailure) -> ByteSlice? {
+    package mutating func next(while isWanted: () -> Bool = { true }) throws(CommandFailure) -> ByteSlice? {
         while !self.isAtEnd {
             guard isWanted() else { return nil }
             var input = pollfd(fd: self.descriptor, events: Int16(POLLIN), revents: 0)

@@ -1,11 +1,12 @@
+package import CommandLineArguments
 import KafkaPrimitives
 import KafkaRecords
 
 /// Parses a line into a record, with the properties of Kafka's console producer. A line can contain headers, key and
 /// value: `name:value,name:value<TAB>key<TAB>value`.
-struct LineFormat: Equatable, Sendable {
-    var parsesKey = false
-    var keySeparator = Array("\t".utf8)
+package struct LineFormat: Equatable, Sendable {
+    package var parsesKey = false
+    package var keySeparator = Array("\t".utf8)
     var parsesHeaders = false
     var headersDelimiter = Array("\t".utf8)
     var headersSeparator = Array(",".utf8)
@@ -13,7 +14,7 @@ struct LineFormat: Equatable, Sendable {
     /// The text that represents null; nil if there is none.
     var nullMarker: [UInt8]?
     /// Whether a line without the key separator is a value.
-    var isKeyOptional = false
+    package var isKeyOptional = false
     /// Whether a line without the headers delimiter has no headers, and a header without its separator no value.
     private var ignoresErrors = false
 
@@ -29,7 +30,7 @@ struct LineFormat: Equatable, Sendable {
         var message: String
     }
 
-    init(properties: [String] = []) throws(CommandFailure) {
+    package init(properties: [String] = []) throws(CommandFailure) {
         for property in properties {
             let parts = property.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             guard parts.count == 2 else {

@@ -1,12 +1,12 @@
-import ApusCore
+package import ApusCore
 import Dispatch
 import EventLoop
-import KafkaClient
-import KafkaPrimitives
+package import KafkaClient
+package import KafkaPrimitives
 import Synchronization
 
 /// Converts lines to records on the producer's loop. The reading thread waits while too many records are in flight.
-final class LineWriter: ProducerHandler, @unchecked Sendable {
+package final class LineWriter: ProducerHandler, @unchecked Sendable {
     // Unchecked: the state is accessed on the loop; functions for the reading thread switch to it.
     private let topic: String
     private let partitionCount: Int
@@ -31,7 +31,7 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
     private static let recordsPerTurn = 100
     private static let reportsMax = 20
 
-    init(
+    package init(
         topic: String, partitionCount: Int, only: PartitionIndex?, format: LineFormat,
         configuration: ProducerConfiguration, cluster: ClusterClient, report: @escaping @Sendable (String) -> Void
     ) throws {
@@ -47,10 +47,10 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
     }
 
     /// Whether an invalid line or a denial has ended the input. Thread-safe.
-    var isStopped: Bool { self.stopped.load(ordering: .relaxed) }
+    package var isStopped: Bool { self.stopped.load(ordering: .relaxed) }
 
     /// Adds complete lines. Blocks while there is no space. Do not call it on the loop.
-    func write(_ lines: ByteSlice) {
+    package func write(_ lines: ByteSlice) {
         self.slots.wait()
         self.loop.execute {
             self.chunks.append(lines)
@@ -59,7 +59,7 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
     }
 
     /// Waits until all records were sent, and returns whether all lines are stored. Do not call it on the loop.
-    func finish() -> Bool {
+    package func finish() -> Bool {
         let result = OneShot<Bool>()
         self.loop.execute {
             self.completion = { [weak self] in result.give(self?.failureCount == 0) }
@@ -70,9 +70,9 @@ final class LineWriter: ProducerHandler, @unchecked Sendable {
         return isStored
     }
 
-    func producerHasRoom() { self.pump() }
+    package func producerHasRoom() { self.pump() }
 
-    func delivered(_ delivery: Delivery) {
+    package func delivered(_ delivery: Delivery) {
         switch delivery.outcome {
         case .stored: break
         case .refused(let code) where code == .topicAuthorizationFailed || code == .clusterAuthorizationFailed:

@@ -1,8 +1,8 @@
 import ApusCore
-import CommandLineArguments
+package import CommandLineArguments
 
 /// The options of `apus dump-log`.
-struct DumpOptions {
+package struct DumpOptions {
     var showsRecords: Bool
     /// Whether records are decompressed and checked.
     var isDeep: Bool
@@ -14,7 +14,7 @@ struct DumpOptions {
     /// The offsets to print, inclusive.
     var offsets: ClosedRange<Offset>
 
-    init(_ parsed: ParsedCommand) throws(CommandLineError) {
+    package init(_ parsed: ParsedCommand) throws(CommandLineError) {
         self.showsRecords = parsed.has("--records") || parsed.has("--print-data-log")
         self.isDeep = self.showsRecords || parsed.has("--deep")
         self.isMetadata = parsed.has("--metadata")

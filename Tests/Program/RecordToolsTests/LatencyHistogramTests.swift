@@ -1,5 +1,5 @@
 import ApusCore
-import Commands
+import RecordTools
 import Testing
 
 @Suite struct LatencyHistogramTests {

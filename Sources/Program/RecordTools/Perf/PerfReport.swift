@@ -1,16 +1,16 @@
-import ApusCore
+package import ApusCore
 import CommandLineArguments
 
 /// The results of a measurement.
-struct PerfReport: Sendable {
+package struct PerfReport: Sendable {
     var records = 0
     var bytes = 0
-    var failed = 0
+    package var failed = 0
     var seconds: Double = 0
     var latency: LatencyHistogram?
     var pauses: PauseWatch?
-    var brokerCPUSeconds: Double?
-    var clientCPUSeconds: Double = 0
+    package var brokerCPUSeconds: Double?
+    package var clientCPUSeconds: Double = 0
 
     private var recordsPerSecond: Double { self.seconds > 0 ? Double(self.records) / self.seconds : 0 }
     private var megabytesPerSecond: Double { self.seconds > 0 ? Double(self.bytes) / self.seconds / 1e6 : 0 }
@@ -20,14 +20,14 @@ struct PerfReport: Sendable {
         ("p50", 0.5), ("p95", 0.95), ("p99", 0.99), ("p99.9", 0.999),
     ]
 
-    static func milliseconds(_ interval: Interval) -> Double { Double(interval.nanoseconds) / 1e6 }
+    package static func milliseconds(_ interval: Interval) -> Double { Double(interval.nanoseconds) / 1e6 }
 
     private static func text(_ interval: Interval, _ places: Int) -> String {
         self.milliseconds(interval).text(places: places)
     }
 
     /// One line during the measurement.
-    var progress: String {
+    package var progress: String {
         var text =
             "\(self.records) records, \(self.recordsPerSecond.text(places: 0)) records/s, "
             + "\(self.megabytesPerSecond.text(places: 1)) MB/s"
@@ -39,7 +39,7 @@ struct PerfReport: Sendable {
         return text
     }
 
-    var text: String {
+    package var text: String {
         var lines = [
             "\(self.records) records (\((Double(self.bytes) / 1e6).text(places: 1)) MB) in "
                 + "\(self.seconds.text(places: 2)) s: \(self.recordsPerSecond.text(places: 0)) records/s, "
@@ -69,7 +69,7 @@ struct PerfReport: Sendable {
         return "CPU of the \(who): \(seconds.text(places: 2)) s, \(perGigabyte.text(places: 3)) s per GB"
     }
 
-    var json: JSONValue {
+    package var json: JSONValue {
         var members: [JSONValue.Member] = [
             .init(name: "records", value: .integer(Int64(self.records))),
             .init(name: "bytes", value: .integer(Int64(self.bytes))),

@@ -2,11 +2,14 @@ import Dispatch
 import Synchronization
 
 /// A value that one thread sets once and another waits for. Later values are ignored.
-final class OneShot<Value: Sendable>: Sendable {
+package final class OneShot<Value: Sendable>: Sendable {
     private let value = Mutex<Value?>(nil)
     private let given = DispatchSemaphore(value: 0)
 
-    func give(_ value: Value) {
+    package init() {}
+
+    /// Sets the value, unless there is one.
+    package func give(_ value: Value) {
         let isFirst = self.value.withLock { slot in
             guard slot == nil else { return false }
             slot = value
@@ -16,7 +19,7 @@ final class OneShot<Value: Sendable>: Sendable {
     }
 
     /// Waits for the value.
-    func wait() -> Value {
+    package func wait() -> Value {
         while true {
             if let value = self.value.withLock({ $0 }) { return value }
             self.given.wait()
@@ -24,7 +27,7 @@ final class OneShot<Value: Sendable>: Sendable {
     }
 
     /// Waits at most this many seconds. Returns nil after a timeout.
-    func wait(seconds: Double) -> Value? {
+    package func wait(seconds: Double) -> Value? {
         if let value = self.value.withLock({ $0 }) { return value }
         // The value shows whether there was a timeout.
         _ = self.given.wait(timeout: .now() + seconds)
@@ -34,7 +37,7 @@ final class OneShot<Value: Sendable>: Sendable {
 
 extension OneShot {
     /// Runs an async function and waits for it. Only on the main thread.
-    static func run(_ body: @escaping @Sendable () async throws -> Value) throws -> Value
+    package static func run(_ body: @escaping @Sendable () async throws -> Value) throws -> Value
     where Value: Sendable {
         let result = OneShot<Result<Value, any Error>>()
         Task.detached {

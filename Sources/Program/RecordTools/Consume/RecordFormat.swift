@@ -1,4 +1,5 @@
 package import ApusCore
+package import CommandLineArguments
 import KafkaPrimitives
 package import KafkaRecords
 

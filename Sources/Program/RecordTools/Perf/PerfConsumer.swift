@@ -1,13 +1,13 @@
-import ApusCore
-import EventLoop
-import KafkaClient
+package import ApusCore
+package import EventLoop
+package import KafkaClient
 import KafkaRecords
 import Synchronization
 
 /// Reads a topic on the consumer's loop and counts the records.
-final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
+package final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
     // Unchecked: the state is accessed on the loop, except for the counts, which have a lock.
-    let ended = OneShot<Result<Void, ClientError>>()
+    package let ended = OneShot<Result<Void, ClientError>>()
     private let starts: [TopicPartition: StartPosition]
     private let limit: Int?
     private let loop: EventLoop
@@ -21,7 +21,7 @@ final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
         var last: Instant?
     }
 
-    init(
+    package init(
         topic: String, partitionCount: Int, limit: Int?, _ configuration: ConsumerConfiguration, cluster: ClusterClient
     ) {
         let indexes = (0..<partitionCount).map { PartitionIndex(Int32($0)) }
@@ -33,7 +33,7 @@ final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
         self.consumer = Consumer(configuration, cluster: cluster, handler: self)
     }
 
-    func start() {
+    package func start() {
         self.loop.execute {
             let now = self.loop.now
             self.measured.withLock { $0.began = now }
@@ -42,7 +42,7 @@ final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
     }
 
     /// The results so far. May be called on any thread.
-    func report() -> PerfReport {
+    package func report() -> PerfReport {
         self.measured.withLock { measured in
             var report = measured.report
             if let began = measured.began, let last = measured.last {
@@ -52,7 +52,7 @@ final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
         }
     }
 
-    func received(_ batch: FetchedBatch) {
+    package func received(_ batch: FetchedBatch) {
         let now = self.loop.now
         let count = Int(batch.batch.header.recordCount)
         let total = self.measured.withLock { measured in
@@ -64,7 +64,7 @@ final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
         if let limit = self.limit, total >= limit { self.end(.success(())) }
     }
 
-    func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
+    package func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
         switch event {
         case .reachedEnd:
             self.left.remove(partition)

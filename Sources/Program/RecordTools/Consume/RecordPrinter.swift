@@ -1,11 +1,11 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaClient
+package import ApusCore
+package import CommandLineArguments
+package import EventLoop
+package import KafkaClient
 import KafkaRecords
 
 /// Prints the records of a consumer or a group member on its loop until the command ends.
-final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
+package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     // Unchecked: the state is accessed on the loop; `printedCount` is read after the end.
     private let format: RecordFormat
     private let limit: Int?
@@ -20,14 +20,16 @@ final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     private let loop: EventLoop
     private var left: Set<PartitionIndex> = []
     private var lastArrival = Instant(nanoseconds: 0)
-    private(set) var printedCount = 0
+    package private(set) var printedCount = 0
 
     private enum Reader {
         case partitions(Consumer)
         case group(GroupConsumer)
     }
 
-    init(format: RecordFormat, limit: Int?, quiet: Interval?, endsAtEnd: Bool, terminal: Terminal, loop: EventLoop) {
+    package init(
+        format: RecordFormat, limit: Int?, quiet: Interval?, endsAtEnd: Bool, terminal: Terminal, loop: EventLoop
+    ) {
         self.format = format
         self.limit = limit
         self.quiet = quiet
@@ -37,7 +39,7 @@ final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     }
 
     /// Prints records until the end. Returns the error if it ends too early.
-    func print(
+    package func print(
         _ starts: [TopicPartition: StartPosition], _ configuration: ConsumerConfiguration, _ cluster: ClusterClient
     ) -> ClientError? {
         let consumer = Consumer(configuration, cluster: cluster, handler: self)
@@ -54,7 +56,7 @@ final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     /// Prints records as a group member until the end or a signal. Returns the error if it ends too early.
     ///
     /// `ProcessSignal.takeOver` must have been called.
-    func print(
+    package func print(
         _ configuration: GroupConsumerConfiguration, coordination: ClusterClient, fetching: ClusterClient
     ) -> ClientError? {
         let member = GroupConsumer(configuration, coordination: coordination, fetching: fetching, handler: self)
@@ -82,7 +84,7 @@ final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         }
     }
 
-    func received(_ batch: FetchedBatch) {
+    package func received(_ batch: FetchedBatch) {
         self.write(batch)
     }
 
@@ -114,7 +116,7 @@ final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         return next
     }
 
-    func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
+    package func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
         switch event {
         case .began: break
         case .reachedEnd:
@@ -156,9 +158,9 @@ final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
 }
 
 extension RecordPrinter: GroupConsumerHandler {
-    func consume(_ batch: FetchedBatch) -> Offset { self.write(batch) }
+    package func consume(_ batch: FetchedBatch) -> Offset { self.write(batch) }
 
-    func noticed(_ event: GroupConsumerEvent) {
+    package func noticed(_ event: GroupConsumerEvent) {
         switch event {
         case .assigned(let partitions, _):
             self.left = Set(partitions.map(\.partition))

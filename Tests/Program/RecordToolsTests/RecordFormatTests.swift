@@ -1,7 +1,7 @@
 import ApusCore
-import Commands
 import KafkaPrimitives
 import KafkaRecords
+import RecordTools
 import Testing
 
 @Suite("Output of apus consume")

@@ -1,21 +1,29 @@
-package import ApusCore
-import EventLoop
-import KafkaClient
+import ApusCore
+package import EventLoop
+package import KafkaClient
 import Synchronization
 
 /// Writes records on the producer's loop and measures the results.
-final class PerfProducer: ProducerHandler, @unchecked Sendable {
+package final class PerfProducer: ProducerHandler, @unchecked Sendable {
     // Unchecked: the state is accessed on the loop, except for the report, which has a lock.
-    struct Load: Hashable, Sendable {
+    package struct Load: Hashable, Sendable {
         var topic: String
         var partitionCount: Int
         var recordCount: Int
         var recordBytes: Int
         /// Nil for no limit.
         var recordsPerSecond: Int?
+
+        package init(topic: String, partitionCount: Int, recordCount: Int, recordBytes: Int, recordsPerSecond: Int?) {
+            self.topic = topic
+            self.partitionCount = partitionCount
+            self.recordCount = recordCount
+            self.recordBytes = recordBytes
+            self.recordsPerSecond = recordsPerSecond
+        }
     }
 
-    let ended = OneShot<Bool>()
+    package let ended = OneShot<Bool>()
     private let load: Load
     private let loop: EventLoop
     private let batchBytesMax: Int
@@ -40,7 +48,7 @@ final class PerfProducer: ProducerHandler, @unchecked Sendable {
     private static let sliceBytes = 256 << 10
     private static let lettersCount = 1 << 20
 
-    init(_ load: Load, _ configuration: ProducerConfiguration, cluster: ClusterClient) throws {
+    package init(_ load: Load, _ configuration: ProducerConfiguration, cluster: ClusterClient) throws {
         self.load = load
         self.loop = cluster.loop
         self.batchBytesMax = configuration.batchBytesMax
@@ -54,7 +62,7 @@ final class PerfProducer: ProducerHandler, @unchecked Sendable {
         self.producer = try Producer(configuration, cluster: cluster, handler: self)
     }
 
-    func start() {
+    package func start() {
         self.loop.execute {
             guard let producer = self.producer else { return }
             producer.start()
@@ -69,7 +77,7 @@ final class PerfProducer: ProducerHandler, @unchecked Sendable {
     }
 
     /// The results so far. May be called on any thread.
-    func report() -> PerfReport {
+    package func report() -> PerfReport {
         self.measured.withLock { measured in
             var report = measured.report
             if let began = measured.began, let last = measured.last {
@@ -79,9 +87,9 @@ final class PerfProducer: ProducerHandler, @unchecked Sendable {
         }
     }
 
-    func producerHasRoom() { self.schedulePump() }
+    package func producerHasRoom() { self.schedulePump() }
 
-    func delivered(_ delivery: Delivery) {
+    package func delivered(_ delivery: Delivery) {
         let bytes = delivery.recordCount * self.load.recordBytes
         self.measured.withLock { measured in
             measured.last = delivery.ended
@@ -157,26 +165,5 @@ final class PerfProducer: ProducerHandler, @unchecked Sendable {
     private func nextTurn() {
         self.turn = (self.turn + 1) % self.partitions.count
         self.bytesInTurn = 0
-    }
-}
-
-/// Measures the longest time without a stored batch, for single partitions and for all together.
-package struct PauseWatch: Hashable, Sendable {
-    private var last: [PartitionIndex: Instant] = [:]
-    private var lastOfAll: Instant?
-    /// Between two stored batches of any partition.
-    package private(set) var longest = Interval.zero
-    /// The longest pause of a single partition, while it has batches to send.
-    package private(set) var longestOfPartition = Interval.zero
-
-    package init() {}
-
-    /// A batch that was created at `began` was stored.
-    package mutating func succeeded(_ partition: PartitionIndex, began: Instant, now: Instant) {
-        if let last = self.lastOfAll { self.longest = max(self.longest, now - last) }
-        self.lastOfAll = now
-        let since = self.last[partition].map { max($0, began) } ?? began
-        self.longestOfPartition = max(self.longestOfPartition, now - since)
-        self.last[partition] = now
     }
 }
