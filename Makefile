@@ -11,7 +11,7 @@ PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
 .PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
-.PHONY: setup-build install uninstall deb image test-packaging verify
+.PHONY: setup-build setup-verify install uninstall deb image test-packaging verify
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
@@ -22,6 +22,9 @@ setup: setup-build
 
 setup-build:
 	scripts/setup.sh --build
+
+setup-verify: setup-build
+	scripts/setup.sh --packaging
 
 ## make build    build everything for development
 build:

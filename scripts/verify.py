@@ -26,7 +26,7 @@ class Part:
     # Shell commands by the name of the step.
     steps: dict[str, str]
     # The make targets that the steps need.
-    needs: tuple[str, ...] = ("setup", "release")
+    needs: tuple[str, ...] = ("release",)
 
 
 @dataclass
@@ -72,7 +72,8 @@ def parts(sources: str) -> dict[str, Part]:
             f"from-{start}": f"SIMULATE_SEEDS={start}..{start + 249} scripts/simulate.sh"
             for start in range(first, first + SEEDS, 250)}),
         "clients": Part({"gate": f"{clients} --gate"} | {
-            f"from-{Path(group[0]).stem}": f"{clients} --rest -k '{' or '.join(group)}'" for group in groups}),
+            f"from-{Path(group[0]).stem}": f"{clients} --rest -k '{' or '.join(group)}'" for group in groups},
+            needs=("setup-verify", "release")),
         "chaos": chaos(scenarios, ""),
         "chaos-secured": chaos(scenarios, "--secured"),
         "chaos-tiered": chaos(with_store, "--storage tiered"),

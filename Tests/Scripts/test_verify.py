@@ -13,7 +13,7 @@ def repository(tmp_path):
         repository.write(f"chaos/{name}.yaml", "")
     repository.write("chaos/with-store.txt", "b\n")
     repository.write(".gitignore", "/.local/\n/.build/\n")
-    repository.write("Makefile", "setup release:\n\t@test ! -e .build/broken\n")
+    repository.write("Makefile", "release:\n\t@test ! -e .build/broken\n")
     # A file in .build with the name of a scenario holds the commands that this scenario runs.
     repository.stand_in(".build/release/apus", """name=$(basename "$3" .yaml); printf "$name" >>.build/ran
                                                   [ ! -e ".build/$name" ] || . ".build/$name" """)
