@@ -198,11 +198,14 @@ package struct JSONReader<Failure: JSONFailure> {
     }
 
     @inlinable
+    @inline(__always)
     mutating func expect(_ kind: JSONKind) throws(Failure) {
         guard try self.peek() == kind else { throw self.failure(.otherKind(expected: kind)) }
     }
 
+    /// Inlined, the conversion of the character is a constant.
     @inlinable
+    @inline(__always)
     mutating func take(_ character: Unicode.Scalar) -> Bool {
         guard self.current == UInt8(ascii: character) else { return false }
         self.position += 1
