@@ -163,7 +163,7 @@ package final class FutureLog: Sendable {
 
     private func open(in store: LogStore, time: Timestamp) throws(Failure) -> sending PartitionLog {
         let checkpoint = self.progress.checkpoint
-        let configuration = self.partition.withState { $0.policy.log }
+        let configuration = self.partition.logConfiguration
         do throws(LogError) {
             let directory = store.directories[self.target].directory
             // A start would not know whose records these are without the topic id.
