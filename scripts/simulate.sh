@@ -17,8 +17,12 @@ export simulate=.build/$build/apus-simulate
 jobs=${SIMULATE_JOBS:-2}
 mkdir -p .local/simulation
 if [ -n "${SIMULATE_SEEDS:-}" ]; then
-    exec "$simulate" --seeds "$SIMULATE_SEEDS" --jobs "$jobs" \
-        --state ".local/simulation/seeds-$SIMULATE_SEEDS.json" --failures .local/simulation/failures.jsonl
+    state=.local/simulation/seeds-$SIMULATE_SEEDS.json
+    status=0
+    "$simulate" --seeds "$SIMULATE_SEEDS" --jobs "$jobs" --state "$state" --failures .local/simulation/failures.jsonl || status=$?
+    # Only a run that a signal has ended is continued. The state of a complete one would repeat its result without running.
+    [ $status -gt 128 ] || rm -f "$state"
+    exit $status
 fi
 
 # The same seed must result in the same history in every process.

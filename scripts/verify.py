@@ -67,10 +67,11 @@ def parts(sources: str) -> dict[str, Part]:
     groups = [files[start:start + 15] for start in range(0, len(files), 15)]
     # Each commit has its own seeds.
     first = int(sources[:10], 16)
+    # Not simulate.sh, whose record of progress would also count the seeds that have run on other sources.
+    simulate = "scripts/release.sh apus-simulate && .build/release/apus-simulate --failures .local/verify/seeds/failures.jsonl"
     return {
         "seeds": Part({
-            f"from-{start}": f"SIMULATE_SEEDS={start}..{start + 249} scripts/simulate.sh"
-            for start in range(first, first + SEEDS, 250)}),
+            f"from-{start}": f"{simulate} --seeds {start}..{start + 249}" for start in range(first, first + SEEDS, 250)}),
         "clients": Part({"gate": f"{clients} --gate"} | {
             f"from-{Path(group[0]).stem}": f"{clients} --rest -k '{' or '.join(group)}'" for group in groups},
             needs=("setup-verify", "release")),
@@ -147,6 +148,8 @@ def status(part: Part, record: Record, sources: str) -> str:
 
 
 def main() -> int:
+    if not (ROOT / ".git").exists():
+        sys.exit("verify: it records results by commit, so run it in a clone of the repository")
     sources = current_sources()
     known = parts(sources)
     parser = argparse.ArgumentParser(description=__doc__)

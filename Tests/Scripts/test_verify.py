@@ -77,6 +77,12 @@ def test_a_step_does_not_count_if_the_sources_change_under_it(repository):
     assert verify(repository, "chaos") == (0, "bc")
 
 
+def test_seeds_run_again_whatever_the_simulator_has_recorded(repository):
+    repository.stand_in("scripts/release.sh", "true")
+    repository.stand_in(".build/release/apus-simulate", 'case "$*" in *--state*) ;; *) printf s >>.build/ran ;; esac')
+    assert [verify(repository, "seeds", *options) for options in ([], [], ["--again"])] == [(0, "ssss"), (0, ""), (0, "ssss")]
+
+
 def test_nothing_passes_after_a_failed_build_or_with_a_wrong_name(repository):
     assert verify(repository, "chaos", "chaoss") == (2, "")
     repository.write(".build/broken", "")
