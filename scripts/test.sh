@@ -8,6 +8,7 @@ cd "$(dirname "$0")/.." || exit
 swift=${SWIFT:-swift}
 scratch=$(mktemp -d)
 builder=
+failed=0
 export SKIPPED_LOG=$scratch/skipped
 
 row() { printf '%-40s %8s %10s  %s\n' "$@" >>"$scratch/table"; }
@@ -23,6 +24,7 @@ part() { # part NAME COMMAND...
     ) || status=$?
     read -r real user system <<<"${times##*$'\n'}"
     row "$name" "$real" $((user + system)) "$([ $status -eq 0 ] && echo passed || echo failed)"
+    [ $status -eq 0 ] || failed=1
     return $status
 }
 
@@ -31,7 +33,12 @@ built_part() { # built_part NAME COMMAND...
 }
 
 skip() { # skip REASON
-    if [ "${CI:-}" = true ]; then row "tools" - - "failed: $1"; else echo "skipped: $1" >>"$SKIPPED_LOG"; fi
+    if [ "${CI:-}" = true ]; then
+        row "tools" - - "failed: $1"
+        failed=1
+    else
+        echo "skipped: $1" >>"$SKIPPED_LOG"
+    fi
 }
 
 swift_tests() {
@@ -78,4 +85,4 @@ built_part "whole clusters in virtual time" scripts/simulate.sh
 built_part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --frames 20000 --seed 1
 built_part "real clients and Kafka's tools" scripts/compatibility.sh --gate -n 3
 
-! grep -q ' failed' "$scratch/table"
+[ $built -eq 0 ] && [ $failed -eq 0 ]

@@ -71,6 +71,11 @@ def test_a_failed_build_leaves_out_only_what_needs_it(repository):
     assert [results[part] for part in PARTS] == ["failed", *["passed"] * 3, *["not run"] * 4]
 
 
+def test_a_failure_counts_also_if_the_table_cannot_be_written(repository):
+    repository.stand_in("scripts/compatibility.sh", 'rm "${SKIPPED_LOG%/*}/table"; mkdir "${SKIPPED_LOG%/*}/table"; exit 3')
+    assert repository.run("scripts/test.sh", RESULT=": Test run with 20 tests passed")[0] == 1
+
+
 @pytest.mark.parametrize("swift", ["echo Test run with 0 tests passed", "echo Test run with 2 tests failed; [ $1 = build ]"])
 def test_the_swift_tests_must_run_and_pass(repository, swift):
     repository.stand_in("swift", swift)
