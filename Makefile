@@ -1,4 +1,5 @@
-# Run `make setup` once. All other commands work offline.
+# Run `make setup` once. All other commands work offline, except those that install further tools: `verify`,
+# `test-packaging` and `bench`.
 
 SWIFT ?= swift
 

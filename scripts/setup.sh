@@ -20,7 +20,7 @@ fi
 libraries=$(sed -n 's/^ *library(.*package: "\([^"]*\)".*/\1/p' Package.swift)
 # A KDC for the tests, and what kcat and the Python clients need to log in with Kerberos.
 kerberos="krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi"
-tools="python3-venv shellcheck kcat groff-base chromium-headless-shell $kerberos prometheus prometheus-alertmanager"
+tools="git python3-venv shellcheck kcat groff-base chromium-headless-shell $kerberos prometheus prometheus-alertmanager"
 case ${1:-} in
 "") ;;
 --build) tools= ;;

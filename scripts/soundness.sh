@@ -3,6 +3,12 @@
 # With `--changed FILE...`, the two slow checks, format and generated code, cover only what those files can affect.
 set -uo pipefail
 cd "$(dirname "$0")/.."
+# The checks ask git for the files that are not ignored. Sources from an archive get an empty repository for that.
+if [ ! -e .git ]; then
+    export GIT_DIR=$PWD/.build/git GIT_WORK_TREE=$PWD
+    mkdir -p "$GIT_DIR"
+    git init --quiet
+fi
 failed=0
 step() { # step NAME COMMAND...
     local name=$1
