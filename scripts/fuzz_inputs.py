@@ -119,7 +119,8 @@ def main() -> int:
     readers = sorted(file.stem for file in CORPUS.glob("*.txt"))
     if chosen := os.environ.get("FUZZ_READERS"):
         readers = chosen.split(",")
-    subprocess.run(BUILD, cwd=ROOT, check=True)
+    # With debug information, the report of a finding has its lines.
+    subprocess.run(BUILD, cwd=ROOT, env=os.environ | {"APUS_DEBUG": "1"}, check=True)
     cores = os.cpu_count() or 1
     runs = int(os.environ.get("FUZZ_RUNS", "0"))
     seconds = int(os.environ.get("FUZZ_SECONDS", "60"))
