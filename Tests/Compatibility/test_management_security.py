@@ -6,6 +6,7 @@ import http.client
 import io
 import json
 import pathlib
+import select
 import shutil
 import socket
 import ssl
@@ -358,12 +359,16 @@ def test_an_envelope_carries_records_but_no_replica_and_only_between_brokers(clu
 
 @pytest.mark.long
 def test_health_and_logins_do_not_wait_for_hanging_brokers(cluster):
-    with paused(cluster.processes[1]), paused(cluster.processes[2]):
+    def overtake_scrapes():
         scrapers = [connect(cluster, METRICS) for _ in range(3)]
         for scraper in scrapers:
             scraper.request("GET", "/metrics")
         assert call(cluster, "GET", "/health", listener=METRICS)[1]["node"] == 0
         assert who(cluster, log_in(cluster, basic("carol"))) == "User:carol"
+        return not select.select([scraper.sock for scraper in scrapers], [], [], 0)[0]
+
+    with paused(cluster.processes[1]), paused(cluster.processes[2]):
+        wait_until(overtake_scrapes, 20, "health and a login are answered before the scrapes that began earlier")
 
 
 @pytest.mark.long
