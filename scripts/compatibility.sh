@@ -11,6 +11,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# The setup does not compile the Python packages, of which most files are never imported.
+unset PYTHONDONTWRITEBYTECODE
 python=${PYTHON:-.local/venv/bin/python}
 if ! "$python" -c 'import confluent_kafka, kafka, aiokafka, pytest, pytest_timeout, xdist' 2>/dev/null; then
     if [ "$python" != .local/venv/bin/python ]; then

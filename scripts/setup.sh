@@ -58,7 +58,7 @@ installed=.local/venv/requirements.txt
 if [ ! -x .local/venv/bin/python ] || [ "$requirements" != "$(cat $installed 2>/dev/null)" ]; then
     echo "setup: installing the clients of the compatibility tests and the linters into .local/venv"
     [[ -x .local/venv/bin/python && -x .local/venv/bin/pip ]] || python3 -m venv --clear .local/venv
-    .local/venv/bin/python -m pip install --quiet --disable-pip-version-check -r scripts/clients.txt -r scripts/linters.txt
+    .local/venv/bin/python -m pip install --quiet --disable-pip-version-check --no-compile -r scripts/clients.txt -r scripts/linters.txt
     echo "$requirements" >$installed
 fi
 echo "setup: everything is installed"

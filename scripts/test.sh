@@ -10,6 +10,8 @@ scratch=$(mktemp -d)
 builder=
 failed=0
 export SKIPPED_LOG=$scratch/skipped
+# The setup does not compile the Python packages, of which most files are never imported.
+unset PYTHONDONTWRITEBYTECODE
 
 row() { printf '%-40s %8s %10s  %s\n' "$@" >>"$scratch/table"; }
 

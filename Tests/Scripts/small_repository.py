@@ -3,6 +3,7 @@
 import os
 import pathlib
 import subprocess
+import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -22,7 +23,9 @@ class Repository:
 
     def run(self, *command, **variables):
         """The exit status and the lines of the output."""
-        environment = {**os.environ, "SWIFT": "./swift", "CI": "", "KAFKA_HOME": "", "MAKEFLAGS": "", **variables}
+        # The `python3` of a version manager starts slowly.
+        path = f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}"
+        environment = {**os.environ, "PATH": path, "SWIFT": "./swift", "CI": "", "KAFKA_HOME": "", "MAKEFLAGS": "", **variables}
         result = subprocess.run(command, cwd=self.path, env=environment, timeout=300, text=True,
                                 check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         return result.returncode, result.stdout.splitlines()
