@@ -43,10 +43,12 @@ skip() { # skip REASON
     fi
 }
 
+# The tests print thousands of lines, with the logs of their nodes. A success needs only the last one.
 swift_tests() {
-    "$swift" test --disable-xctest --skip-build 2>&1 | tee "$scratch/swift" | grep -vE '(◇|✔) (Test|Suite) (case|"|\w+(\(| started| passed))'
-    [ "${PIPESTATUS[0]}" -eq 0 ] || return 1
-    grep -qE 'Test run with [1-9][0-9]* tests' "$scratch/swift" || { echo "no Swift test has run" >&2; return 1; }
+    "$swift" test --disable-xctest --skip-build >"$scratch/swift" 2>&1 &&
+        grep -E 'Test run with [1-9][0-9]* tests' "$scratch/swift" && return
+    grep -vE '(◇|✔) (Test|Suite) ' "$scratch/swift"
+    return 1
 }
 
 finish() {
