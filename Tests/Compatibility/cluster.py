@@ -1,6 +1,7 @@
 """A local cluster with three nodes, with and without TLS, for tests with real clients."""
 
 import collections
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -51,8 +52,13 @@ def create_topic(admin, topic):
 
 def is_created(admin, topic):
     """Requests a topic. False if a broker that has just started is not registered yet."""
+    created = admin.create_topics([topic])[topic.topic]
+    # librdkafka waits for the controller of its last metadata, and asks for no newer one if that broker was just killed.
+    while not concurrent.futures.wait([created], 1).done:
+        with contextlib.suppress(KafkaException):
+            admin.list_topics(timeout=1)
     try:
-        admin.create_topics([topic])[topic.topic].result(20 * PATIENCE)
+        created.result()
     except KafkaException as failure:
         if failure.args[0].code() == KafkaError.INVALID_REPLICATION_FACTOR:
             return False
