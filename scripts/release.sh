@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 
 if [ ! -e .build/release/apus ] && [ "${1:-}" = apus ]; then
     # A clean build takes about this many minutes of processor time, and keeps up to four cores busy.
-    minutes=18
+    minutes=26
     cores=$(nproc)
     echo "release: the first build takes about $((minutes / (cores < 4 ? cores : 4) + 1)) minutes on this machine"
 fi
