@@ -19,6 +19,8 @@ ROOT = Path(__file__).resolve().parent.parent
 FOLDER = ROOT / ".local" / "verify"
 PROGRAM = ".build/release/apus"
 SEEDS = 1000
+# The Swift tests with Apache Kafka would skip themselves.
+NEEDS_KAFKA = 'test -d "${KAFKA_HOME:?see scripts/kafka/README.md}"'
 
 
 @dataclass
@@ -82,10 +84,12 @@ def parts(sources: str) -> dict[str, Part]:
         "requests": Part({
             f"nodes-{nodes}": f"FUZZ_SECONDS=120 FUZZ_NODES={nodes} FUZZ_SEED={first} scripts/fuzz.sh" for nodes in (1, 3)}),
         "packaging": Part({"all": f"packaging/check.sh {PROGRAM}"}),
-        "repetitions": Part({"all": 'APUS_THOROUGH=1 "${SWIFT:-swift}" test --disable-xctest'}, needs=("setup-build",)),
+        "repetitions": Part({"all": NEEDS_KAFKA + ' && APUS_THOROUGH=1 "${SWIFT:-swift}" test --disable-xctest'},
+                            needs=("setup-build",)),
         "mutants": Part({"all": "scripts/mutants.py"}, needs=("setup-build",)),
         "libfuzzer": Part({"all": "FUZZ_SECONDS=600 scripts/fuzz_inputs.py"}, needs=("setup-build",)),
-        "sanitizers": Part({name: f"scripts/sanitize.sh {name}" for name in ("address", "thread")}, needs=("setup-build",)),
+        "sanitizers": Part({name: f"{NEEDS_KAFKA} && scripts/sanitize.sh {name}" for name in ("address", "thread")},
+                           needs=("setup-build",)),
     }
 
 
