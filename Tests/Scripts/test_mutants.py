@@ -1,14 +1,11 @@
 """scripts/mutants.py in a small repository, with stand-ins for the compiler, the tests and the simulator."""
 
-import os
-import pathlib
 import shutil
-import subprocess
 import sys
 
 import pytest
+from small_repository import ROOT, Repository
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCE = "struct Log {\n    func next(_ offset: Int) -> Int {\n        offset + 1\n    }\n}\n"
 # `broken` always fails, `gap` fails with the mutant `gap`, and `crash` ends the process with the mutant `crash`.
 TESTS = f"""#!{sys.executable}
@@ -38,16 +35,7 @@ for seed in range(first, min(last, 3) + 1):
 """
 
 
-class Repository:
-    def __init__(self, path):
-        self.path = path
-
-    def write(self, name, text):
-        file = self.path / name
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(text)
-        file.chmod(0o755)
-
+class MutantRepository(Repository):
     def add(self, name, header=""):
         self.write(f"Tests/Mutants/{name}.mutant", f"Bug: b\nInvariant: i\n{header}\nFile: Sources/Storage/Log/Log.swift\n"
                    "--- find\n        offset + 1\n+++ replace\n        offset + 2\n")
@@ -56,14 +44,13 @@ class Repository:
         return (self.path / f"Tests/Mutants/{name}.mutant").read_text().partition("\n\n")[0].splitlines()[2:]
 
     def run(self, *options):
-        result = subprocess.run([sys.executable, "scripts/mutants.py", *options], cwd=self.path, text=True, check=False,
-                                env={**os.environ, "SWIFT": "true"}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        return result.returncode, result.stdout
+        status, lines = super().run(sys.executable, "scripts/mutants.py", *options, SWIFT="true")
+        return status, "".join(f"{line}\n" for line in lines)
 
 
 @pytest.fixture
 def repository(tmp_path):
-    repository = Repository(tmp_path)
+    repository = MutantRepository(tmp_path)
     (tmp_path / "scripts").mkdir()
     for script in ROOT.glob("scripts/mutant*.py"):
         shutil.copy(script, tmp_path / "scripts")
