@@ -53,10 +53,16 @@ def create_topic(admin, topic):
 def is_created(admin, topic):
     """Requests a topic. False if a broker that has just started is not registered yet."""
     created = admin.create_topics([topic])[topic.topic]
-    # librdkafka waits for the controller of its last metadata, and asks for no newer one if that broker was just killed.
-    while not concurrent.futures.wait([created], 1).done:
+
+    def is_answered():
+        if concurrent.futures.wait([created], 1).done:
+            return True
+        # librdkafka waits for the controller of its last metadata, and asks for no newer one if that broker was just killed.
         with contextlib.suppress(KafkaException):
             admin.list_topics(timeout=1)
+        return False
+
+    wait_until(is_answered, 20, f"the request for {topic.topic} is answered")
     try:
         created.result()
     except KafkaException as failure:
