@@ -42,7 +42,7 @@ enum ConfigsCommand {
                 "--add-config-file", value: "FILE", completion: .files,
                 "A properties file with configs, which keeps secrets off the command line."),
             .flag("--append", "Add the values to lists."), .flag("--subtract", "Remove the values from lists."),
-            Self.validateOption,
+            Self.validateOption, RetentionPrompt.option,
         ] + AdminOutput.options,
         exclusive: [["--append", "--subtract"]],
         operands: [OperandDeclaration("NAME=VALUE", required: false, repeated: true, "Such as retention.ms=7d.")],
@@ -52,7 +52,7 @@ enum ConfigsCommand {
         "delete", "Delete configs, so that the inherited values apply.",
         options: ConfigEntities.options + [
             OptionDeclaration("--delete-config", value: "LIST", repeated: true, "Kafka's form: k1,k2."),
-            Self.validateOption,
+            Self.validateOption, RetentionPrompt.option,
         ] + AdminOutput.options,
         operands: [OperandDeclaration("NAME", required: false, repeated: true, "Such as retention.ms.")])
 
@@ -162,6 +162,7 @@ enum ConfigsCommand {
             terminal.complain("warning: \(warning)")
         }
         let isValidation = parsed.has("--validate-only")
+        if !isValidation { try RetentionPrompt.confirm(changes, of: owners, parsed, terminal) }
         let outcomes = try ClientSession.administer(parsed) {
             try await $0.alter(owners.map { ($0, changes) }, validateOnly: isValidation)
         }

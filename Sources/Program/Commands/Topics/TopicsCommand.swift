@@ -102,6 +102,7 @@ enum TopicsCommand {
             OptionDeclaration(
                 "--delete-config", value: "NAME", repeated: true,
                 "A config to reset to the default."),
+            RetentionPrompt.option,
             .flag("--if-exists", "Succeed if the topic does not exist."),
         ] + AdminOutput.options,
         examples: [
@@ -164,6 +165,7 @@ enum TopicsCommand {
         guard !changes.isEmpty || count != nil else {
             throw CommandFailure("--partitions, --config or --delete-config is required")
         }
+        try RetentionPrompt.confirm(changes, of: [.topic(name)], parsed, terminal)
         let (isAltered, failure) = try ClientSession.administer(parsed) { admin -> (Bool, ClientError?) in
             do throws(ClientError) {
                 return (true, try await admin.alterTopic(name, changes, partitionCount: count, assignment: assignment))

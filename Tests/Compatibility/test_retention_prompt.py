@@ -1,0 +1,63 @@
+"""On a terminal, a change of configs that deletes records says how many, and asks."""
+
+import contextlib
+import os
+import subprocess
+import time
+
+import pytest
+from cluster import free_port
+from command_line import Shell
+from records import produce
+from single_node import Node, serving
+
+
+@pytest.fixture(scope="module")
+def shell(apus, tmp_path_factory):
+    """Each topic has three records from two days ago and two from now. Retention never runs."""
+    node = Node(apus, tmp_path_factory.mktemp("retention"), free_port(), [
+        "default.replication.factor=1", "min.insync.replicas=1", "log.retention.hours=30", "log.initial.task.delay.ms=86400000"])
+    with serving(node):
+        address, now = f"127.0.0.1:{node.port}", int(time.time() * 1000)
+        shell = Shell(apus, "-b", address)
+        for name, options in [("kept", "-c retention.ms=-1"), ("changed", "-c retention.ms=-1"), ("plain", "")]:
+            shell.run(f"topics create -t {name} {options}")
+            produce({"bootstrap.servers": address}, name, [{"value": "x", "timestamp": now - days * 86_400_000} for days in (2, 2, 2, 0, 0)])
+        yield shell
+
+
+def typed(shell, line, answer):
+    """The exit status, and what the command has shown on its terminal."""
+    keyboard, terminal = os.openpty()
+    os.write(keyboard, answer.encode())
+    status = subprocess.run([shell.program, *line.split(), *shell.options], stdin=terminal, stdout=terminal, stderr=terminal,
+                            timeout=120, check=False).returncode
+    os.close(terminal)
+    shown = b""
+    with contextlib.suppress(OSError):
+        while part := os.read(keyboard, 4096):
+            shown += part
+    os.close(keyboard)
+    return status, shown.decode()
+
+
+@pytest.mark.parametrize(("line", "loss"), [
+    ("configs set --topic kept retention.ms=1d", "kept will delete up to 3 of its 5 records"),
+    ("configs delete --topic kept retention.ms", "up to 3 of its 5 records, which are older than 108000000 ms"),
+    ("topics alter -t kept -c retention.bytes=10", "down to 10 bytes"),
+    ("configs set --topic kept --append cleanup.policy=compact", "not the newest with a key"),
+    ("configs set --broker-defaults log.retention.ms=1d", "plain will delete up to 3 of its 5 records"),
+])
+def test_nothing_changes_without_a_yes(shell, line, loss):
+    before = shell.configs("--broker-defaults")
+    status, shown = typed(shell, line, "\n")
+    assert (status, loss in shown, shown.count("will delete")) == (1, True, 1), shown
+    assert (shell.configs("--topic kept"), shell.configs("--broker-defaults")) == ({"retention.ms": "-1"}, before)
+
+
+def test_a_yes_a_harmless_change_and_a_script_go_through(shell):
+    for words, answer in [("retention.ms=3d", "n\n"), ("retention.ms=1d", "y\n"), ("retention.ms=1h --yes", "n\n")]:
+        status, shown = typed(shell, f"configs set --topic changed {words}", answer)
+        assert (status, "Continue?" in shown) == (0, answer == "y\n"), shown
+    shell.run("configs set --topic changed retention.ms=3")
+    assert shell.configs("--topic changed") == {"retention.ms": "3"}
