@@ -13,6 +13,7 @@ from cluster import PATIENCE, wait_until
 from confluent_kafka import Producer
 from kafka.protocol.consumer import JoinGroupRequest, LeaveGroupRequest
 from receivers import QUICK
+from single_node import secured_node, serving
 from stores import StoreNode
 from wire import Wire, batch
 
@@ -216,3 +217,17 @@ def test_a_call_that_waits_for_the_inspector_ends_with_its_broker(apus, tmp_path
             assert "there is no inspector: its topics need 2 brokers" in inspect(node).stderr
             node.stop()
         assert "CONTINUATION" not in node.log
+
+
+def test_an_intermediate_certificate_that_expires_first(apus, tmp_path):
+    for name, days, issuer in [("root", 1, None), ("middle", 20, "root"), ("leaf", 400, "middle")]:
+        signer = ["-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key"] if issuer else []
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", f"{name}.key", "-out", f"{name}.pem",
+                        "-days", str(days), "-subj", f"/CN={name}", *signer], check=True, capture_output=True, cwd=tmp_path)
+    (tmp_path / "node.pem").write_text("".join((tmp_path / name).read_text() for name in ("leaf.key", "leaf.pem", "middle.pem", "root.pem")))
+    node = secured_node(apus, tmp_path, "SSL", [*FAST, "offsets.topic.replication.factor=1", "ssl.keystore.type=PEM",
+                                                f"ssl.keystore.location={tmp_path}/node.pem"])
+    node.address = f"127.0.0.1:{node.port}"
+    with serving(node):
+        found = finding(node, "certificate")
+    assert (found["subject"], found["severity"]) == ("broker 1 listener SSL", "warning")

@@ -31,7 +31,7 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
     private var isServing = false
     private var isStopped = false
 
-    /// How often a broker looks for missing topics, a new role and overdue inspections.
+    /// How often a broker looks for missing topics.
     private static let lookInterval = Interval.seconds(5)
 
     /// - Parameter coordinator: the place for the machine of `__apus_management`.
@@ -104,7 +104,7 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
 
     package func start() {
         self.parts.loop.execute {
-            self.every(min(Self.lookInterval, self.parts.pace.interval)) {
+            self.every(min(HelpCaller.lookInterval, self.parts.pace.interval)) {
                 self.caller.look(obstacle: self.isServing ? self.obstacle : nil)
             }
         }

@@ -437,7 +437,8 @@ static inline int apus_tls_trust_pem(SSL_CTX *context, const void *text, int cou
     return apus_tls_pem_ended();
 }
 
-/// When the first of the certificates of a context expires, in seconds since 1970. Call it before the context is shared.
+/// When the first of the certificates of a context and of their chains expires, in seconds since 1970. Call it before the
+/// context is shared.
 static inline long long apus_tls_first_expiry(SSL_CTX *context) {
     X509 *current = SSL_CTX_get0_certificate(context);
     if (current == NULL) return 0;
@@ -446,6 +447,15 @@ static inline long long apus_tls_first_expiry(SSL_CTX *context) {
          more = SSL_CTX_set_current_cert(context, SSL_CERT_SET_NEXT)) {
         long long expiry = apus_tls_expiry(SSL_CTX_get0_certificate(context));
         if (expiry < first) first = expiry;
+        STACK_OF(X509) *chain = NULL;
+        SSL_CTX_get0_chain_certs(context, &chain);
+        for (int index = 0; index < sk_X509_num(chain); index++) {
+            X509 *issuer = sk_X509_value(chain, index);
+            // Peers use their own copy of a root.
+            if (X509_get_extension_flags(issuer) & EXFLAG_SS) continue;
+            expiry = apus_tls_expiry(issuer);
+            if (expiry < first) first = expiry;
+        }
     }
     SSL_CTX_select_current_cert(context, current);
     return first;

@@ -101,6 +101,12 @@ struct DeliveryTests {
         #expect(delivered == [true, true, false, false, false, false])
     }
 
+    @Test("lets other messages pass one to which DingTalk objects", arguments: [310_000, 430_101, 460_101])
+    func objection(code: Int) {
+        let outcome = PostOutcome(.dingtalk, status: 200, body: Array(#"{"errcode":\#(code)}"#.utf8), retryAfter: nil)
+        #expect(outcome == .refused(reason: "it answered with errcode \(code)"))
+    }
+
     @Test("keeps a name on its line and without markup in Slack")
     func slack() {
         let pending = Self.pending(

@@ -115,4 +115,15 @@ struct HelpCallTests {
         }
         #expect(isCalling == [true, false])
     }
+
+    @Test("does not count the time in which its process was paused")
+    func paused() {
+        var call = Self.serving(inspectedAt: 7)
+        let times: [Int64] = [5, 10] + stride(from: 1000, to: 2000, by: 5)
+        let first = times.first { seconds in
+            call.running(period: .seconds(5), now: Self.at(seconds))
+            return Self.look(&call, at: seconds) == [true]
+        }
+        #expect(first == 1170)
+    }
 }

@@ -267,14 +267,34 @@ struct NodeHealthChecksTests {
         let seen = (0...30).map { (minute: Int64) in
             var sample = NodeSample()
             sample.directories = [NodeSample.Directory(path: "/d", volume: (1000, 630 - minute))]
+            sample.directories[0].logBytes = 300 + minute
             sample.topicBytes = ["large": 300, "growing": minute]
             return checks.examine(sample, now: Instant(nanoseconds: 0) + .seconds(60 * minute), time: 0).observations
         }
         #expect(seen.dropLast().allSatisfy { $0.isEmpty })
         #expect(
             seen.last?.map { "\($0.value). \($0.cause)" } == [
-                "40 % used, 600 B free, full in 10 h. The growing topics are 'growing' (+30 B)."
+                "40 % used, 600 B free, full in 10 h. The growing topics are 'growing' (+30 B). "
+                    + "The replicas in this directory take 330 B of the 400 B in use."
             ])
+    }
+
+    @Test("blame no topic and no device if other files fill a disk, also when they are gone again")
+    func foreignFiles() {
+        var checks = NodeHealthChecks(broker: 1, pace: pace)
+        let steps: [(usable: Int64, hasFailed: Bool)] = [(50, false), (0, true), (800, true)]
+        let seen = steps.flatMap { step in
+            var sample = NodeSample()
+            sample.directories = [NodeSample.Directory(path: "/d", volume: (900, step.usable))]
+            sample.directories[0].hasFailed = step.hasFailed
+            sample.directories[0].logBytes = step.hasFailed ? 0 : 7
+            sample.topicBytes = ["__apus_history": 7]
+            return checks.examine(sample, now: Instant(nanoseconds: 0), time: 0).observations
+        }
+        let full = "Other files fill the volume. The replicas in this directory take 7 B of the 850 B in use."
+        let failed = "Its replicas are offline. The replicas in this directory take 7 B of the 900 B in use."
+        #expect(seen.map(\.cause) == [full, failed, failed])
+        #expect(seen.allSatisfy { $0.remedy.hasPrefix("Free space") })
     }
 
     @Test("report three failed probes in a row with their step and broker")

@@ -84,4 +84,16 @@ struct DailyReportTests {
             ] == [records[0], nil, nil, nil])
         #expect(HistoryRecord.latest(of: records) == [records[1]])
     }
+
+    @Test("has an open finding first, however many were resolved before it")
+    func openFirst() {
+        let findings = (0...100).map { (index: Int64) in
+            let seen = Observation(
+                check: "disk", subject: "\(index)", severity: .critical, value: "", cause: "", remedy: "")
+            var finding = Finding(seen, since: Timestamp(20_000 + index))
+            finding.resolvedAt = index < 100 ? 30_000 : nil
+            return finding
+        }
+        #expect(self.report(["a": ".."], findings: findings).findings == [findings[100]] + findings[..<99])
+    }
 }

@@ -43,6 +43,7 @@ package struct HelpCall: Sendable {
     /// The patience until the broker serves; nil afterwards.
     private var startPatience: Interval?
     private var quietSince: Instant
+    private var runningAt: Instant
     /// Stands in for the last inspection if there has never been one.
     package private(set) var waitingSince: Timestamp
     package private(set) var memory: Memory
@@ -63,6 +64,7 @@ package struct HelpCall: Sendable {
         self.patience = patience
         self.startPatience = registrationTimeout.map { min(patience, Interval(nanoseconds: $0.nanoseconds / 2)) }
         self.quietSince = now
+        self.runningAt = now
         self.waitingSince = time
         self.memory = memory
     }
@@ -78,6 +80,13 @@ package struct HelpCall: Sendable {
 
     /// No inspection can be expected yet, because the broker loads its logs or the cluster is new.
     package mutating func wait(now: Instant, time: Timestamp) { (self.quietSince, self.waitingSince) = (now, time) }
+
+    /// The process runs; called once in each `period`. While it was paused it could hear of no inspection, so that time does
+    /// not count.
+    package mutating func running(period: Interval, now: Instant) {
+        let gap = now - exchange(&self.runningAt, with: now)
+        if gap > period + .seconds(2) { self.quietSince = min(now, self.quietSince + gap) }
+    }
 
     /// The broker serves. The time that it took to start is not one without inspections.
     package mutating func started(now: Instant, time: Timestamp) {

@@ -11,8 +11,6 @@ package enum PostOutcome: Hashable, Sendable {
 
     /// Bad Request, Content Too Large and Unprocessable Content.
     private static let refusingStatuses = [400, 413, 422]
-    /// DingTalk's codes for a text that is too long.
-    private static let refusingCodes: [Int64] = [101_002, 460_101]
 
     /// Nil if the notification was delivered.
     package var reason: String? {
@@ -35,9 +33,8 @@ package enum PostOutcome: Hashable, Sendable {
             self = .failed(reason: "it answered with status \(status)", retryAfter: pause)
         } else if format == .dingtalk, case let code = JSONValue(body)?["errcode"]?.integer, code != 0 {
             let reason = code.map { "it answered with errcode \($0)" } ?? "its answer has no errcode"
-            self =
-                Self.refusingCodes.contains(code ?? 0)
-                ? .refused(reason: reason) : .failed(reason: reason, retryAfter: pause)
+            // Its codes do not reliably tell a bad message from a bad robot. A refused message is repeated too.
+            self = code != nil && pause == nil ? .refused(reason: reason) : .failed(reason: reason, retryAfter: pause)
         } else {
             self = .delivered
         }

@@ -11,7 +11,13 @@ struct DiskCheck: Sendable {
     private var samples: [Sample] = []
     /// The sizes of the topics between one and two `shortWindow`s ago, and those that replace them.
     private var topicSizes: [(time: Instant, bytes: [String: Int64])] = []
+    /// The size of the replicas in each directory while it worked.
+    private var logBytes: [String: Int64] = [:]
+    /// The directories that have failed on a full volume, with its used bytes. They stay failed when space is freed.
+    private var filled: [String: Int64] = [:]
 
+    /// A write can fail while a file system still reports a little free space.
+    private static let fullBelowBytes: Int64 = 16 << 20
     private static let spacing = Interval.seconds(300)
     /// A forecast needs this much time, so that a burst or the time between two deletions of segments is not a trend.
     private static let shortWindow = Interval.seconds(1800)
@@ -20,6 +26,13 @@ struct DiskCheck: Sendable {
     private static let hour: Int64 = 3_600_000
 
     mutating func take(_ sample: NodeSample, now: Instant) {
+        for directory in sample.directories {
+            if !directory.hasFailed {
+                self.logBytes[directory.path] = directory.logBytes
+            } else if let (total, usable) = directory.volume, usable < min(Self.fullBelowBytes, total / 10) {
+                self.filled[directory.path] = total - usable
+            }
+        }
         if self.samples.last.map({ now - $0.time >= Self.spacing }) ?? true {
             let usable = sample.directories.compactMap { directory in
                 directory.volume.map { (directory.path, $0.usable) }
@@ -50,6 +63,13 @@ struct DiskCheck: Sendable {
         of directory: NodeSample.Directory, on node: String, _ sample: NodeSample, now: Instant, pace: Pace
     ) -> Observation? {
         let subject = "\(node) directory \(directory.path)"
+        if let used = self.filled[directory.path] {
+            return Observation(
+                check: "disk", subject: subject, severity: .critical,
+                value: "the log directory has failed, because its disk was full",
+                cause: "Its replicas are offline." + self.ownShare(of: directory, used: used),
+                remedy: "Free space on the volume or enlarge it, then restart \(node).")
+        }
         if directory.hasFailed {
             return Observation(
                 check: "disk", subject: subject, severity: .critical, value: "the log directory has failed",
@@ -67,7 +87,9 @@ struct DiskCheck: Sendable {
         guard let (total, usable) = directory.volume, total > 0 else { return nil }
         let (share, left) = (1 - Double(usable) / Double(total), self.timeLeft(of: directory, now: now) ?? .max)
         guard share >= 0.8 || left <= 24 * Self.hour else { return nil }
-        let sizes = directory.hasReplicas ? sample.topicBytes : [:]
+        // No retention helps if the replicas are a small part of a volume that is nearly full.
+        let isForeign = share >= 0.8 && directory.logBytes < (total - usable) / 10
+        let sizes = directory.hasReplicas && !isForeign ? sample.topicBytes : [:]
         let before = self.topicSizes.first?.bytes ?? [:]
         let growing = Self.largest(sizes.map { ($0.key, $0.value - (before[$0.key] ?? 0)) })
         let named = growing.isEmpty ? Self.largest(sizes.map { ($0.key, $0.value) }) : growing
@@ -84,8 +106,15 @@ struct DiskCheck: Sendable {
             remedy: named.isEmpty
                 ? "Free space on the volume, or enlarge it."
                 : "Lower the retention of these topics, move replicas to other disks, or enlarge the volume.")
+        if directory.hasReplicas { seen.cause += self.ownShare(of: directory, used: total - usable) }
         seen.topics = named.map(\.topic)
         return seen
+    }
+
+    /// A sentence with a space before it; empty if the directory has never worked.
+    private func ownShare(of directory: NodeSample.Directory, used: Int64) -> String {
+        guard let own = self.logBytes[directory.path] else { return "" }
+        return " The replicas in this directory take \(Wording.bytes(own)) of the \(Wording.bytes(used)) in use."
     }
 
     private static func largest(_ sizes: [(topic: String, bytes: Int64)]) -> [(topic: String, bytes: Int64)] {

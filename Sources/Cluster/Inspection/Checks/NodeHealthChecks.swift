@@ -114,8 +114,9 @@ package struct NodeHealthChecks: Sendable {
                 value: left > 0
                     ? "the certificate expires in \(Wording.duration(milliseconds: left))"
                     : "the certificate has expired",
-                cause: "Clients and brokers refuse a listener with an expired certificate.",
-                remedy: "Renew it and replace the key store. The \(self.role) needs no restart.")
+                cause: "Clients and brokers refuse a listener if its certificate, or an intermediate one, has expired.",
+                remedy:
+                    "Renew the one that expires first, and replace the key store. The \(self.role) needs no restart.")
         }
     }
 

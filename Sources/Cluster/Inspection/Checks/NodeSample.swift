@@ -4,8 +4,10 @@ package import ApusCore
 package struct NodeSample: Sendable {
     package struct Directory: Sendable {
         package var path: String
-        /// The size of the volume and its free bytes; nil if the directory has failed or has never answered.
+        /// The size of the volume and its free bytes; nil if it does not answer.
         package var volume: (total: Int64, usable: Int64)?
+        /// The size of the replicas in it.
+        package var logBytes: Int64 = 0
         package var hasFailed = false
         /// False if it has only the metadata log.
         package var hasReplicas = true

@@ -122,7 +122,8 @@ package struct DayFigures: Sendable {
             return atEnd
         }
         .sorted { ($1.peak, $0.since, $0.key) < ($0.peak, $1.since, $1.key) }
-        report.findings = Array(relevant.prefix(DailyReport.findingsMax))
+        let openFirst = relevant.filter { $0.resolvedAt == nil } + relevant.filter { $0.resolvedAt != nil }
+        report.findings = Array(openFirst.prefix(DailyReport.findingsMax))
         report.omittedFindings = relevant.count - report.findings.count
         report.assessment = self.assessment?.value ?? Assessment()
         report.assessment.lags = self.lags

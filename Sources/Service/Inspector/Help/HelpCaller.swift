@@ -35,6 +35,8 @@ final class HelpCaller: @unchecked Sendable {
     private(set) var help: HelpCall
     var hasController = false
 
+    /// The longest time between two calls of `look`.
+    static let lookInterval = Interval.seconds(5)
     private static let callTimeout = Interval.seconds(2)
 
     init(_ parts: InspectorParts) {
@@ -66,6 +68,7 @@ final class HelpCaller: @unchecked Sendable {
     /// - Parameter obstacle: why the published metadata has no inspector.
     func look(obstacle: String?) {
         let (now, time) = (self.parts.loop.now, self.parts.loop.clock.wall)
+        self.help.running(period: Self.lookInterval, now: now)
         // A broker that the cluster has accepted may load its logs for long.
         let isLoading = !self.isServing && self.hasController && self.parts.process.isRegistered()
         guard !isLoading else { return self.help.wait(now: now, time: time) }

@@ -55,6 +55,7 @@ package final class BrokerSampler: Sendable {
         let uncompactable = self.metrics.samples(of: "apus_log_uncompactable_partitions")
         for usage in self.store.usage(by: self.broker.replicas.all) {
             var directory = NodeSample.Directory(path: usage.path, volume: usage.volume.map { ($0.total, $0.usable) })
+            directory.logBytes = usage.replicas.reduce(0) { $0 + $1.size }
             directory.hasFailed = usage.volume == nil
             directory.uncompactableLogs =
                 uncompactable.first { $0.labels["directory"] == usage.path }.flatMap { Int(exactly: $0.value) } ?? 0

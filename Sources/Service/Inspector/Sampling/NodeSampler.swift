@@ -17,6 +17,8 @@ package final class NodeSampler: Sendable {
         var isReading = false
         /// Since when a flush of each directory is awaited.
         var flushes: [String: Instant] = [:]
+        /// As of the last flush. The logs no longer measure a directory that has failed.
+        var volumes: [String: (total: Int64, usable: Int64)] = [:]
         /// The processor time of each event loop at the last measurement, and its share since the one before.
         var loops: [Int: (at: Instant, used: Interval, share: Double)] = [:]
     }
@@ -83,6 +85,7 @@ package final class NodeSampler: Sendable {
         }
         for (index, directory) in sample.directories.enumerated() {
             sample.directories[index].silence = state.flushes[directory.path].map { now - $0 } ?? .zero
+            if directory.hasFailed { sample.directories[index].volume = state.volumes[directory.path] }
             sample.directories[index].hasReplicas = directory.path != self.metadataPath
         }
         sample.loopShare = state.loops.values.map(\.share).max() ?? 0
@@ -96,7 +99,11 @@ package final class NodeSampler: Sendable {
         } catch {
             // An error is an answer. The logs find out for themselves whether the directory has failed.
         }
-        self.state.withLock { $0.flushes[path] = nil }
+        let volume = self.volume(of: path)
+        self.state.withLock { state in
+            state.flushes[path] = nil
+            state.volumes[path] = volume
+        }
     }
 
     private func noteProcessorTime(of index: Int) {
@@ -138,7 +145,7 @@ package final class NodeSampler: Sendable {
             let volume = try self.platform.fileSystem.volume(of: path)
             return (volume.total, volume.usable)
         } catch {
-            // A node whose metadata log fails ends by itself.
+            // As for a flush, the logs find out for themselves.
             return nil
         }
     }
