@@ -614,7 +614,8 @@ let targets: [Target] =
             .testTarget(
                 name: "ServiceAssemblyTests",
                 dependencies: [
-                    "ApusCore", "EventLoop", "KafkaClient", "KafkaProtocol", "Networking", "SASL", "Simulation",
+                    "ApusCore", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "Networking", "SASL",
+                    "Simulation",
                 ], swiftSettings: settings),
             tests(
                 "StoreAdministration",

@@ -77,7 +77,8 @@ def test_a_time_range_with_an_end_offset_finds_older_records_after_newer_ones(ap
     api("POST", "topics", {"name": "skewed", "partitions": 1})
     api.produce("skewed", [{"timestamp": time} for time in (1000, 9000, 2000, 3000, 9000, 4000)])
     for order, step in [("oldest", 1), ("newest", -1)]:
-        assert offsets(api.get("records", topic="skewed", order=order, until=5000)) == [0]
+        assert offsets(api.get("records", topic="skewed", order=order, until=5000)) == [0, 2, 3, 5][::step]
+        assert offsets(api.get("records", topic="skewed", order=order, until=5000, assume_ordered="true")) == [0]
         assert offsets(api.get("records", topic="skewed", order=order, until=5000, until_offset=5)) == [0, 2, 3][::step]
 
 

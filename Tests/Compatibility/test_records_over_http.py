@@ -263,6 +263,18 @@ def test_a_tail_waits_for_records_also_in_new_partitions_and_its_cursor_dies_wit
     assert refusal(call(cluster, "POST", "/apus/v1/group/offsets", {"cursor": cursor}, id="tail")) == (410, "cursor")
 
 
+def test_the_markers_between_old_records_do_not_end_a_range_of_time(cluster):
+    name = topic(cluster)
+    producer = Producer(cluster.client | {"transactional.id": name})
+    producer.init_transactions(60)
+    for index in range(3):
+        producer.begin_transaction()
+        producer.produce(name, str(index), timestamp=1000 + index)
+        producer.commit_transaction(60)
+    wait_until(lambda: get(cluster, "records", topic=name)["partitions"][0]["end"] == "6", 20, "the markers are written")
+    assert values(cluster, name, until=2000) == values(cluster, name, until=2000, order="newest")[::-1] == ["0", "1", "2"]
+
+
 def test_markers_and_aborted_batches_are_neither_records_nor_lag(cluster):
     name = topic(cluster)
     producer = Producer(cluster.client | {"transactional.id": name})
@@ -352,6 +364,13 @@ def test_a_user_sees_and_changes_only_what_its_acls_allow(cluster):
         ("DELETE", "/apus/v1/group", None, {"id": "open"}), ("POST", "/apus/v1/group/offsets", {"cursor": cursor}, {"id": "open"})]]
     assert [answer[0] for answer in answers] == [403] * 7 + [410]
     assert hidden not in json.dumps(answers)
+
+
+def test_the_limit_of_a_response_counts_its_escapes(cluster):
+    name = topic(cluster)
+    produce(cluster.client, name, [{"value": bytes(100_000)}] * 20)
+    found = [get(cluster, "records", topic=name, encoding=encoding) for encoding in ("auto", "base64")]
+    assert [(len(page["records"]), page["stopped"]) for page in found] == [(14, "bytes"), (20, "end")]
 
 
 @pytest.mark.long

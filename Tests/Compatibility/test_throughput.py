@@ -99,6 +99,18 @@ def test_a_repeated_batch_counts_once(metered, shell):
     assert counted() == len(first) + len(last)
 
 
+def test_batches_count_although_their_requests_time_out(metered, shell):
+    """Their timestamps are so old that retention deletes some of them before they are counted."""
+    new_topic(metered, "hasty")
+    records = batch([bytes(100)])
+    with Wire(metered.port) as wire:
+        wait_until(lambda: wire.produce("hasty", records, timeout_ms=30_000).error_code == 0, 20, "the partition has its leader")
+        errors = {wire.produce("hasty", records, timeout_ms=0).error_code for _ in range(599)}
+    assert errors - {0} == {7}
+    wait_until(lambda: int(shell.json("usage --topic hasty")["total"]["bytes_in"]) == 600 * len(records), 10,
+               "the ledger has every batch", pause=0.2)
+
+
 @pytest.mark.long
 def test_a_cluster_that_shuts_down_keeps_the_usage_of_its_last_minute(apus, request):
     with contextlib.contextmanager(running)(Cluster, apus, request, ["apus.inspection.enable=true", "offsets.topic.num.partitions=3"]) as cluster:

@@ -50,6 +50,7 @@ JAVA_CLIENTS = Tool("the Java clients of several releases", "put the jars of eac
 KDC = Tool("a Kerberos KDC", SETUP, not kerberos.MISSING)
 GSSAPI = Tool("the Python package gssapi", SETUP, can_import("gssapi"))
 CHROMIUM = program("chromium-headless-shell")
+NGINX = program("/usr/sbin/nginx")
 PROMTOOL = program("promtool")
 ALERTMANAGER = program("prometheus-alertmanager")
 SS = program("ss", "install iproute2")

@@ -16,12 +16,18 @@ package struct Lease: Equatable, Sendable {
 ///
 /// Bytes are always served, and a client then waits until the debt is paid. Unlike the windows of client quotas, the
 /// bucket forgets traffic that was within an earlier, larger lease.
+///
+/// An account waits no longer than its own part of the debt takes at an equal share of the lease, so the account that causes
+/// the debt pays it.
 package struct LeaseBucket: Sendable {
     package private(set) var lease: Lease?
     /// Negative while the broker is in debt.
     private var tokens = 0.0
     private var filledAt = Instant(nanoseconds: 0)
     private var use = Use()
+    /// What each debtor has been credited since the debt began, and the credit at which its part is paid.
+    private var credit = 0.0
+    private var debtors: [Account: Double] = [:]
 
     /// The traffic between two renewals.
     package struct Use: Equatable, Sendable {
@@ -42,8 +48,8 @@ package struct LeaseBucket: Sendable {
 
     /// The largest response to a consumer; nil without a lease. It is a quarter of a second of the lease, so that consumers
     /// take turns. It shrinks with the debt, because the longest wait alone cannot hold many consumers to the lease.
-    package var responseBytesMax: Int? {
-        self.lease.map { Int(max($0.assuredRate + min(self.tokens, 0) / Self.waitSecondsMax, 0) / 4) + 1 }
+    package func responseBytesMax(for account: Account) -> Int? {
+        self.lease.map { Int(max($0.assuredRate - self.debt(of: account) / Self.waitSecondsMax, 0) / 4) + 1 }
     }
 
     /// - Parameter lease: nil only counts.
@@ -55,15 +61,24 @@ package struct LeaseBucket: Sendable {
     }
 
     /// Counts served bytes. Returns how long their client must wait.
-    package mutating func charge(_ bytes: Int, now: Instant) -> Interval {
+    package mutating func charge(_ bytes: Int, to account: Account, now: Instant) -> Interval {
         self.use.bytes += Int64(bytes)
         guard let lease else { return .zero }
         self.fill(now)
         self.tokens = max(self.tokens - Double(bytes), Self.floor(of: lease))
         guard self.tokens < 0 else { return .zero }
         self.use.wasThrottled = true
+        let owed = max(self.debtors[account, default: 0] - self.credit, 0) + Double(bytes)
+        self.debtors[account] = self.credit + min(owed, -self.tokens)
+        return self.wait(of: account, now: now)
+    }
+
+    /// How long the clients of an account must wait for what was served so far.
+    package mutating func wait(of account: Account, now: Instant) -> Interval {
+        guard let lease else { return .zero }
+        self.fill(now)
         // The lease of a broker that was idle is small, but only for one more second.
-        let debt = -self.tokens
+        let debt = self.debt(of: account)
         let seconds = debt <= lease.rate ? debt / lease.rate : 1 + (debt - lease.rate) / lease.assuredRate
         return .milliseconds(Int64((min(seconds, Self.waitSecondsMax) * 1000).rounded(.up)))
     }
@@ -75,11 +90,41 @@ package struct LeaseBucket: Sendable {
         return self.use
     }
 
+    /// The bytes that the whole lease pays while the account waits.
+    private func debt(of account: Account) -> Double {
+        guard self.tokens < 0, let end = self.debtors[account] else { return 0 }
+        // Whole bytes add up to the same sum in any order.
+        return min(-self.tokens, self.debtors.values.reduce(0) { $0 + (min($1, end) - self.credit).rounded(.up) })
+    }
+
+    /// Divides `earned` equally among the debtors. What one does not need goes to the others.
+    private mutating func repay(_ earned: Double) {
+        var rest = earned
+        while let first = self.debtors.min(by: { $0.value < $1.value }) {
+            let needed = (first.value - self.credit) * Double(self.debtors.count)
+            guard needed <= rest else {
+                self.credit += rest / Double(self.debtors.count)
+                return
+            }
+            rest -= needed
+            self.credit = first.value
+            self.debtors[first.key] = nil
+        }
+    }
+
     private static func floor(of lease: Lease) -> Double { -Self.debtSecondsMax * lease.assuredRate }
 
     private mutating func fill(_ now: Instant) {
         guard now > self.filledAt else { return }
-        if let lease { self.tokens = min(self.tokens + now.seconds(since: self.filledAt) * lease.rate, lease.rate) }
+        if let lease {
+            let earned = now.seconds(since: self.filledAt) * lease.rate
+            self.tokens = min(self.tokens + earned, lease.rate)
+            self.repay(earned)
+        }
+        if self.tokens >= 0 {
+            self.credit = 0
+            if !self.debtors.isEmpty { self.debtors.removeAll(keepingCapacity: true) }
+        }
         self.filledAt = now
     }
 }

@@ -21,7 +21,8 @@ package struct LeaseDivision: Sendable {
             let all = [request.figures[direction]] + others.map { self.demands[$0]?.figures[direction] ?? unknown }
             return LeaseFigures(
                 share: Self.shares(for: all.map(\.share))[0],
-                rate: all.reduce(0) { min($0 + $1.rate, LeaseFigures.rateMax) })
+                rate: all.reduce(0) { min($0 + $1.rate, LeaseFigures.rateMax) },
+                wasThrottled: all.contains(where: \.wasThrottled))
         }
         return LeaseMessage(broker: request.broker, figures)
     }

@@ -30,7 +30,8 @@ package struct LeaseHolder: Sendable {
         let figures = ByDirection { direction in
             let rate = min(Double(used[direction].bytes) / seconds, Double(LeaseFigures.rateMax))
             let demand = ceilings[direction].map { min(rate * Self.headroom / Double($0), 1) } ?? 0
-            return LeaseFigures(share: used[direction].wasThrottled ? 1 : demand, rate: Int64(rate))
+            let wasThrottled = used[direction].wasThrottled
+            return LeaseFigures(share: wasThrottled ? 1 : demand, rate: Int64(rate), wasThrottled: wasThrottled)
         }
         return brokers.min().map { (LeaseMessage(broker: self.localID, figures), $0) }
     }
@@ -54,5 +55,10 @@ package struct LeaseHolder: Sendable {
         let recent = self.grants.filter { now - $0.at < Self.patience }.suffix(16)
         guard !recent.isEmpty else { return nil }
         return ByDirection { direction in recent.reduce(0) { $0 + $1.figures[direction].rate } / Int64(recent.count) }
+    }
+
+    /// Whether any broker has throttled clients in the five seconds before the last answer.
+    package var clusterThrottles: ByDirection<Bool> {
+        ByDirection { direction in self.grants.contains { $0.figures[direction].wasThrottled } }
     }
 }

@@ -10,16 +10,22 @@ package struct LeaseFigures: Equatable, Sendable {
     package var share: Double
     /// From 0 to `rateMax`.
     package var rate: Int64
+    /// Whether clients had to wait.
+    package var wasThrottled: Bool
 
     static let rateMax: Int64 = 1 << 50
 
-    package init(share: Double, rate: Int64) { (self.share, self.rate) = (share, rate) }
+    package init(share: Double, rate: Int64, wasThrottled: Bool = false) {
+        self.share = share
+        self.rate = rate
+        self.wasThrottled = wasThrottled
+    }
 }
 
 /// The request for leases, and also its answer.
 ///
 /// Bytes: version 0, the broker that holds the leases, and for produce and then fetch a share in millionths and a rate.
-/// Later versions may append fields.
+/// Then `wasThrottled` of both; 0.2.0 leaves them out, and they count as true. Later versions may append fields.
 package struct LeaseMessage: Equatable, Sendable {
     package var broker: NodeID
     package var figures: ByDirection<LeaseFigures>
@@ -40,6 +46,12 @@ package struct LeaseMessage: Equatable, Sendable {
                 share: min(max(Double(try reader.readInt32()) / Self.parts, 0), 1),
                 rate: min(max(try reader.readInt64(), 0), LeaseFigures.rateMax))
         }
+        let isOld = reader.remaining == 0
+        self.figures = try ByDirection { [figures = self.figures] direction throws(DecodeError) in
+            var extended = figures[direction]
+            extended.wasThrottled = isOld ? true : try reader.readInt8() != 0
+            return extended
+        }
     }
 
     package var bytes: ByteSlice {
@@ -50,6 +62,7 @@ package struct LeaseMessage: Equatable, Sendable {
             writer.writeInt32(Int32(self.figures[direction].share * Self.parts))
             writer.writeInt64(self.figures[direction].rate)
         }
+        for direction in Direction.allCases { writer.writeInt8(self.figures[direction].wasThrottled ? 1 : 0) }
         return writer.finish()
     }
 }

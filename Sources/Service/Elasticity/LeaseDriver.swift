@@ -18,6 +18,7 @@ package final class LeaseDriver: NodeComponent, @unchecked Sendable {
         package var plan: ThroughputPlan
         /// The bytes per second of all clients; nil without rates, or while the leases are not renewed.
         package var rates: ByDirection<Int64>?
+        var throttles = ByDirection(produce: false, fetch: false)
         var leases = ByDirection<Lease?>(produce: nil, fetch: nil)
 
         package init(plan: ThroughputPlan, rates: ByDirection<Int64>?) { (self.plan, self.rates) = (plan, rates) }
@@ -122,7 +123,11 @@ package final class LeaseDriver: NodeComponent, @unchecked Sendable {
         let now = self.platform.control.now
         let (leases, rates) = (self.holder.leases(at: now), self.holder.clusterRates(at: now))
         self.gate.follow(leases, now: now)
-        self.published.withLock { ($0.leases, $0.rates) = (leases, rates) }
+        self.published.withLock { status in
+            status.leases = leases
+            status.rates = rates
+            status.throttles = self.holder.clusterThrottles
+        }
     }
 
     /// On any thread.

@@ -23,10 +23,14 @@ package struct ThroughputChecks: FindingSource {
         let status = self.leases.status
         guard let rates = status.rates else { return status.plan.configuration.hasRates ? nil : [] }
         let limits = status.plan.limits(at: time)
-        return Direction.allCases.flatMap { self.observe($0, rate: rates[$0], limits[$0]) }
+        return Direction.allCases.flatMap {
+            self.observe($0, rate: rates[$0], isThrottled: status.throttles[$0], limits[$0])
+        }
     }
 
-    private func observe(_ direction: Direction, rate: Int64, _ limit: ThroughputPlan.Limit) -> [Observation] {
+    private func observe(_ direction: Direction, rate: Int64, isThrottled: Bool, _ limit: ThroughputPlan.Limit)
+        -> [Observation]
+    {
         let (clients, name) = (direction == .produce ? "Producers" : "Consumers", direction.rawValue)
         var found: [Observation] = []
         if let reserved = limit.reserved, rate > reserved, limit.ceiling != reserved {
@@ -44,10 +48,12 @@ package struct ThroughputChecks: FindingSource {
         if let ceiling = limit.ceiling, rate >= ceiling - ceiling / 10 {
             found.append(
                 Observation(
-                    check: self.checks[0], subject: "\(name) ceiling", severity: .critical,
-                    value: "\(Wording.bytes(rate))/s is at the ceiling of \(Wording.bytes(ceiling))/s",
-                    cause:
-                        "\(clients) are throttled, because they need more than the cluster allows. 'apus usage' shows who.",
+                    check: self.checks[0], subject: "\(name) ceiling", severity: isThrottled ? .critical : .warning,
+                    value:
+                        "\(Wording.bytes(rate))/s is \(isThrottled ? "at" : "near") the ceiling of \(Wording.bytes(ceiling))/s",
+                    cause: isThrottled
+                        ? "\(clients) are throttled, because they need more than the cluster allows. 'apus usage' shows who."
+                        : "\(clients) will be throttled if they need more. 'apus usage' shows who uses it.",
                     remedy:
                         "Raise it with 'apus throughput set --\(name)-ceiling', or give the largest clients a quota.",
                     after: self.pace.minutes(5)))

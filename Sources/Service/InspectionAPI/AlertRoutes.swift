@@ -6,7 +6,7 @@ import Inspection
 import Inspector
 import ManagementAPI
 
-/// Rules, their findings, and silences. A rule needs Read on its group.
+/// Rules, their findings, and silences. A rule needs Read on its group, and only its owner or an operator changes it.
 struct AlertRoutes: Sendable {
     let service: InspectorService?
 
@@ -65,11 +65,7 @@ struct AlertRoutes: Sendable {
             throw APIError.notFound(
                 "there is no rule '\(name.excerpt)' on a group that you may read\(hint)", field: field)
         }
-        // The right to read one group does not cover all whose names begin with its name.
-        guard !rule.isPrefix || call.isOperator || ExactText(rule.owner.principal) == ExactText(call.owner.principal)
-        else {
-            throw APIError.denied("only its owner or an operator may change a rule with a prefix")
-        }
+        try call.requireOwner(rule.owner, to: "remove or silence this rule")
         return rule
     }
 
@@ -142,7 +138,9 @@ struct AlertRoutes: Sendable {
         if let unknown = rule.receivers.first(where: { !usable.contains($0) }) {
             throw APIError.invalid("there is no receiver '\(unknown.excerpt)' that you may use", field: "receivers")
         }
-        try await service.call(.addRule(rule, isOperator: call.isOperator))
+        try await call.audit("alert-rule:\(rule.name)") {
+            try await service.call(.addRule(rule, isOperator: call.isOperator))
+        }
     }
 
     private var removeRule: Route {
@@ -152,8 +150,10 @@ struct AlertRoutes: Sendable {
         ) { r in
             let name = r.query("name", Self.name)
             return r.returnsNothing { call in
-                try await self.service.running.call(
-                    .removeRule(try await self.rule(named: call[name], field: "name", call)))
+                try await call.audit("alert-rule:\(call[name])") {
+                    let rule = try await self.rule(named: call[name], field: "name", call)
+                    try await self.service.running.call(.removeRule(rule))
+                }
             }
         }
     }
@@ -190,7 +190,7 @@ struct AlertRoutes: Sendable {
                         throw APIError.invalid(
                             "must be one of \(service.checks.joined(separator: ", "))", field: "check")
                     }
-                case (nil, let name?): _ = try await self.rule(named: name, field: "rule", call)
+                case (nil, _?): break
                 case (nil, nil), (_?, _?): throw APIError.invalid("give either check or rule", field: "check")
                 }
                 var silence = Silence(
@@ -199,7 +199,10 @@ struct AlertRoutes: Sendable {
                     rule: call[rule], subject: call[subject], endsAt: service.now + Int64(call[duration]) * 1000)
                 silence.comment = call[comment]
                 try Self.checkSubject(of: silence)
-                try await service.call(.addSilence(silence, isOperator: call.isOperator))
+                try await call.audit(silence.resource) {
+                    if let name = silence.rule { _ = try await self.rule(named: name, field: "rule", call) }
+                    try await service.call(.addSilence(silence, isOperator: call.isOperator))
+                }
                 return silence
             }
         }
@@ -221,13 +224,19 @@ struct AlertRoutes: Sendable {
                 guard let silence = try await self.state(for: call).silences.first(where: { $0.id == call[id] }) else {
                     throw APIError.notFound("there is no such silence, or it has ended", field: "id")
                 }
-                if let name = silence.rule {
-                    _ = try await self.rule(named: name, field: "id", call)
-                } else {
-                    try call.require(.alterConfigs, on: .cluster)
+                try await call.audit(silence.resource) {
+                    if silence.rule == nil { try call.require(.alterConfigs, on: .cluster) }
+                    try call.requireOwner(silence.owner, to: "end this silence")
+                    try await self.service.running.call(.removeSilence(id: silence.id))
                 }
-                try await self.service.running.call(.removeSilence(id: silence.id))
             }
         }
+    }
+}
+
+extension Silence {
+    /// Its name in the audit log.
+    fileprivate var resource: String {
+        "silence:\(self.id)," + (self.rule.map { "alert-rule:\($0)" } ?? "check:\(self.check)")
     }
 }

@@ -38,6 +38,13 @@ extension Call {
         AlertRule.Owner(principal: self.caller.principal.description, host: self.caller.address.bytes)
     }
 
+    /// - Throws: 403 unless the caller is that owner, the account above it, or an operator.
+    func requireOwner(_ owner: AlertRule.Owner, to action: String) throws(APIError) {
+        guard owner.belongs(to: self.owner) || self.isOperator else {
+            throw .denied("only \(owner.principal.excerpt) or a user with AlterConfigs on the cluster may \(action)")
+        }
+    }
+
     /// An account uses the receivers that have its name, or begin with its name and a dot.
     func mayUse(receiver name: String) -> Bool {
         self.isOperator || "\(name).".utf8.starts(with: "\(self.caller.principal.name).".utf8)

@@ -4,7 +4,7 @@ import Logins
 import Networking
 import SASL
 
-/// The API requests in progress on a listener. Limits them for each user, and aborts those whose login has ended. Only on the
+/// The API requests in progress on a listener. Limits them for each account, and aborts those whose login has ended. Only on the
 /// loop.
 final class ActiveRequests: @unchecked Sendable {
     // Unchecked: accessed on the loop only.
@@ -28,12 +28,12 @@ final class ActiveRequests: @unchecked Sendable {
     private let logins: RequestLogins
     private let loop: EventLoop
     private var requests: [UInt64: Request] = [:]
-    private var countByUser: [ExactText: Int] = [:]
+    private var countByAccount: [Account: Int] = [:]
     private var lastID: UInt64 = 0
     private var isWatching = false
 
-    /// Each request has its own connections to brokers, and one user must leave connections for others.
-    static let userCountMax = 256
+    /// Each request has its own connections to brokers, and one account must leave connections for others.
+    static let accountCountMax = 256
     /// A request is aborted at the second check, so that one that changes its own password gets its response.
     private static let checkInterval = Interval.milliseconds(400)
 
@@ -42,11 +42,11 @@ final class ActiveRequests: @unchecked Sendable {
         self.loop = loop
     }
 
-    /// Returns false if the user has too many requests in progress.
+    /// Returns false if the account has too many requests in progress.
     func add(_ exchange: HTTPExchange, of user: RequestLogin) -> Bool {
-        let name = ExactText(user.login.principal.name)
-        guard self.countByUser[name, default: 0] < Self.userCountMax else { return false }
-        self.countByUser[name, default: 0] += 1
+        let account = Account(of: user.login.principal.name)
+        guard self.countByAccount[account, default: 0] < Self.accountCountMax else { return false }
+        self.countByAccount[account, default: 0] += 1
         self.lastID += 1
         let id = self.lastID
         self.requests[id] = Request(exchange: exchange, user: user)
@@ -62,8 +62,8 @@ final class ActiveRequests: @unchecked Sendable {
 
     private func remove(_ id: UInt64) {
         guard let request = self.requests.removeValue(forKey: id) else { return }
-        let name = ExactText(request.user.login.principal.name)
-        self.countByUser[name] = self.countByUser[name].flatMap { $0 > 1 ? $0 - 1 : nil }
+        let account = Account(of: request.user.login.principal.name)
+        self.countByAccount[account] = self.countByAccount[account].flatMap { $0 > 1 ? $0 - 1 : nil }
     }
 
     private func watch() {

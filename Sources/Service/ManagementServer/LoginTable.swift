@@ -7,6 +7,7 @@ package import SASL
 package struct LoginTable: Sendable {
     private struct Entry {
         let login: WebLogin
+        let account: Account
         let began: Instant
         var used: Instant
     }
@@ -15,8 +16,8 @@ package struct LoginTable: Sendable {
     private let idleMax: Interval
     private var entries: [SecretDigest: Entry] = [:]
 
-    /// More logins of a user replace the one that this user has not used for longest, so that no user ends another's.
-    package static let userCountMax = 256
+    /// More logins of an account replace the one that it has not used for longest, so that no account ends another's.
+    package static let accountCountMax = 256
     /// About 3 MB.
     package static let countMax = 10_000
 
@@ -33,12 +34,13 @@ package struct LoginTable: Sendable {
     /// Returns false if the table is full.
     package mutating func add(_ login: WebLogin, for secret: SecretDigest, now: Instant) -> Bool {
         if self.entries.count >= Self.countMax { self.entries = self.entries.filter { self.lasts($0.value, at: now) } }
-        let own = self.entries.lazy.filter { $0.value.login.principal.name == login.principal.name }
-        if own.count >= Self.userCountMax, let oldest = own.min(by: { $0.value.used < $1.value.used }) {
+        let account = Account(of: login.principal.name)
+        let own = self.entries.lazy.filter { $0.value.account == account }
+        if own.count >= Self.accountCountMax, let oldest = own.min(by: { $0.value.used < $1.value.used }) {
             self.entries[oldest.key] = nil
         }
         guard self.entries.count < Self.countMax else { return false }
-        self.entries[secret] = Entry(login: login, began: now, used: now)
+        self.entries[secret] = Entry(login: login, account: account, began: now, used: now)
         return true
     }
 

@@ -1,5 +1,4 @@
 package import ManagementAPI
-import Networking
 package import Reporting
 
 /// The routes for records, groups and connected clients.
@@ -9,7 +8,7 @@ package struct RecordsRoutes {
     package init(reports: ReportKeeper) { self.reports = reports }
 
     package var all: [Route] {
-        ProduceRoutes.all + [ReadRoute.route(threads: RemoteCallThreads(name: "search"))]
+        ProduceRoutes.all + [ReadRoute.route(threads: SearchThreads())]
             + GroupRoutes(reports: self.reports).all + OffsetRoutes(reports: self.reports).all
             + [ClientsRoute.route(reports: self.reports)]
     }

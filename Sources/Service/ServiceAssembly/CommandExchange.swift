@@ -34,6 +34,7 @@ final class CommandExchange: APIExchange {
     var path: String { self.request.path }
     var query: String { self.request.query }
     var baseURL: String { "" }
+    var isProxied: Bool { false }
 
     func header(_ name: String) -> String? { name.lowercased() == "content-type" ? "application/json" : nil }
 
@@ -46,6 +47,7 @@ final class CommandExchange: APIExchange {
 
     func readPiece() throws(APIError) -> [UInt8]? { throw APIError(status: 400, "a command cannot stream its body") }
     func release(_ count: Int) {}
+    func reserveResponse(_ count: Int) {}
 
     func respond(status: Int, headers: [(String, String)], body: [UInt8]) {
         self.response.withLock { $0 = (status, body) }

@@ -14,6 +14,8 @@ private struct Harness {
 
     static let owner = AlertRule.Owner(principal: "User:a", host: [127, 0, 0, 1])
 
+    static let admin = AlertRule.Owner(principal: "User:admin", host: [127, 0, 0, 1])
+
     private var context: MachineContext {
         MachineContext(now: Instant(nanoseconds: 0), time: self.time, appendOffset: 0)
     }
@@ -36,12 +38,15 @@ private struct Harness {
                 check: rule == nil ? "disk" : "lag", subject: subject, severity: severity, value: "", cause: "",
                 remedy: "")
             seen.rule = rule
+            seen.group = rule.map { _ in subject }
             return seen
         }
         for _ in 0..<times {
             self.time += 60_000
             var step = self.run {
-                $0.inspect(CheckResults(observations), progress: InspectionProgress(), receivers: receivers, $1)
+                $0.inspect(
+                    CheckResults(observations), progress: InspectionProgress(), receivers: receivers,
+                    operators: [Self.admin], $1)
             }
             while step.hasMore { step = self.run { $0.proceed(receivers: receivers, $1) } }
         }
@@ -192,5 +197,31 @@ struct ManagementMachineTests {
             harness.run { machine, _ in machine.forgetNotes(metadataOffset: offset) { _ in exists } }
         }
         #expect(forgotten == [[], [], [id]])
+    }
+
+    @Test("leaves room for the findings of an operator and of a neighbour beside those of a greedy account")
+    func greedyFindings() {
+        var harness = Harness()
+        for user in ["a", "a.sub", "b", "admin"] {
+            let owner = AlertRule.Owner(principal: "User:\(user)", host: Harness.admin.host)
+            let rule = AlertRule(name: user, owner: owner, group: "g", measure: .stalled)
+            harness.run { machine, _ in machine.add(rule, isOperator: false) }
+        }
+        let counts = [("a", 5100), ("a.sub", 1), ("b", 1), ("admin", 2600)].map { rule, count in
+            harness.inspect((0..<count).map { "g\($0)" }, rule: rule)
+            return harness.machine.open.keys.count { $0.rule == rule }
+        }
+        #expect(counts == [5000, 0, 1, 2600])
+    }
+
+    @Test("takes an operator's silence when other accounts have used up those of the cluster")
+    func greedySilences() {
+        var harness = Harness()
+        for index in 0..<ManagementMachine.silencesMax {
+            let silence = Silence(id: "\(index)", owner: Harness.owner, check: "lag", endsAt: 1)
+            harness.run { machine, _ in machine.add(silence, isOperator: true) }
+        }
+        let last = Silence(id: "last", owner: Harness.admin, check: "disk", endsAt: 1)
+        #expect([false, true].map { harness.machine.add(last, isOperator: $0).response?.code } == [.conflict, nil])
     }
 }

@@ -3,6 +3,8 @@ import KafkaPrimitives
 import Testing
 import Throughput
 
+private let acme = Account(of: "acme")
+
 struct LeaseTests {
     /// Three brokers in virtual time, with clients that send 200 kB as often as they may, up to their offered rate.
     struct Brokers {
@@ -25,7 +27,7 @@ struct LeaseTests {
                     if self.millisecond % 1000 == 1 + index * 300 { self.renew(index, now) }
                     guard offered[index] > 0, self.nextSend[index] <= now else { continue }
                     let bytes = 200_000
-                    let wait = self.buckets[index].charge(bytes, now: now)
+                    let wait = self.buckets[index].charge(bytes, to: acme, now: now)
                     let pace = Interval(
                         nanoseconds: Int64(Double(bytes) / (offered[index] * Double(Self.ceiling)) * 1e9))
                     (self.nextSend[index], self.longestWait) = (now + max(wait, pace), max(self.longestWait, wait))
@@ -66,6 +68,16 @@ struct LeaseTests {
         #expect(brokers.longestWait == .zero)
     }
 
+    @Test("every broker knows whether clients are throttled, or only near the ceiling")
+    func knownThrottle() {
+        var brokers = Brokers()
+        let known = [3, 0.93].map { (load: Double) in
+            _ = brokers.run(seconds: 12, offered: [0, load, 0])
+            return brokers.holders.map(\.clusterThrottles.produce)
+        }
+        #expect(known == [[true, true, true], [false, false, false]])
+    }
+
     @Test("without answers, a broker keeps its lease and has at least an equal share")
     func missingDivision() {
         var brokers = Brokers()
@@ -89,7 +101,7 @@ struct LeaseTests {
         var bucket = LeaseBucket()
         let now = Instant(nanoseconds: 1)
         bucket.follow(Lease(rate: 1000, assuredRate: 20_000), now: now)
-        let waits = [1000, 500, 40_500, 1 << 40].map { bucket.charge($0, now: now).milliseconds }
+        let waits = [1000, 500, 40_500, 1 << 40].map { bucket.charge($0, to: acme, now: now).milliseconds }
         #expect(waits == [0, 500, 3000, 10_000])
     }
 
@@ -99,9 +111,9 @@ struct LeaseTests {
             var bucket = LeaseBucket()
             let now = Instant(nanoseconds: 1)
             bucket.follow(Lease(rate: before, assuredRate: before), now: now)
-            _ = bucket.charge(1 << 40, now: now)
+            _ = bucket.charge(1 << 40, to: acme, now: now)
             if before > 1000 { bucket.follow(Lease(rate: 1000, assuredRate: 1000), now: now) }
-            #expect([14, 15].map { bucket.charge(0, now: now + .seconds($0)) } == [.seconds(1), .zero])
+            #expect([14, 15].map { bucket.charge(0, to: acme, now: now + .seconds($0)) } == [.seconds(1), .zero])
         }
     }
 
@@ -114,19 +126,46 @@ struct LeaseTests {
             bucket.follow(Lease(rate: 1e7, assuredRate: 1e7), now: now)
             for index in due.indices where due[index] <= now {
                 // A response has at least one batch.
-                let bytes = max(bucket.responseBytesMax ?? 0, 16_000)
-                due[index] = now + bucket.charge(bytes, now: now)
+                let bytes = max(bucket.responseBytesMax(for: acme) ?? 0, 16_000)
+                due[index] = now + bucket.charge(bytes, to: acme, now: now)
                 if step > 500 { served += bytes }
             }
         }
         #expect((90...105).contains(served / 10_000_000))
     }
 
-    @Test("a message survives its encoding, and every beginning of it is refused")
+    @Test("an account with many connections gets no more than one with a single connection", arguments: [1, 10, 200])
+    func greedyAccount(connections: Int) {
+        var bucket = LeaseBucket()
+        let accounts = [Account(of: "modest")] + [Account](repeating: acme, count: connections)
+        var due = accounts.map { _ in Instant(nanoseconds: 0) }
+        var served: [Account: Int] = [:]
+        var longestWait = Interval.zero
+        for step in 1...6000 as ClosedRange<Int64> {
+            let now = Instant(nanoseconds: 0) + .milliseconds(20 * step)
+            if step % 50 == 1 {
+                _ = bucket.takeUse(now: now)
+                bucket.follow(Lease(rate: 1e6, assuredRate: 1e6), now: now)
+            }
+            _ = bucket.charge(100, to: Account(of: "light-\(step % 8)"), now: now)
+            for index in due.indices where due[index] <= now {
+                let bytes = max(bucket.responseBytesMax(for: accounts[index]) ?? 0, 16_000)
+                let wait = bucket.charge(bytes, to: accounts[index], now: now)
+                due[index] = now + wait
+                if index == 0 { longestWait = max(longestWait, wait) }
+                if step > 1000 { served[accounts[index], default: 0] += bytes }
+            }
+        }
+        #expect(served.values.allSatisfy { (44...56).contains($0 / 1_000_000) }, "\(served)")
+        #expect(longestWait < .seconds(1))
+    }
+
+    @Test("a message survives its encoding, and every beginning of it is refused but that of 0.2.0")
     func message() throws {
         let message = LeaseMessage(
-            broker: 7, ByDirection(produce: .init(share: 0.25, rate: 5), fetch: .init(share: 1, rate: 0)))
+            broker: 7,
+            ByDirection(produce: .init(share: 0.25, rate: 5), fetch: .init(share: 1, rate: 0, wasThrottled: true)))
         #expect(try LeaseMessage(message.bytes) == message)
-        #expect((0..<message.bytes.count).allSatisfy { (try? LeaseMessage(message.bytes[0..<$0])) == nil })
+        #expect((0..<message.bytes.count).filter { (try? LeaseMessage(message.bytes[0..<$0])) != nil } == [29])
     }
 }

@@ -7,6 +7,7 @@ final class RecordedExchange: APIExchange {
     let path: String
     let query: String
     let baseURL = "http://test"
+    let isProxied = false
     private let body: Mutex<[UInt8]>
     private let response = Mutex("")
     private let held = Mutex(0)
@@ -39,6 +40,8 @@ final class RecordedExchange: APIExchange {
     }
 
     func release(_ count: Int) { self.held.withLock { $0 -= count } }
+
+    func reserveResponse(_ count: Int) {}
 
     func respond(status: Int, headers: [(String, String)], body: [UInt8]) {
         self.begin(status: status, headers: headers)

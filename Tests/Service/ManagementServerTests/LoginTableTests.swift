@@ -30,13 +30,14 @@ import Testing
         }
     }
 
-    @Test("too many logins of a user end that user's oldest, and none of another")
+    @Test("too many logins of an account end its oldest, and none of another")
     func limit() {
         var table = LoginTable.sessions
         _ = table.add(self.alice, for: self.secret, now: self.minute(0))
         let bob = WebLogin(certified: PeerPrincipal(name: "bob"))
-        for index in 0...LoginTable.userCountMax {
-            _ = table.add(bob, for: SecretDigest("\(index)"), now: self.minute(1) + .milliseconds(Int64(index)))
+        for index in 0...LoginTable.accountCountMax {
+            let login = index < 2 ? bob : WebLogin(certified: PeerPrincipal(name: "bob.\(index)"))
+            _ = table.add(login, for: SecretDigest("\(index)"), now: self.minute(1) + .milliseconds(Int64(index)))
         }
         #expect(
             ["secret", "0", "1"].map { table.use(SecretDigest($0), now: self.minute(2)) } == [self.alice, nil, bob])

@@ -38,6 +38,8 @@ struct AccessTests {
         "/silences": #"{"check":"broker","duration_seconds":1}"#, "/throughput": #"{"edition":"basic"}"#,
         "/receivers": #"{"name":"a","format":"slack","url":"https://hooks.example"}"#,
         "/schedules": #"{"name":"a","on":"daily","at":"00:00","minutes":1,"produce":1}"#,
+        "/-/configs:alter":
+            #"{"data":[{"topic_name":"hidden","configs":[{"name":"compression.type","value":"lz4"}]}]}"#,
         "/renew": #"{"id":"<token>"}"#, "/expire": #"{"id":"<token>"}"#,
     ]
 
@@ -121,10 +123,10 @@ struct AccessTests {
             let responses = try self.requests(api) { $0 != "GET" }.map {
                 (id: $0.id, response: try api.send($0.line, APICluster.login("bob")))
             }
-            // Anyone has a session. The others name something that the user may not see.
+            // Anyone has a session. The others name something that the user may not see, or refuse each topic.
             let expected = [
                 "deleteAlertRule 404", "deleteSilence 404", "expireToken 404", "logIn 201", "logOut 204",
-                "renewToken 404", "testReceiver 404",
+                "renewToken 404", "testReceiver 404", "updateKafkaAllTopicConfigBatch 207",
             ]
             #expect(self.exceptions(responses, to: 403) == expected)
         }

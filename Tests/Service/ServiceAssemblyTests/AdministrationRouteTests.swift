@@ -173,4 +173,34 @@ struct AdministrationRouteTests {
                 """#)
         }
     }
+
+    @Test("REST v3 gives the answers on which Confluent's clients rely")
+    func confluentsAnswers() throws {
+        try APICluster.run { api in
+            try api.createTopic("t")
+            let assignment = #""replicas_assignments":{"0":[1],"1":[1]}"#
+            let lz4 = #""configs":[{"name":"compression.type","value":"lz4"}]"#
+            try api.play(
+                #"""
+                POST v3/topics {"topic_name":"t"} -> 400 error_code=40002; message=Topic 't' already exists.
+                POST v3/topics {"topic_name":"u","partitions_count":3,\#(assignment)} -> 400 field=partitions_count
+                POST v3/topics {"topic_name":"u","replication_factor":2,\#(assignment)} -> 400 field=replication_factor
+                POST v3/topics {"topic_name":"u","partitions_count":2,"replication_factor":1,\#(assignment)} -> 201
+                PUT v3/topics/t/configs/colour {"value":"red"} -> 404 field=name
+                POST v3/topics/t/configs:alter {"data":[{"name":"colour","value":"red"}]} -> 404 field=data
+                DELETE v3/topics/t/configs/colour -> 204
+                GET v3/topics/t/partitions/0/offset?offset_type=earliest_and_latest -> 200 latest_offset=0
+                GET v3/topics/t/partitions/0/offset?offset_type=middle -> 400 field=offset_type
+                POST v3/topics/-/configs:alter {"data":[{"topic_name":"u",\#(lz4)}],"validate_only":true} -> 204
+                POST v3/topics/-/configs:alter {"data":[{"topic_name":"u",\#(lz4)},{"topic_name":"u",\#(lz4)}]}
+                    -> 400 field=data[1].topic_name
+                POST v3/topics/-/configs:alter {"data":[{"topic_name":"t",\#(lz4)},{"topic_name":"absent",\#(lz4)}]}
+                    -> 207 failures.topic_name=[absent]; failures.error_code=[40403]
+                GET v3/topics/t/configs/compression.type -> 200 value=lz4
+                GET v3/topics/u/configs/compression.type -> 200 value=producer
+                bob: POST v3/topics/-/configs:alter {"data":[{"topic_name":"u",\#(lz4)}]}
+                    -> 207 failures.error_code=[40301]
+                """#)
+        }
+    }
 }

@@ -1,3 +1,4 @@
+import ApusCore
 import Testing
 
 struct InspectionRouteTests {
@@ -57,6 +58,40 @@ struct InspectionRouteTests {
                 POST topics {"name":"t"} -> 201
                 GET topics/t -> 200 remark=; tags={}
                 """#)
+        }
+    }
+
+    @Test("a user who may read a group cannot change the rules and silences that others have on it")
+    func ownership() throws {
+        try APICluster.run(APICluster.inspection) { api in
+            for user in ["acme", "bob"] { try api.allow(user, "READ GROUP billing") }
+            try api.play(
+                #"""
+                until POST alerts/rules {"name":"ops","group":"billing","measure":"stalled"} -> 201
+                acme: POST alerts/rules {"name":"own","group":"billing","measure":"stalled"} -> 201
+                acme: POST alerts/silences {"rule":"ops","duration_seconds":600} -> 403 message~only User:admin
+                acme: DELETE alerts/rules?name=ops -> 403
+                POST alerts/silences {"rule":"own","duration_seconds":600} -> 201 id>operators
+                acme: DELETE alerts/silences?id=<operators> -> 403
+                acme: POST alerts/silences {"rule":"own","duration_seconds":600} -> 201 id>own
+                bob: DELETE alerts/silences?id=<own> -> 403
+                bob: DELETE alerts/rules?name=own -> 403
+                acme: DELETE alerts/silences?id=<own> -> 204
+                DELETE alerts/rules?name=own -> 204
+                """#)
+        }
+    }
+
+    @Test("a quota of the brokers' principal does not delay probes")
+    func probesWithQuota() throws {
+        try APICluster.run(APICluster.inspection.merging(["apus.inspection.probe.interval.ms": "1000"]) { $1 }) { api in
+            try api.play(
+                #"""
+                until GET reports/today -> 200 availability.percent~100
+                PATCH quotas {"user":"node","values":{"producer_byte_rate":1,"consumer_byte_rate":1}} -> 204
+                """#)
+            api.pass(.seconds(20))
+            try api.play("GET findings -> 200 data=[]\nGET reports/today -> 200 availability.percent~100")
         }
     }
 }

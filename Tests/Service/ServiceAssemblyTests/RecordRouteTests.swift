@@ -30,6 +30,9 @@ struct RecordRouteTests {
                 POST v3/topics/t/records:batch {"entries":[{"id":"a"},{"id":"a"}]} -> 400 field=entries[1].id
                 POST v3/topics/t/records:batch {"entries":[{"id":"a",\#(large)},{"id":"b"}]}
                     -> 207 successes.id=[b]; successes.offset=[3]; failures.error=[MESSAGE_TOO_LARGE]
+                POST v3/topics/t/records:batch {"entries":[{"value":{"data":"?"},"id":"a"},{"id":"b"},{"id":"c","x":[]}]}
+                    -> 207 successes.id=[b]; failures.id=[a,c]; failures.error_code=[400,400]; failures.message~value.data
+                POST v3/topics/t/records:batch {"entries":[{"id":"a"},{"id":"b","x":[}]} -> 400 message~invalid JSON
                 POST topics {"name":"table","partitions":7,"configs":{"cleanup.policy":"compact"}} -> 201
                 # A compacted topic needs keys. Java's producer sends "21" and "foobar" to these partitions of seven.
                 POST v3/topics/table/records {"key":{"data":"MjE="}}{"partition_id":3}{"key":{"data":"Zm9vYmFy"}}
@@ -133,6 +136,39 @@ struct RecordRouteTests {
             api.cluster.node(3).resume()
             try api.expect(write, "200 error_code=504; message~unknown whether")
             try api.play("until GET records?topic=t -> 200 records.value.data=[a,b]")
+        }
+    }
+
+    @Test("a tail follows its leader, and ends with its topic", arguments: [1, 2, 3])
+    func endOfTail(leader: Int) throws {
+        try APICluster.run(brokers: 3, ["min.insync.replicas": "1"]) { api in
+            try api.createTopic("t", [[leader % 3 + 1]])
+            let following = api.open("GET records?topic=t&wait_ms=30000")
+            try api.play(
+                #"""
+                POST reassignments {"partitions":[{"topic":"t","partition":0,"replicas":[\#(leader)]}]} -> 200
+                until GET topics/t/partitions -> 200 data.leader=[\#(leader)]
+                """#)
+            try api.produce(["a"], at: [1], to: "t")
+            try api.expect(following, "200 records.value.data=[a]")
+            let tail = api.open("GET records?topic=t&from=latest&wait_ms=30000")
+            api.pass(.milliseconds(500))
+            try api.play("DELETE topics/t -> 204")
+            try api.expect(tail, "404 message~was deleted")
+        }
+    }
+
+    @Test("a body of known length gets no response before all of it is read")
+    func knownLength() throws {
+        try APICluster.run { api in
+            try api.createTopic("t")
+            let headers = APICluster.login("admin").merging(["Content-Length": "4"]) { $1 }
+            let stream = api.open("POST v3/topics/t/records {}", headers)
+            try api.play("until GET records?topic=t -> 200 records.count=1")
+            api.pass(.seconds(1))
+            #expect(stream.status == 0)
+            stream.send("{}")
+            try api.expect(stream, "200 offset=[0,1]")
         }
     }
 }

@@ -1,3 +1,7 @@
+import ApusCore
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
 import Testing
 
 struct ThroughputRouteTests {
@@ -49,6 +53,44 @@ struct ThroughputRouteTests {
                 GET usage?from=2026-01-02T00:00:00Z -> 400 field=from
                 GET usage?from=0 -> 400 message~100 days
                 """#)
+        }
+    }
+
+    @Test("a client that reconnects for each request keeps to the ceiling", arguments: [false, true])
+    func reconnecting(isProducing: Bool) throws {
+        try APICluster.run { api in
+            try api.createTopic("t")
+            try api.produce([String(repeating: "x", count: 10_000)], at: [1], to: "t")
+            try api.play(#"PATCH throughput {"produce_ceiling":10000,"fetch_ceiling":10000} -> 204"#)
+            api.pass(.seconds(3))
+            let count = try api.withKafka { [connect = api.makeKafka] kafka in
+                var fetch = FetchRequest()
+                fetch.topics = [FetchRequest.FetchTopic()]
+                fetch.topics[0].topicId = try await Admin(kafka).topics(["t"])[0].id
+                fetch.topics[0].partitions = [FetchRequest.FetchPartition()]
+                fetch.topics[0].partitions[0].partitionMaxBytes = 1
+                var produce = ProduceRequest()
+                produce.acks = 1
+                produce.topicData = [ProduceRequest.TopicProduceData()]
+                produce.topicData[0].topicId = fetch.topics[0].topicId
+                produce.topicData[0].partitionData = [ProduceRequest.PartitionProduceData()]
+                produce.topicData[0].partitionData[0].records =
+                    try await kafka.request(fetch).responses[0].partitions[0].records
+                let end = kafka.now + .seconds(10)
+                var count = 0
+                while kafka.now < end, count < 30 {
+                    let client = connect()
+                    if isProducing {
+                        _ = try await client.request(produce)
+                    } else {
+                        _ = try await client.request(fetch)
+                    }
+                    client.close()
+                    count += 1
+                }
+                return count
+            }
+            #expect((10...13).contains(count))
         }
     }
 }

@@ -17,8 +17,8 @@ extension ManagementMachine {
         package var dropped: [Notification] = []
     }
 
-    /// The most findings of groups. Those of the cluster itself are always admitted.
-    package static let groupFindingsMax = 10_000
+    /// The most resolved findings that wait for the history: more than one inspection can resolve.
+    private static let resolvedMax = 3 * FindingRoom.ruleFindingsMax
     /// A notification is given up when it is older, or when so many newer ones wait for its receiver.
     package static let notificationAgeMax: Int64 = 86_400_000
     package static let queueMax = 1000
@@ -31,8 +31,11 @@ extension ManagementMachine {
 
     /// Takes the result of an inspection. A transition and its notifications are in one batch, so that neither exists
     /// without the other.
+    ///
+    /// - Parameter operators: the owners of rules who have AlterConfigs on the cluster now.
     package mutating func inspect(
-        _ results: CheckResults, progress: InspectionProgress, receivers: [Receiver], _ context: MachineContext
+        _ results: CheckResults, progress: InspectionProgress, receivers: [Receiver], operators: Set<AlertRule.Owner>,
+        _ context: MachineContext
     ) -> Outcome<Step> {
         var changed = Dictionary(
             uniqueKeysWithValues: self.tracker.take(results, open: self.open, at: context.time).map { ($0.key, $0) })
@@ -52,13 +55,9 @@ extension ManagementMachine {
                 changed[key] = finding
             }
         }
-        var room = Self.groupFindingsMax - self.open.count
-        self.due =
-            changed.sorted { $0.key < $1.key }.map(\.value).filter { finding in
-                guard self.open[finding.key] == nil, finding.observation.group != nil else { return true }
-                room -= 1
-                return room >= 0 && !self.isOrphan(finding)
-            }.sorted(by: Finding.isMoreUrgent)[...]
+        var room = FindingRoom(open: self.open.values, rules: self.rules, operators: operators)
+        let due = changed.values.sorted(by: Finding.isMoreUrgent).filter { self.open[$0.key] != nil || room.admit($0) }
+        self.due = due[...]
         var result = self.proceed(receivers: receivers, context)
         let ended = self.silences.values.filter { $0.endsAt <= context.time }.map(\.id).sorted()
         result.records += ended.map { Record(deleting: .silence, $0) } + [Record(.progress, "", progress)]
@@ -85,7 +84,7 @@ extension ManagementMachine {
             } else {
                 recipients = finding.receivers.filter { name in receivers.contains { $0.name == name } }
                 records.append(Record(deleting: .openFinding, finding.id))
-                if self.resolved.count < Self.groupFindingsMax {
+                if self.resolved.count < Self.resolvedMax {
                     records.append(Record(.resolvedFinding, finding.id, finding))
                 }
             }

@@ -36,7 +36,8 @@ package struct ManagementMachine: CoordinatorMachine {
     /// The transitions of the current inspection that have no records yet.
     var due: ArraySlice<Finding> = []
 
-    /// The limits keep the state in memory, and the work of an inspection short.
+    /// The limits keep the state in memory, and the work of an inspection short. Operators can go a quarter beyond those of
+    /// the cluster, so that other accounts cannot lock them out.
     package static let rulesMax = 2000
     package static let rulesPerAccountMax = 200
     package static let silencesMax = 1000
@@ -92,7 +93,7 @@ package struct ManagementMachine: CoordinatorMachine {
             let conflict = InspectorError(.conflict, "a rule with this name exists; remove it first", field: "name")
             return .answer(present == rule ? nil : conflict)
         }
-        let limits = (Self.rulesMax, isOperator ? Self.rulesMax : Self.rulesPerAccountMax)
+        let limits = isOperator ? (Self.rulesMax / 4 * 5, .max) : (Self.rulesMax, Self.rulesPerAccountMax)
         if let refusal = Self.refusal("rules", of: self.rules.values.map(\.owner), adding: rule.owner, limits) {
             return .answer(refusal)
         }
@@ -109,7 +110,7 @@ package struct ManagementMachine: CoordinatorMachine {
     }
 
     package func add(_ silence: Silence, isOperator: Bool) -> Outcome<InspectorError?> {
-        let limits = (Self.silencesMax, isOperator ? Self.silencesMax : Self.silencesPerAccountMax)
+        let limits = isOperator ? (Self.silencesMax / 4 * 5, .max) : (Self.silencesMax, Self.silencesPerAccountMax)
         if let refusal = Self.refusal("silences", of: self.silences.values.map(\.owner), adding: silence.owner, limits)
         {
             return .answer(refusal)
@@ -134,13 +135,11 @@ package struct ManagementMachine: CoordinatorMachine {
         _ things: String, of owners: [AlertRule.Owner], adding owner: AlertRule.Owner,
         _ limits: (all: Int, account: Int)
     ) -> InspectorError? {
-        func account(_ owner: AlertRule.Owner) -> [UInt8] {
-            Array(owner.principal.utf8.prefix { $0 != UInt8(ascii: ".") })
-        }
         guard owners.count < limits.all else {
             return InspectorError(.conflict, "the cluster has its maximum of \(limits.all) \(things); remove one first")
         }
-        guard owners.count(where: { account($0) == account(owner) }) < limits.account else {
+        let account = owner.account
+        guard owners.count < limits.account || owners.count(where: { $0.account == account }) < limits.account else {
             return InspectorError(
                 .conflict, "your account has its maximum of \(limits.account) \(things); remove one first")
         }

@@ -25,6 +25,13 @@ package struct AlertRule: Hashable, Sendable {
             self.principal = principal
             self.host = host
         }
+
+        var account: Account { Account(of: self.principal) }
+
+        /// Whether this is `other` or one of its sub-accounts.
+        package func belongs(to other: Owner) -> Bool {
+            "\(self.principal).".utf8.starts(with: "\(other.principal).".utf8)
+        }
     }
 
     package var name: String

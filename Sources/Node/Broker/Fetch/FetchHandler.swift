@@ -5,6 +5,7 @@ import Networking
 import Replication
 import Serving
 import Synchronization
+import Throughput
 
 /// Fetch, key 1, versions 0-18, for consumers and followers.
 ///
@@ -30,6 +31,20 @@ struct FetchHandler: Sendable {
         {
             throw RequestError(.invalidField, "replica \(replicaID) must fetch on the inter-broker listener")
         }
+        // The management API holds back its own response for the throttle time, which its clients cannot escape.
+        if replicaID < 0, request.envelope == nil,
+            let delay = self.services.throughput.whereNeeded?.delay(of: request, .fetch)
+        {
+            _ = request.loop.schedule(after: delay) { [request = request.withoutBytes()] in
+                guard request.largeRequestLoop != nil || !request.connection.isClosed else { return }
+                self.serve(message, of: replicaID, request)
+            }
+        } else {
+            self.serve(message, of: replicaID, request)
+        }
+    }
+
+    private func serve(_ message: FetchRequest, of replicaID: NodeID, _ request: Request) {
         // A client that only claims to be a follower gets none of its privileges.
         let access = FetchAccess(request, isFollower: replicaID >= 0)
         var reader = FetchReader(
@@ -37,7 +52,9 @@ struct FetchHandler: Sendable {
         if request.throttle != nil { reader.limit(byQuotasOf: request) }
         if !reader.isFollower {
             reader.limit(to: self.services.fetchBytesMax)
-            if let limit = self.services.throughput.whereNeeded?.fetchBytesMax { reader.limit(to: limit) }
+            if let limit = self.services.throughput.whereNeeded?.fetchBytesMax(for: request.caller.account) {
+                reader.limit(to: limit)
+            }
         }
         if reader.isFollower, request.largeRequestLoop == nil { request.connection.closeFirstOnExit() }
         var loop = self.services.loops.servingLoop(of: request.loop)

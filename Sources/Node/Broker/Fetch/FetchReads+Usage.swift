@@ -35,7 +35,7 @@ extension FetchReads {
         let traffic = isFollower ? self.services.traffic.replicated : self.services.traffic.consumed
         traffic.add(isFollower ? total : charged, zone: zone, ownZone: ownZone)
         guard !isFollower, charged > 0, let gate = self.services.throughput.whereNeeded else { return .zero }
-        let wait = gate.charge(charged, .fetch, now: self.loop.now)
+        let wait = gate.charge(charged, .fetch, to: request.caller.account, now: self.loop.now)
         request.leaveUnread(for: wait)
         return wait
     }

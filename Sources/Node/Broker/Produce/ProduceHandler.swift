@@ -49,14 +49,8 @@ struct ProduceHandler: Sendable {
     }
 
     private func writer(of request: Request) -> ProduceCall.Writer {
-        let clientID = request.caller.clientID
-        if clientID == Self.administratorID { return .administrator }
-        guard let clientID, InspectionWriter.isClaimed(by: clientID), request.envelope == nil,
-            InspectionWriter.isProven(by: clientID, in: self.services.metadata.current.image),
-            request.caller.listener == self.services.configuration.listeners.interBrokerName,
-            request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
-        else { return .client }
-        return .inspector
+        if request.caller.clientID == Self.administratorID { return .administrator }
+        return request.caller.identity.access.isFromInspection(request) ? .inspector : .client
     }
 
     private func urgency(of request: Request, _ message: ProduceRequest) -> AppendUrgency {

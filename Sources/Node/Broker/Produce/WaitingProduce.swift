@@ -92,14 +92,19 @@ final class WaitingProduce: DelayedProduce {
     /// Charges an appended batch to the throughput of the cluster, and keeps it for the ledger.
     func account(_ header: RecordBatchHeader, _ reply: AppendReply, to partition: Partition, at place: Place) {
         if let gate = self.services.throughput.whereNeeded {
-            let wait = gate.charge(header.sizeInBytes, .produce, now: self.loop.loop.now)
+            if let delay = gate.delay(of: self.request, .produce) {
+                // Only the response waits. A waiting batch would hold its memory, and another connection could overtake it.
+                self.outstanding += 1
+                _ = self.loop.loop.schedule(after: delay) { self.completed(place, .noError) }
+            }
+            let wait = gate.charge(
+                header.sizeInBytes, .produce, to: self.request.caller.account, now: self.loop.loop.now)
             self.response.throttleTimeMs = max(self.response.throttleTimeMs, Int32(clamping: wait.milliseconds))
             self.request.leaveUnread(for: wait)
         }
         guard self.services.usage.whereNeeded != nil, !reply.isDuplicate else { return }
         let batch = UsageMeter.AppendedBatch(
-            partition: partition, byteCount: header.sizeInBytes, baseOffset: reply.baseOffset, epoch: reply.leaderEpoch,
-            isIdempotent: header.producerID >= 0)
+            partition: partition, byteCount: header.sizeInBytes, baseOffset: reply.baseOffset, epoch: reply.leaderEpoch)
         if self.firstMetered == nil {
             self.firstMetered = (place, batch)
         } else {

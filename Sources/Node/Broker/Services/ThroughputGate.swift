@@ -1,4 +1,7 @@
 package import ApusCore
+import EventLoop
+import Networking
+import Serving
 import Synchronization
 package import Throughput
 
@@ -14,11 +17,23 @@ package final class ThroughputGate: Sendable {
     var whereNeeded: ThroughputGate? { self.isOn.load(ordering: .relaxed) ? self : nil }
 
     /// The largest Fetch response; nil without a ceiling.
-    var fetchBytesMax: Int? { self.fetch.withLock { $0.responseBytesMax } }
+    func fetchBytesMax(for account: Account) -> Int? { self.fetch.withLock { $0.responseBytesMax(for: account) } }
 
     /// Counts record bytes. Returns how long their client must wait.
-    func charge(_ bytes: Int, _ direction: Direction, now: Instant) -> Interval {
-        self.withBucket(direction) { $0.charge(bytes, now: now) }
+    func charge(_ bytes: Int, _ direction: Direction, to account: Account, now: Instant) -> Interval {
+        self.withBucket(direction) { $0.charge(bytes, to: account, now: now) }
+    }
+
+    /// How long the response to a request must wait; nil if it need not. Call it on the loop of the request.
+    ///
+    /// A throttled connection is not read, which a client escapes by reconnecting. So the first Produce or Fetch of a connection
+    /// waits for the debt of its account. So does each large request, whose loop cannot see the state of the connection.
+    func delay(of request: Request, _ direction: Direction) -> Interval? {
+        if request.largeRequestLoop == nil {
+            guard request.connection.served?.isFirstAtCeiling(request.apiKey) == true else { return nil }
+        }
+        let wait = self.withBucket(direction) { $0.wait(of: request.caller.account, now: request.loop.now) }
+        return wait > .zero && !request.caller.identity.access.isFromInspection(request) ? wait : nil
     }
 
     /// - Parameter leases: nil turns the gate off.

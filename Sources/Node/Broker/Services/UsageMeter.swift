@@ -16,11 +16,15 @@ package final class UsageMeter: Sendable {
         let byteCount: Int
         let baseOffset: Offset
         let epoch: LeaderEpoch
-        let isIdempotent: Bool
     }
 
     private final class Shard: Sendable {
         let counts = Mutex(UsageCounts())
+
+        func add(_ usage: Usage, of partition: Partition, user: String?) {
+            let key = UsageKey(user: user, topicID: partition.id.topicID)
+            self.counts.withLock { _ = $0.add(usage, to: key, topic: partition.topicPartition.topic) }
+        }
     }
 
     private struct UnacknowledgedBatch {
@@ -29,11 +33,18 @@ package final class UsageMeter: Sendable {
         var readingsLeft = 10
     }
 
+    /// The batches whose requests have failed.
+    private struct Unacknowledged {
+        var batches: [UnacknowledgedBatch] = []
+        /// The length at which the committed ones are taken out. It doubles, so a batch is looked at twice on average.
+        var settlingCount = 256
+    }
+
     private let isOn = Atomic(false)
     private let shards: [Shard]
-    private let unacknowledged = Mutex<[UnacknowledgedBatch]>([])
+    private let unacknowledged = Mutex(Unacknowledged())
 
-    /// A change of leaders fails five requests for each producer and partition. Further batches are not counted.
+    /// So many are uncommitted only while a follower hangs. Further batches are not counted.
     private static let unacknowledgedMax = 100_000
 
     init(loopCount: Int) { self.shards = (0..<loopCount).map { _ in Shard() } }
@@ -45,41 +56,50 @@ package final class UsageMeter: Sendable {
 
     /// - Parameter user: nil for a follower.
     func count(_ usage: Usage, of partition: Partition, user: String?, on loop: ServingLoop) {
-        let key = UsageKey(user: user, topicID: partition.id.topicID)
-        self.shards[loop.index % self.shards.count].counts.withLock {
-            _ = $0.add(usage, to: key, topic: partition.topicPartition.topic)
-        }
+        self.shards[loop.index % self.shards.count].add(usage, of: partition, user: user)
     }
 
     /// Counts a batch whose request is answered.
     ///
-    /// After an error, an idempotent producer sends the batch again. If it has survived, the leader acknowledges it as a
-    /// repetition and does not count it. So this broker counts it when its own replica shows that it is committed.
+    /// A batch may survive an error, such as a timeout of 0. This broker then counts it when its own replica shows that it is
+    /// committed. If an idempotent producer sends it again, the leader acknowledges the repetition and does not count it.
     func answered(_ batch: AppendedBatch, isAcknowledged: Bool, user: String, on loop: ServingLoop) {
-        if isAcknowledged {
-            self.count(Usage(bytesIn: Int64(batch.byteCount)), of: batch.partition, user: user, on: loop)
-        } else if batch.isIdempotent {
-            self.unacknowledged.withLock {
-                if $0.count < Self.unacknowledgedMax { $0.append(UnacknowledgedBatch(batch: batch, user: user)) }
-            }
+        guard !isAcknowledged else {
+            return self.count(Usage(bytesIn: Int64(batch.byteCount)), of: batch.partition, user: user, on: loop)
         }
+        let isDue = self.unacknowledged.withLock { waiting in
+            guard waiting.batches.count < Self.unacknowledgedMax else { return false }
+            waiting.batches.append(UnacknowledgedBatch(batch: batch, user: user))
+            return waiting.batches.count >= waiting.settlingCount
+        }
+        if isDue { self.settle(isReading: false) }
     }
 
     /// Everything that was counted since the previous call.
     package func takeCounts() -> [UsageCounts] {
-        var (settled, open) = (UsageCounts(), [UnacknowledgedBatch]())
-        for var entry in self.unacknowledged.withLock({ exchange(&$0, with: []) }) {
-            let (batch, replica) = (entry.batch, entry.batch.partition.figures)
-            entry.readingsLeft -= 1
+        self.settle(isReading: true)
+        return self.shards.map { $0.counts.withLock { exchange(&$0, with: UsageCounts()) } }
+    }
+
+    /// Counts the unacknowledged batches that are committed by now, and forgets those that were truncated.
+    private func settle(isReading: Bool) {
+        var open: [UnacknowledgedBatch] = []
+        for var entry in self.unacknowledged.withLock({ exchange(&$0, with: Unacknowledged()) }).batches {
+            let batch = entry.batch
+            let replica = batch.partition.figures
+            if isReading { entry.readingsLeft -= 1 }
             if replica.highWatermark <= batch.baseOffset {
                 if entry.readingsLeft > 0 { open.append(entry) }
-            } else if replica.epochs.last(where: { $0.startOffset <= batch.baseOffset })?.epoch == batch.epoch {
-                settled.add(
-                    Usage(bytesIn: Int64(batch.byteCount)), to: UsageKey(user: entry.user, topicID: replica.id.topicID),
-                    topic: replica.name.topic)
+            } else if batch.partition.leads(since: batch.epoch)
+                || replica.epochs.last(where: { $0.startOffset <= batch.baseOffset })?.epoch == batch.epoch
+            {
+                // A leader truncates nothing, but its epochs no longer cover the records that it has deleted.
+                self.shards[0].add(Usage(bytesIn: Int64(batch.byteCount)), of: batch.partition, user: entry.user)
             }
         }
-        self.unacknowledged.withLock { $0 += open }
-        return self.shards.map { $0.counts.withLock { exchange(&$0, with: UsageCounts()) } } + [settled]
+        self.unacknowledged.withLock { waiting in
+            waiting.batches += open
+            waiting.settlingCount = max(waiting.settlingCount, 2 * waiting.batches.count)
+        }
     }
 }

@@ -10,9 +10,11 @@ final class HTTPConnection: StreamReader {
     private var reader: ((Result<[UInt8]?, HTTPFailure>) -> Void)?
     /// The writes that wait for room.
     private var writers: [(Result<Void, HTTPFailure>) -> Void] = []
+    /// The memory of the current response, until it is sent.
+    private var responseClaim: HTTPBodyMemory.Claim?
     private var timer: (id: TimerID, deadline: Instant)?
 
-    /// A streamed response waits while this many bytes are unsent.
+    /// A streamed response waits while this many bytes are unsent. A whole response up to this size needs no claim.
     private static let unsentBytesMax = 256 << 10
 
     init(_ connection: Connection, server: HTTPServer) {
@@ -41,11 +43,13 @@ final class HTTPConnection: StreamReader {
     func outputShrank() {
         if self.socket.output.unsentBytes < Self.unsentBytesMax { self.resumeWriters(.success(())) }
         guard self.socket.output.isEmpty, !self.socket.isClosed else { return }
+        if self.exchange == nil { self.responseClaim = nil }
         self.perform(self.machine.outputDrained(now: self.loop.now))
     }
 
     func closed() {
         if let timer = self.timer.take() { self.loop.cancel(timer.id) }
+        self.responseClaim = nil
         self.exchange.take()?.disconnected()
         self.reader.take()?(.failure(.gone))
         self.resumeWriters(.failure(.gone))
@@ -57,6 +61,34 @@ final class HTTPConnection: StreamReader {
         precondition(self.reader == nil, "the body is already being read")
         self.reader = completion
         self.perform(self.machine.readBody())
+    }
+
+    /// Claims further memory for the response. Returns false if the account has no room.
+    func reserve(_ count: Int) -> Bool { self.claimResponse().grow(by: count) }
+
+    func respond(_ head: HTTPResponseHead, body: [UInt8]) {
+        if body.count > Self.unsentBytesMax {
+            // A read can be repeated. The response to a change is all that its client learns of it.
+            if self.exchange?.head.method == "GET", !self.reserve(body.count) {
+                let failure = HTTPFailure.backlogged
+                return self.respond(
+                    HTTPResponseHead(
+                        failure.status, headers: ["Content-Type": "application/json", "Retry-After": "1"]),
+                    body: HTTPResponseHead.errorBody(code: failure.status, message: failure.description))
+            }
+            self.claimResponse().resize(to: body.count)
+        }
+        self.begin(head, length: body.count)
+        self.write(body) { _ in }
+        self.end()
+    }
+
+    private func claimResponse() -> HTTPBodyMemory.Claim {
+        let claim =
+            self.responseClaim
+            ?? HTTPBodyMemory.Claim(on: self.server.memory.responses, user: self.connection.principal.name)
+        self.responseClaim = claim
+        return claim
     }
 
     func begin(_ given: HTTPResponseHead, length: Int?) {
@@ -104,10 +136,14 @@ final class HTTPConnection: StreamReader {
 
     private func pass(_ bytes: [UInt8]) {
         guard let reader = self.reader.take(), let exchange = self.exchange else { return }
-        let claim = exchange.claim ?? HTTPBodyMemory.Claim(on: self.server.memory, user: self.connection.principal.name)
+        let claim =
+            exchange.claim
+            ?? HTTPBodyMemory.Claim(on: self.server.memory.requests, user: self.connection.principal.name)
         exchange.claim = claim
-        do {
-            try claim.grow(by: bytes.count)
+        do throws(HTTPFailure) {
+            // The piece that completes a streamed record of the maximum size may hold the start of the next ones.
+            guard claim.count + bytes.count <= self.server.rules.bodyBytesMax + (64 << 10) else { throw .tooLarge }
+            guard claim.grow(by: bytes.count) else { throw .busy }
             reader(.success(bytes.isEmpty ? nil : bytes))
         } catch {
             self.machine.bodyRefused(error)

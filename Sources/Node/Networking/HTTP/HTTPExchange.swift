@@ -66,13 +66,19 @@ package final class HTTPExchange: @unchecked Sendable {
 
     // MARK: The response
 
-    /// Sends a whole response. The headers that frame it are added.
+    /// Claims further memory for the response until that is sent, before the work that makes it.
+    package func reserve(_ count: Int) async throws(HTTPFailure) {
+        try await awaitCompletion(ifDropped: Result<Void, HTTPFailure>.failure(.gone)) { completion in
+            self.perform(
+                { completion($0.reserve(count) ? .success(()) : .failure(.backlogged)) },
+                otherwise: { completion(.failure(.gone)) })
+        }.get()
+    }
+
+    /// Sends a whole response. The headers that frame it are added. A large response to GET is replaced by an error if its
+    /// account has too many unread ones.
     package func respond(_ status: Int, headers: HTTPHeaders = [:], body: [UInt8] = []) {
-        self.perform { driver in
-            driver.begin(HTTPResponseHead(status, headers: headers), length: body.count)
-            driver.write(body) { _ in }
-            driver.end()
-        }
+        self.perform { $0.respond(HTTPResponseHead(status, headers: headers), body: body) }
     }
 
     /// Begins a streamed response. The body of the request can still be read.

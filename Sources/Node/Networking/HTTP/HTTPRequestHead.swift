@@ -14,7 +14,7 @@ package struct HTTPRequestHead: Hashable, Sendable {
     /// The size of the body in bytes; nil if it is chunked.
     package var contentLength: Int?
     /// Whether the client speaks HTTP/1.0, which has no chunks.
-    var isOldVersion = false
+    package internal(set) var isOldVersion = false
     /// The host of a target such as `http://host/path`, until it replaces the header `Host`.
     private var authority: String?
 

@@ -10,7 +10,9 @@ package struct HTTPRules: Sendable {
     /// The maximum size of a body, or of the part of a streamed body that its handler holds.
     package var bodyBytesMax = 8 << 20
     /// The maximum size of the bodies that all handlers hold together.
-    package var allBodiesBytesMax = 64 << 20
+    package var allBodiesBytesMax = 128 << 20
+    /// The maximum size of the large responses that are not sent yet.
+    package var allResponsesBytesMax = 256 << 20
     /// Whether the lines of a head may end without a carriage return, as when a person types them.
     package var acceptsBareLineFeeds = false
     /// Headers of every response that has none with the same name.
@@ -25,8 +27,10 @@ package enum HTTPFailure: Error, Hashable, Sendable, CustomStringConvertible {
     case gone
     /// The handler would hold more than `HTTPRules.bodyBytesMax`.
     case tooLarge
-    /// All handlers together would hold more than `HTTPRules.allBodiesBytesMax`.
+    /// The account would exceed its share of `HTTPRules.allBodiesBytesMax`.
     case busy
+    /// The account would exceed its share of `HTTPRules.allResponsesBytesMax`.
+    case backlogged
     /// The chunks of the body are invalid.
     case malformed(String)
 
@@ -35,7 +39,7 @@ package enum HTTPFailure: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .gone, .malformed: 400
         case .tooLarge: 413
-        case .busy: 503
+        case .busy, .backlogged: 503
         }
     }
 
@@ -44,6 +48,8 @@ package enum HTTPFailure: Error, Hashable, Sendable, CustomStringConvertible {
         case .gone: "The connection was closed."
         case .tooLarge: "A body or a streamed record must not exceed \(HTTPRules().bodyBytesMax) bytes."
         case .busy: "The node is receiving too many large bodies. Try again later."
+        case .backlogged:
+            "The response exceeds the account's share of memory. Read the earlier responses, or ask for less."
         case .malformed(let message): message
         }
     }

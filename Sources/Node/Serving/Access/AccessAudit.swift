@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import EventLoop
 import KafkaProtocol
+import Synchronization
 import Telemetry
 
 /// Logs changes of the cluster and authorization decisions for audits: changes and denied operations at INFO, allowed
@@ -13,9 +14,12 @@ final class AccessAudit: Sendable {
     private let log: Logger
     private let clock: NodeClock
     private let denials = LineLimit()
-    private let changes = LineLimit()
+    /// An account must not hide the changes of another. Those beyond `accountsMax` share the limit of nil.
+    private let changes = Mutex<[Account?: LineLimit]>([:])
     /// Failures need no permission, so they must not use up the lines of successful changes.
     private let failedChanges = LineLimit()
+
+    private static let accountsMax = 1000
 
     init(log: Logger, clock: NodeClock) {
         self.log = log
@@ -64,9 +68,7 @@ final class AccessAudit: Sendable {
 
     /// Logs that a request to change the cluster succeeded or failed.
     func note(_ outcome: ChangeOutcome, rules: String, by caller: CallerIdentity, api: APIKey) {
-        guard self.log.isEnabled(.info) else { return }
-        let limit = outcome.hasSuccess ? self.changes : self.failedChanges
-        guard let suppressed = limit.admit(now: self.clock.monotonic) else { return }
+        guard let suppressed = self.admitChange(by: caller, hasSuccess: outcome.hasSuccess) else { return }
         let lines = ClusterChangeSummary.lines(of: outcome.subjects, isComplete: outcome.hasSuccess)
         for (index, subjects) in lines.enumerated() {
             var fields: LogFields = [
@@ -77,5 +79,29 @@ final class AccessAudit: Sendable {
             if index == 0 { fields.add(omitted: suppressed, as: "changes_left_out") }
             self.log.log(.info, "change", fields)
         }
+    }
+
+    /// Logs a change that is not a Kafka request.
+    func note(_ resource: String, through operation: String, failure: String?, by caller: CallerIdentity) {
+        guard let suppressed = self.admitChange(by: caller, hasSuccess: failure == nil) else { return }
+        var fields: LogFields = [
+            "principal": Self.principal(of: caller), "address": LogValue(caller.subject.host),
+            "api": LogValue(operation), "resources": LogValue(resource), "outcome": LogValue(failure ?? "succeeded"),
+        ]
+        fields.add(omitted: suppressed, as: "changes_left_out")
+        self.log.log(.info, "change", fields)
+    }
+
+    /// The number of lines omitted before this one; nil if it is omitted too.
+    private func admitChange(by caller: CallerIdentity, hasSuccess: Bool) -> Int? {
+        guard self.log.isEnabled(.info) else { return nil }
+        guard hasSuccess else { return self.failedChanges.admit(now: self.clock.monotonic) }
+        let limit = self.changes.withLock { limits in
+            let key = limits[caller.account] != nil || limits.count < Self.accountsMax ? caller.account : nil
+            let limit = limits[key] ?? LineLimit()
+            limits[key] = limit
+            return limit
+        }
+        return limit.admit(now: self.clock.monotonic)
     }
 }

@@ -12,8 +12,9 @@ package final class AccessControl: Sendable {
     /// Nil if the node has no authorizer. Everything is then allowed.
     package let authorizer: Authorizer?
     private let metadata: PublishedMetadata
-    private let audit: AccessAudit
+    let audit: AccessAudit
     private let denials: Counter
+    private let interBrokerListener: String?
 
     package init(
         configuration: BrokerConfiguration, metadata: PublishedMetadata, metrics: MetricRegistry, log: Logger,
@@ -25,6 +26,7 @@ package final class AccessControl: Sendable {
                 allowsWithoutEntries: settings.allowsEveryoneWithoutACL)
         }
         self.metadata = metadata
+        self.interBrokerListener = configuration.listeners.interBrokerName
         self.audit = AccessAudit(log: log, clock: clock)
         self.denials = metrics.counter(
             "apus_access_denials_total", "Denied operations on resources that clients named in a request.")
@@ -119,6 +121,14 @@ package final class AccessControl: Sendable {
     private func isInspecting(_ caller: CallerIdentity, _ type: ResourceType, _ name: String) -> Bool {
         (type == .topic && InternalTopic.isOwn(name) || type == .group && InternalTopic.isProbeGroup(name))
             && self.operations(allowedTo: caller, on: .cluster, ResourceType.clusterName).allows(.clusterAction)
+    }
+
+    /// Whether a request comes from the inspection of a broker. Its client id alone does not prove that.
+    package func isFromInspection(_ request: Request) -> Bool {
+        guard let clientID = request.caller.clientID, InspectionWriter.isClaimed(by: clientID) else { return false }
+        return request.envelope == nil && request.caller.listener == self.interBrokerListener
+            && InspectionWriter.isProven(by: clientID, in: self.metadata.current.image)
+            && request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
     }
 
     /// Whether `caller` is allowed `operation` on any resource of `type`.

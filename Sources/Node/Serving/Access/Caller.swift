@@ -1,3 +1,4 @@
+package import ApusCore
 package import Authorization
 package import Networking
 import Synchronization
@@ -15,17 +16,24 @@ package struct Caller: Sendable {
     }
 
     package var principal: Principal { self.identity.subject.principal }
+    package var account: Account { self.identity.account }
     package var address: HostAddress { self.identity.subject.host }
     /// The listener that received the request. For a request that was forwarded to a controller, this is the controller's
     /// listener.
     package var listener: String { self.identity.listener }
     /// Whether the principal authenticated with a delegation token.
     package var isTokenAuthenticated: Bool { self.identity.isTokenAuthenticated }
+
+    /// Logs a change by an operation of the management API that is not a Kafka request.
+    package func noteChange(of resource: String, through operation: String, failure: String?) {
+        self.identity.access.audit.note(resource, through: operation, failure: failure, by: self.identity)
+    }
 }
 
 /// The part of a caller that is the same for all requests of a connection, with cached authorization results.
 package final class CallerIdentity: Sendable {
     let subject: Authorizer.Subject
+    let account: Account
     let listener: String
     let isTokenAuthenticated: Bool
     /// The principal of the connection; nil for a forwarded request.
@@ -40,6 +48,7 @@ package final class CallerIdentity: Sendable {
         peer: PeerPrincipal? = nil, access: AccessControl
     ) {
         self.subject = Authorizer.Subject(principal: principal, host: address)
+        self.account = Account(of: principal.name)
         self.listener = listener
         self.isTokenAuthenticated = isTokenAuthenticated
         self.peer = peer

@@ -119,8 +119,11 @@ package final class RequestDispatcher: FrameHandler {
             guard try self.gate.admit(request), let contained = try envelopes.open(request) else { return }
             (request, api) = contained
         }
-        // A peer that has not authenticated itself must not use up the quota of others.
-        if served != nil { request.throttle = self.throttle?.whereNeeded }
+        // A peer that has not authenticated itself must not use up the quota of others. Probes measure the broker, so they
+        // must not wait for a client that has their principal.
+        if served != nil, let throttle = self.throttle?.whereNeeded, !self.access.isFromInspection(request) {
+            request.throttle = throttle
+        }
         if isVersionQuery {
             try self.apiVersions.handle(request, table: self.table)
         } else if try self.gate.admit(request) {

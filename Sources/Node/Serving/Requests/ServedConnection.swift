@@ -1,5 +1,5 @@
 package import ApusCore
-import KafkaProtocol
+package import KafkaProtocol
 package import Networking
 
 /// The broker's state for a client connection, stored in its `userState`.
@@ -8,6 +8,7 @@ package final class ServedConnection: @unchecked Sendable {
 
     private(set) var times = RequestTimes()
     private var writesToStore = false
+    private var keysAtCeiling: [APIKey] = []
     /// On a controller's listener, the broker that uses the connection.
     package var broker: NodeID?
     /// The identity of the peer at the last request, with its cached authorization results.
@@ -55,6 +56,13 @@ package final class ServedConnection: @unchecked Sendable {
     }
 
     // MARK: - Quotas
+
+    /// Returns true once for each API: for the first request that is checked against the ceiling of the cluster.
+    package func isFirstAtCeiling(_ key: APIKey) -> Bool {
+        guard !self.keysAtCeiling.contains(key) else { return false }
+        self.keysAtCeiling.append(key)
+        return true
+    }
 
     /// Adds the execution time of a handler.
     func worked(for time: Interval, until now: Instant, on request: Request) {

@@ -144,7 +144,9 @@ struct TopicRoutes: Sendable {
                     throw APIError(.unknownTopicOrPartition, "topic '\(call[name])' does not exist")
                 }
                 guard let notes = self.notes else { throw APIError.notFound("notes need apus.inspection.enable=true") }
-                try await notes.setNote(TopicNote(remark: call[remark], tags: call[tags]), of: topic.id)
+                try await call.audit("topic:\(topic.name)") {
+                    try await notes.setNote(TopicNote(remark: call[remark], tags: call[tags]), of: topic.id)
+                }
             }
         }
     }

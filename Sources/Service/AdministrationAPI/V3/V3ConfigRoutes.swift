@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import Configuration
 import KafkaClient
 import ManagementAPI
 
@@ -90,7 +91,7 @@ struct V3ConfigRoutes: Sendable {
         let cluster = Self.routes("/broker-configs", "Cluster", "all brokers", Self.ofCluster) { _ in
             { _ in .allBrokers }
         }
-        return topic + broker + cluster + [self.listOfAllTopics, Self.listOfAllBrokers]
+        return topic + broker + cluster + [self.listOfAllTopics, Self.alterTopics, Self.listOfAllBrokers]
     }
 
     /// The five operations that each kind of owner has.
@@ -115,6 +116,7 @@ struct V3ConfigRoutes: Sendable {
             let isTrial = r.field("validate_only", .bool, default: false)
             r.blame("data", for: .invalidConfig, .invalidRequest)
             return r.returnsNothing { call in
+                try Self.requireKnown(call[changes], of: owner(call), field: "data")
                 try await call.alter(owner(call), call[changes], validateOnly: call[isTrial])
             }
         }
@@ -132,7 +134,9 @@ struct V3ConfigRoutes: Sendable {
             let (name, value) = (r.path("name", Inputs.name), r.field("value", .string))
             r.blame("value", for: .invalidConfig, .invalidRequest)
             return r.returnsNothing { call in
-                try await call.alter(owner(call), [SettingChange(.set, call[name], call[value])])
+                let changes = [SettingChange(.set, call[name], call[value])]
+                try Self.requireKnown(changes, of: owner(call), field: "name")
+                try await call.alter(owner(call), changes)
             }
         }
         let delete = route(.delete, "/{name}", "deleteKafka\(kind)Config", "Reset a config") { r, owner in
@@ -143,6 +147,52 @@ struct V3ConfigRoutes: Sendable {
             }
         }
         return [list, alter, get, set, delete]
+    }
+
+    /// - Throws: 404 if a change sets a config that topics do not have. Brokers store configs of any name.
+    private static func requireKnown(_ changes: [SettingChange], of owner: SettingOwner, field: String) throws(APIError)
+    {
+        guard case .topic = owner,
+            let unknown = changes.first(where: { $0.operation == .set && ConfigTable.topic[$0.name] == nil })
+        else { return }
+        throw .notFound("topics have no config '\(unknown.name.excerpt)'", field: field)
+    }
+
+    private static let alterTopics = V3.route(
+        .post, "/topics/-/configs:alter", id: "updateKafkaAllTopicConfigBatch", tag: "Configs",
+        "Change configs of several topics, atomically for each."
+    ) { r in
+        let entry = Input<(owner: SettingOwner, changes: [SettingChange])>.object("KafkaTopicConfigChanges") { o in
+            let name = o.field("topic_name", .topic)
+            let changes = o.field("configs", Self.change.list(0...1000))
+            return { (.topic($0[name]), $0[changes]) }
+        }
+        let failure = Output<(topic: String, error: APIError)>.object("KafkaTopicConfigFailure") { o in
+            o.field("topic_name", .string) { $0.topic }
+            o.field("error_code", .int) { $0.error.code }
+            o.field("message", .string) { $0.error.message }
+        }
+        let failures = Output<[(topic: String, error: APIError)]>.object("KafkaTopicConfigFailures") { o in
+            o.field("failures", failure.list) { $0 }
+        }
+        let entries = r.field("data", entry.list(0...1000))
+        let isTrial = r.field("validate_only", .bool, default: false)
+        let complete = r.emptyResponse()
+        let partial = r.response(failures, status: 207)
+        return r.handles { call in
+            var owners: Set<SettingOwner> = []
+            for (index, entry) in call[entries].enumerated() {
+                guard owners.insert(entry.owner).inserted else {
+                    throw APIError.invalid("occurs twice", field: "data[\(index)].topic_name")
+                }
+                try Self.requireKnown(entry.changes, of: entry.owner, field: "data[\(index)].configs")
+            }
+            let failed = try await call.admin.alter(call[entries], validateOnly: call[isTrial]).compactMap { outcome in
+                outcome.error.map { (topic: outcome.subject.resourceName, error: $0.apiError) }
+            }
+            guard !failed.isEmpty else { return try await call.send((), as: complete) }
+            try await call.send(failed, as: partial)
+        }
     }
 
     private var listOfAllTopics: Route {

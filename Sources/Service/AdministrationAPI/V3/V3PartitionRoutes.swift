@@ -80,6 +80,7 @@ struct V3PartitionRoutes: Sendable {
         "Get the earliest and the latest offset of a partition."
     ) { r in
         let partition = r.partitionID()
+        _ = r.query("offset_type", optional: .oneOf(["earliest_and_latest": true]), "REST v3 has only this type.")
         return r.returns(Self.offsets) { call in
             let name = try partition(call).name
             guard let range = try await call.offsetRanges(of: [name])[name] else {

@@ -112,7 +112,7 @@ struct V3TopicRoutes: Sendable {
             var draft = TopicDraft(
                 call[name], partitionCount: call[count], replicationFactor: call[factor].map(Int16.init))
             (draft.assignment, draft.settings) = (call[assignment], call[configs].compactMap(\.self))
-            let result = try await call.admin.create(draft, validateOnly: call[isTrial])
+            let result = try await Self.submit(try Self.withoutImpliedCounts(draft), call, validateOnly: call[isTrial])
             let topic = Topic(
                 name: draft.name, isInternal: InternalTopic.isInternal(draft.name),
                 replicationFactor: max(0, Int(result.replicationFactor)),
@@ -120,6 +120,33 @@ struct V3TopicRoutes: Sendable {
             let item = V3Item(cluster: V3Location(call), value: topic)
             guard !call[isTrial] else { return try await call.send(item, as: valid) }
             try await call.send(item, as: created, headers: [("Location", item.cluster.topic(draft.name).url)])
+        }
+    }
+
+    /// Kafka takes either an assignment or counts. REST v3 takes both.
+    private static func withoutImpliedCounts(_ given: TopicDraft) throws(APIError) -> TopicDraft {
+        guard !given.assignment.isEmpty else { return given }
+        var draft = given
+        if let count = draft.partitionCount.take(), count != -1, count != given.assignment.count {
+            throw APIError(.invalidPartitions, "must be the number of partitions in replicas_assignments")
+        }
+        if let factor = draft.replicationFactor.take(), factor != -1,
+            given.assignment.values.contains(where: { $0.count != factor })
+        {
+            throw APIError(.invalidReplicationFactor, "must be the number of replicas in replicas_assignments")
+        }
+        return draft
+    }
+
+    private static func submit(_ draft: TopicDraft, _ call: Call, validateOnly: Bool) async throws -> CreatedTopic {
+        do {
+            return try await call.admin.create(draft, validateOnly: validateOnly)
+        } catch {
+            guard error.code == .refused(.topicAlreadyExists) else { throw error }
+            // Confluent's CLI compares this text for --if-not-exists.
+            var duplicate = APIError(.topicAlreadyExists, "Topic '\(draft.name)' already exists.")
+            duplicate.isVerbatim = true
+            throw duplicate
         }
     }
 

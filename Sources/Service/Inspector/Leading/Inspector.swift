@@ -218,10 +218,11 @@ final class Inspector: @unchecked Sendable {
             view.healths.compactMap { broker, health in health.firstGoodRound.map { (image.brokers[broker]?.rack, $0) }
             }, zones: image.zones)
         let receivers = self.receivers
+        let operators = Set(rules.map(\.owner)).filter(rights.isOperator)
         self.shard.run { [results, origins, others = view.notInspected] machine, context in
             var progress = machine.progress
             (progress.inspectedAt, progress.origins, progress.notInspected) = (time, origins, others)
-            return machine.inspect(results, progress: progress, receivers: receivers, context)
+            return machine.inspect(results, progress: progress, receivers: receivers, operators: operators, context)
         } completion: {
             self.committed($0, receivers: receivers, time: time, began: began)
         }

@@ -21,6 +21,10 @@ final class OwnersRights: RuleContext {
 
     func mayDescribe(_ owner: AlertRule.Owner, topic: String) -> Bool { self.allows(.describe, owner, .topic, topic) }
 
+    func isOperator(_ owner: AlertRule.Owner) -> Bool {
+        self.allows(.alterConfigs, owner, .cluster, ResourceType.clusterName)
+    }
+
     private func allows(_ operation: AccessOperation, _ owner: AlertRule.Owner, _ type: ResourceType, _ name: String)
         -> Bool
     {

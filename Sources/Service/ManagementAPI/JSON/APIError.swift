@@ -12,6 +12,8 @@ package struct APIError: Error, Equatable, Sendable {
     package var field: String?
     /// The error of the Kafka request that has failed.
     package var kafkaError: ErrorCode?
+    /// Whether the message is only the reason, because clients compare it.
+    package var isVerbatim = false
 
     package init(status: Int, code: Int? = nil, _ reason: String, field: String? = nil, kafkaError: ErrorCode? = nil) {
         self.status = status
@@ -67,7 +69,10 @@ package struct APIError: Error, Equatable, Sendable {
     }
 
     /// The field and the reason.
-    package var message: String { self.field.map { "\($0): \(self.reason)" } ?? self.reason }
+    package var message: String {
+        guard let field = self.field, !self.isVerbatim else { return self.reason }
+        return "\(field): \(self.reason)"
+    }
 
     /// The error of the value that contains the faulty one.
     ///

@@ -79,6 +79,19 @@ package struct JSONWriter: Sendable {
         self.bytes.append(0x22)
     }
 
+    /// How many bytes `string` writes between its quotes, and whether all are ASCII.
+    package static func measure(utf8: UnsafeRawBufferPointer) -> (count: Int, isASCII: Bool) {
+        var result = (count: utf8.count, isASCII: true)
+        var start = 0
+        while start < utf8.count {
+            let run = utf8.plainText(from: start)
+            if run.end < utf8.count { result.count += utf8[run.end] < 0x20 && utf8[run.end] != 0x0A ? 5 : 1 }
+            result.isASCII = result.isASCII && run.isASCII
+            start = run.end + 1
+        }
+        return result
+    }
+
     package mutating func value(_ value: JSONValue) { self.raw(value.text.utf8) }
 
     /// - Parameter json: must be one valid value.

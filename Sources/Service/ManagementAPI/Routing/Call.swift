@@ -12,8 +12,10 @@ package protocol APIExchange: Sendable {
     var path: String { get }
     /// Not decoded, without the question mark.
     var query: String { get }
-    /// The scheme and the host by which the client has reached this node.
+    /// The scheme, the host and a proxy's path prefix, by which the client has reached this node.
     var baseURL: String { get }
+    /// Whether the request shows signs of a reverse proxy.
+    var isProxied: Bool { get }
 
     func header(_ name: String) -> String?
     /// The whole body, up to the server's limit.
@@ -22,6 +24,8 @@ package protocol APIExchange: Sendable {
     func readPiece() async throws(APIError) -> [UInt8]?
     func release(_ count: Int)
 
+    /// Claims further memory for the response, before the work that makes it. Throws if the account has no room.
+    func reserveResponse(_ count: Int) async throws(APIError)
     func respond(status: Int, headers: [(String, String)], body: [UInt8])
     func begin(status: Int, headers: [(String, String)])
     /// Returns when there is room for more. Throws if the client has left.
@@ -59,6 +63,8 @@ package final class Call: Sendable {
     /// Sends Kafka requests as the caller. Its client is lent until the handler returns.
     package let admin: Admin
     package let node: APINode
+    /// The id of the route.
+    private let operation: String
     private let arguments: Arguments
     private let progress = Mutex(Progress.waiting)
 
@@ -69,11 +75,15 @@ package final class Call: Sendable {
         case waiting, streaming, complete
     }
 
-    init(_ exchange: any APIExchange, caller: Caller, admin: Admin, node: APINode, arguments: Arguments) {
+    init(
+        _ exchange: any APIExchange, caller: Caller, admin: Admin, node: APINode, operation: String,
+        arguments: Arguments
+    ) {
         self.exchange = exchange
         self.caller = caller
         self.admin = admin
         self.node = node
+        self.operation = operation
         self.arguments = arguments
     }
 
@@ -110,6 +120,17 @@ package final class Call: Sendable {
             default: .clusterAuthorizationFailed
             }
         throw APIError(code, "\(self.caller.principal) needs \(operation) on \(type) '\(name.excerpt)'")
+    }
+
+    /// Runs a change that is not a Kafka request, and writes its line of the audit log.
+    package func audit(_ resource: String, _ change: () async throws -> Void) async throws {
+        do {
+            try await change()
+            self.caller.noteChange(of: resource, through: self.operation, failure: nil)
+        } catch {
+            self.caller.noteChange(of: resource, through: self.operation, failure: "\(APIError(error).status)")
+            throw error
+        }
     }
 
     /// A topic in this node's metadata.
@@ -229,6 +250,15 @@ extension APIError {
 }
 
 extension APIExchange {
+    /// The path under which a proxy serves this node, without a final slash; empty if it names none that is plain.
+    ///
+    /// Any client can send the header, so it is used only for links in that client's own response.
+    var pathPrefix: String {
+        let segments = (self.header("x-forwarded-prefix") ?? "").split(separator: "/").map(String.init)
+        let prefix = segments.map { "/" + $0 }.joined()
+        return prefix.utf8.count <= 200 && prefix.percentEncoded(keeping: "/-._~%:@") == prefix ? prefix : ""
+    }
+
     func respond(_ error: APIError, headers: [(String, String)] = []) {
         self.respond(
             status: error.status, headers: [("Content-Type", RouteDeclaration.jsonType)] + headers, body: error.body)

@@ -9,7 +9,16 @@ extension HTTPExchange: APIExchange {
     package var query: String { self.head.query }
 
     package var baseURL: String {
-        (self.isSecure ? "https://" : "http://") + (self.head.headers["host"] ?? "localhost")
+        // Of several proxies, the first is the one that the client has reached.
+        let forwarded = self.header("x-forwarded-proto")?.prefix { $0 != "," }.lowercased()
+        let scheme = self.isSecure || forwarded == "https" ? "https" : "http"
+        return "\(scheme)://\(self.header("host") ?? "localhost")\(self.pathPrefix)"
+    }
+
+    /// By default, nginx speaks HTTP/1.0 and adds no header.
+    package var isProxied: Bool {
+        self.head.isOldVersion
+            || ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto"].contains { self.header($0) != nil }
     }
 
     package func header(_ name: String) -> String? { self.head.headers[name] }
@@ -20,6 +29,10 @@ extension HTTPExchange: APIExchange {
 
     package func readPiece() async throws(APIError) -> [UInt8]? {
         do { return try await self.read()?.array } catch { throw error.apiError }
+    }
+
+    package func reserveResponse(_ count: Int) async throws(APIError) {
+        do { try await self.reserve(count) } catch { throw error.apiError }
     }
 
     package func respond(status: Int, headers: [(String, String)], body: [UInt8]) {

@@ -7,19 +7,19 @@ struct OpenAPIDescription {
 
     /// The route that serves the description of `routes` and of itself.
     static func route(describing routes: [Route]) -> Route {
-        func route(_ document: @escaping @Sendable () -> JSONValue) -> Route {
+        func route(_ document: @escaping @Sendable (_ prefix: String) -> JSONValue) -> Route {
             Route(.get, "/apus/v1/openapi.json", id: "getDescription", tag: "Cluster", "This description.") { r in
-                r.returns(.json) { _ in document() }
+                r.returns(.json) { document($0.exchange.pathPrefix) }
             }
         }
-        let described = routes + [route { .null }]
-        return route {
+        let described = routes + [route { _ in .null }]
+        return route { prefix in
             var description = OpenAPIDescription()
-            return description.document(described)
+            return description.document(described, at: prefix.isEmpty ? "/" : prefix)
         }
     }
 
-    private mutating func document(_ routes: [Route]) -> JSONValue {
+    private mutating func document(_ routes: [Route], at url: String) -> JSONValue {
         var paths: [(path: String, operations: [JSONValue.Member])] = []
         var tags: [String] = []
         for route in routes {
@@ -45,7 +45,7 @@ struct OpenAPIDescription {
             "title": .string("Apus"), "version": .string(ApusVersion.current), "description": .string(about),
         ])
         return .object([
-            "openapi": .string("3.1.0"), "info": info, "servers": .array([.object(["url": .string("/")])]),
+            "openapi": .string("3.1.0"), "info": info, "servers": .array([.object(["url": .string(url)])]),
             "security": .array(security), "tags": .array(tags.map { .object(["name": .string($0)]) }),
             "paths": .object(paths.map { JSONValue.Member(name: $0.path, value: .object($0.operations)) }),
             "components": .object(["securitySchemes": .object(logins), "schemas": .object(schemas)]),

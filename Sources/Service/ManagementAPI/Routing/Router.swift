@@ -57,7 +57,8 @@ package struct Router: Sendable {
         do {
             var arguments = try self.arguments(of: route, segments: segments, query: exchange.query)
             try await Self.readBody(of: exchange, route, into: &arguments)
-            call = Call(exchange, caller: caller, admin: admin, node: self.node, arguments: arguments)
+            call = Call(
+                exchange, caller: caller, admin: admin, node: self.node, operation: route.id, arguments: arguments)
         } catch {
             return exchange.respond(error)
         }

@@ -7,11 +7,14 @@ import KafkaProtocol
 import ManagementAPI
 import Networking
 import RequestChannels
+import Serving
 
 /// Sends requests to the leaders of one topic, as the caller. The leaders are those in this node's metadata.
 struct TopicLeaders: Sendable {
     let name: String
     let id: TopicID
+    /// The account of the caller.
+    let account: Account
     private let node: APINode
     private let cluster: ClusterClient
 
@@ -30,6 +33,7 @@ struct TopicLeaders: Sendable {
     init(_ topic: TopicImage, _ call: Call) {
         self.name = topic.name
         self.id = topic.id
+        self.account = call.caller.account
         self.node = call.node
         self.cluster = call.admin.cluster
     }

@@ -57,9 +57,24 @@ extension NewRecord {
         reader throws(APIError) in try NewRecord(from: &reader, hasID: false)
     }
 
-    static let entry = Input(
+    /// An invalid entry of a batch fails alone, if it is JSON and has an id under which the failure can be reported.
+    static let entry = Input<(id: String, record: Result<NewRecord, APIError>)>(
         schema: .object(name: "ProduceBatchEntry", [.init("id", Self.entryID.schema)] + Self.properties, isClosed: true)
-    ) { reader throws(APIError) in try NewRecord(from: &reader, hasID: true) }
+    ) { reader throws(APIError) in
+        let start = reader
+        do throws(APIError) {
+            let record = try NewRecord(from: &reader, hasID: true)
+            return (record.id, .success(record))
+        } catch {
+            var id: String?
+            reader = start
+            try reader.members { name, reader throws(APIError) in
+                if name == "id" { id = try Self.entryID.read(&reader) } else { try reader.skip() }
+            }
+            guard let id else { throw error }
+            return (id, .failure(error))
+        }
+    }
 
     private static let entryID = Input<String>.text(1...80)
     private static let partitionID = Input<PartitionIndex>.partition.orNull

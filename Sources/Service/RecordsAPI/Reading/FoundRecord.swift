@@ -16,6 +16,8 @@ package struct FoundRecord: Sendable {
     var headers: [(name: Bytes, value: Bytes?)]
     /// The number of headers beyond `headersMax`.
     var omittedHeaders: Int
+    /// The approximate size in a response, which is at least that in memory.
+    let size: Int
 
     /// How keys, values and headers are returned.
     package struct Form: Sendable {
@@ -50,12 +52,8 @@ package struct FoundRecord: Sendable {
         (self.key, self.value) = (record.key.map(bytes), record.value.map(bytes))
         self.headers = record.headers.prefix(Self.headersMax).map { (bytes($0.key), $0.value.map(bytes)) }
         self.omittedHeaders = record.headers.count - self.headers.count
-    }
-
-    /// The approximate size in memory and in a response.
-    var size: Int {
-        let headers = self.headers.reduce(0) { $0 + 100 + $1.name.shown.count + ($1.value?.shown.count ?? 0) }
-        return 200 + (self.key?.shown.count ?? 0) + (self.value?.shown.count ?? 0) + headers
+        let headers = self.headers.reduce(0) { $0 + 100 + $1.name.encodedCount + ($1.value?.encodedCount ?? 0) }
+        self.size = 200 + (self.key?.encodedCount ?? 0) + (self.value?.encodedCount ?? 0) + headers
     }
 
     static let output = Output<FoundRecord>.object("Record") { o in
@@ -104,6 +102,12 @@ extension FoundRecord.Bytes {
             writer.boolean(true)
         }
         writer.endObject()
+    }
+
+    /// The size of the data in a response.
+    fileprivate var encodedCount: Int {
+        let (count, isASCII) = self.shown.withUnsafeBytes { JSONWriter.measure(utf8: $0) }
+        return !self.isBase64 && (isASCII || self.text != nil) ? count : (self.shown.count + 2) / 3 * 4
     }
 
     /// Nil unless the bytes are UTF-8. A character that the truncation has cut is left out.

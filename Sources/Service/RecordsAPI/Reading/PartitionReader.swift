@@ -61,6 +61,11 @@ package struct PartitionReader: Sendable {
     /// Whether the position is within an open transaction. The leader does not delay a fetch from there.
     var isBeyondEnd: Bool { self.end.map { self.position > $0 } ?? false }
 
+    /// A fetch has failed. Unless the reader has failed too, it fetches again, also if it was at the end of the log.
+    mutating func forgetEnd() {
+        if self.failure == nil { self.end = nil }
+    }
+
     private var lowest: Offset { max(self.floor, self.start ?? 0) }
 
     package var fetch: FetchRequest.FetchPartition {

@@ -3,7 +3,6 @@ import Authorization
 import ClusterMetadata
 import KafkaClient
 import ManagementAPI
-import Networking
 
 /// `GET /apus/v1/records`: reads, tails and searches.
 struct ReadRoute: Sendable {
@@ -16,7 +15,7 @@ struct ReadRoute: Sendable {
     private let time, until: Parameter<Timestamp?>
     private let group, text, regex: Parameter<String?>
     private let parts: Parameter<[RecordFilter.Part]>
-    private let ignoresCase, readsCommitted, isBase64: Parameter<Bool>
+    private let isOrdered, ignoresCase, readsCommitted, isBase64: Parameter<Bool>
     private let limit, waitMs, truncation: Parameter<Int>
 
     private struct Outcome: Sendable {
@@ -27,7 +26,7 @@ struct ReadRoute: Sendable {
         var readers: [PartitionReader]
     }
 
-    static func route(threads: RemoteCallThreads) -> Route {
+    static func route(threads: SearchThreads) -> Route {
         Route(.get, "/apus/v1/records", id: "readRecords", tag: "Records", "Read, tail or search records.") { r in
             r.discussion = """
                 To continue, repeat the request with the cursor of its response. A call scans at most about 64 MiB or \
@@ -48,9 +47,10 @@ struct ReadRoute: Sendable {
         self.offset = r.query("offset", optional: .offset, "The first offset in each partition.")
         self.time = r.query("time", optional: .time, "Only records from this time on.")
         self.untilOffset = r.query("until_offset", optional: .offset, "Only records before this offset.")
-        self.until = r.query(
-            "until", optional: .time,
-            "Only records before this time. Without until_offset, a partition ends at its first record that is not.")
+        self.until = r.query("until", optional: .time, "Only records before this time.")
+        self.isOrdered = r.query(
+            "assume_ordered", .bool, default: false,
+            "Ends a partition at its first record or transaction marker that is not before until. It saves a scan.")
         self.group = r.query("group", optional: .string, "Start at the committed offsets of this group.")
         self.text = r.query("text", optional: .text(1...1000), "Only records that contain this text.")
         self.regex = r.query("regex", optional: .text(1...1000), "Only records in which this RE2 expression matches.")
@@ -68,7 +68,7 @@ struct ReadRoute: Sendable {
             "truncate", .int(0...Int(Int32.max)), default: .max, "The most bytes of a key, a value or a header.")
     }
 
-    private func read(_ call: Call, _ threads: RemoteCallThreads) async throws -> Outcome {
+    private func read(_ call: Call, _ threads: SearchThreads) async throws -> Outcome {
         let topic = try call.topic(named: call[self.topic])
         // A read that ends before its first fetch must be refused too.
         try call.require(.read, on: .topic, topic.name)
@@ -93,7 +93,7 @@ struct ReadRoute: Sendable {
         try await read.seek(
             ReadBounds(
                 start: call[self.start], offset: call[self.offset], time: call[self.time],
-                untilOffset: call[self.untilOffset], until: call[self.until]))
+                untilOffset: call[self.untilOffset], until: call[self.until], isOrdered: call[self.isOrdered]))
         let stop = try await read.run(waiting: .milliseconds(Int64(call[self.waitMs])))
         let failures = read.readers.compactMap(\.failure)
         if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }

@@ -14,6 +14,8 @@ struct ReadBounds: Sendable {
     var time: Timestamp?
     var untilOffset: Offset?
     var until: Timestamp?
+    /// Whether the caller says that timestamps ascend in each partition.
+    var isOrdered = false
 }
 
 extension TopicRead {
@@ -25,12 +27,11 @@ extension TopicRead {
         let all = Array(self.readers.indices)
         for index in all { self.readers[index].ceiling = bounds.untilOffset ?? Offset(.max) }
         let unplaced = all.filter { self.readers[$0].position < 0 }
-        // Older records may follow a newer one, but only a scan finds them. The caller asks for it by giving its end.
-        if let until = bounds.until, bounds.untilOffset == nil {
-            for (index, offset) in try await self.offsets(at: until, self.scan.isBackward ? unplaced : all)
-            where offset >= 0 {
-                self.readers[index].ceiling = min(self.readers[index].ceiling, offset)
-            }
+        if let until = bounds.until, bounds.untilOffset == nil || bounds.isOrdered {
+            var ends = try await self.offsets(at: until, self.scan.isBackward ? unplaced : all).filter { $1 >= 0 }
+            // Older records may follow a newer record or marker, and only a scan finds them. The read waits for no more.
+            if !bounds.isOrdered { ends = try await self.offsets(at: Self.latest, ends.keys.sorted()) }
+            for (index, end) in ends { self.readers[index].ceiling = min(self.readers[index].ceiling, end) }
         }
         if self.scan.isBackward {
             try await self.seekBackward(bounds, unplaced)

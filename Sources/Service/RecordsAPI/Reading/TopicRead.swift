@@ -4,7 +4,6 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import ManagementAPI
-import Networking
 
 /// One read of a topic. It fetches for the partitions that have no match at hand, and merges their matches by time.
 struct TopicRead {
@@ -15,8 +14,7 @@ struct TopicRead {
     }
 
     let leaders: TopicLeaders
-    /// Run the scans that may take long.
-    let threads: RemoteCallThreads
+    let threads: SearchThreads
     var scan: BatchScan
     var readers: [PartitionReader]
     private(set) var records: [FoundRecord] = []
@@ -32,7 +30,7 @@ struct TopicRead {
     /// The limit of the responses of one round together.
     private static let roundBytesMax = 16 << 20
 
-    init(leaders: TopicLeaders, threads: RemoteCallThreads, scan: BatchScan, readers: [PartitionReader]) {
+    init(leaders: TopicLeaders, threads: SearchThreads, scan: BatchScan, readers: [PartitionReader]) {
         self.leaders = leaders
         self.threads = threads
         self.scan = scan
@@ -70,10 +68,11 @@ struct TopicRead {
     }
 
     private mutating func read(waiting wait: Interval) async throws -> Stop {
+        let scanEnd = self.leaders.now + wait + Self.scanTimeMax
+        self.scan.isLate = { [leaders] in leaders.now >= scanEnd }
+        defer { self.scan.isLate = { false } }
         if wait > .zero { try await self.fetch(self.awaited, wait: wait, mayRetry: true) }
         let began = self.leaders.now
-        self.scan.isLate = { [leaders] in leaders.now - began >= Self.scanTimeMax }
-        defer { self.scan.isLate = { false } }
         while true {
             try Task.checkCancellation()
             if let stop = self.merge(isFinal: false) { return stop }
@@ -135,8 +134,9 @@ struct TopicRead {
             let asked = byLeader[leader] ?? []
             switch result {
             case .failure(let failure):
-                if failure.wasSent || leader != .none || !mayRetry || wait > .zero {
-                    for index in asked { self.readers[index].failure = failure.error }
+                for index in asked {
+                    if leader != .none || !mayRetry { self.readers[index].failure = failure.error }
+                    self.readers[index].forgetEnd()
                 }
             case .success(let response):
                 throttleMs = max(throttleMs, response.throttleTimeMs)
@@ -146,7 +146,8 @@ struct TopicRead {
                     if answer.errorCode == .noError || answer.errorCode == .offsetOutOfRange {
                         answers.append((index, answer))
                     } else {
-                        try self.failed(index, with: answer.errorCode, mayRetry: mayRetry && wait == .zero)
+                        try self.failed(index, with: answer.errorCode, mayRetry: mayRetry)
+                        self.readers[index].forgetEnd()
                     }
                 }
             }
@@ -190,9 +191,14 @@ struct TopicRead {
             (self.scan, self.readers) = work()
             return
         }
-        (self.scan, self.readers) = try await withCheckedThrowingContinuation { [threads] continuation in
-            guard !threads.submit({ continuation.resume(returning: work()) }) else { return }
-            continuation.resume(throwing: APIError(status: 429, "too many searches are running; try again later"))
+        let deadline = self.leaders.now + Self.timeout
+        while self.leaders.now < deadline {
+            if let result = try await self.threads.run(for: self.leaders.account, work) {
+                (self.scan, self.readers) = result
+                return
+            }
+            try await self.leaders.pause(Self.retryPause)
         }
+        throw APIError(status: 429, "too many searches are running; try again later")
     }
 }

@@ -23,7 +23,8 @@ import Testing
 
     init() throws {
         var rules = HTTPRules()
-        (rules.bodyBytesMax, rules.allBodiesBytesMax) = (100_000, 300_000)
+        (rules.bodyBytesMax, rules.allBodiesBytesMax) = (100_000, 400_000)
+        rules.allResponsesBytesMax = 1_300_000
         var configuration = ListenerConfiguration(name: "TEST", host: "10.0.0.1", port: 9092)
         configuration.idleMax = .seconds(60)
         let server = HTTPServer(rules: rules) { [handler = self.handler] exchange in
@@ -60,6 +61,26 @@ import Testing
             }
         }
         self.machine.run()
+    }
+
+    @Test("unread responses use up only the share of their account, and never replace the response to a change")
+    func unreadResponses() {
+        func request(_ text: String, by user: String, room: Int = .max) -> FarEnd {
+            let client = self.connect(text, room: room)
+            let exchange = self.exchanges[self.exchanges.count - 1]
+            exchange.loop.execute { exchange.connection.authenticated(as: PeerPrincipal(name: user)) }
+            exchange.respond(200, body: [UInt8](repeating: 65, count: 300_000))
+            self.machine.run()
+            return client
+        }
+        let requests = [
+            request(Self.get, by: "acme", room: 100), request(Self.get, by: "acme.a", room: 100),
+            request(Self.get, by: "acme.b"), request("POST / HTTP/1.1\r\n\r\n", by: "acme"),
+            request(Self.get, by: "bob"), request(Self.get, by: "bob"),
+        ]
+        self.exchanges[0].connection.close(.idle)
+        let statuses = (requests + [request(Self.get, by: "acme")]).map { self.text($0).dropFirst(9).prefix(3) }
+        #expect(statuses == ["200", "200", "503", "200", "200", "200", "200"])
     }
 
     @Test("pipelined requests are served one after the other, and HEAD gets no body")
@@ -171,8 +192,8 @@ import Testing
         #expect(upload(as: "a", pieces: 17) == "413")
         #expect(upload(as: "a", pieces: 5) == "503")
         #expect(upload(as: "b", pieces: 10) == "10000 bytes")
-        #expect(upload(as: "c", pieces: 1) == "503")
+        #expect(upload(as: "c", pieces: 6) == "503")
         self.exchanges[1].respond(413)
-        #expect(upload(as: "c", pieces: 10) == "10000 bytes")
+        #expect(upload(as: "d", pieces: 10) == "10000 bytes")
     }
 }

@@ -16,6 +16,8 @@ final class APICluster {
     var captures: [String: String] = [:]
     private let client: SimulatedHost
     private let kafka: ClusterClient
+    /// Makes a client like that of `withKafka`, with connections of its own.
+    let makeKafka: @Sendable () -> ClusterClient
     private var requests: [SimulatedRequest] = []
 
     private static let port: UInt16 = 8080
@@ -77,9 +79,9 @@ final class APICluster {
         self.world.network.addMachine("client", zone: "zone-1")
         self.client = self.world.makeHost(on: "client")
         let servers = self.cluster.bootstrap.map { BootstrapServer(host: $0.host, port: $0.port) }
-        self.kafka = ClusterClient(
-            ClientConfiguration(bootstrapServers: servers),
-            runtime: ClientRuntime(loop: self.client.makeLoop("client"), network: self.client.sockets))
+        let runtime = ClientRuntime(loop: self.client.makeLoop("client"), network: self.client.sockets)
+        self.makeKafka = { ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime) }
+        self.kafka = self.makeKafka()
     }
 
     private func close() {
