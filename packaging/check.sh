@@ -8,7 +8,7 @@ fail() { echo "check: $*" >&2; exit 1; }
 [ "$(id -u)" -eq 0 ] || fail "run it as root"
 APUS=$(realpath -e "$1")
 export APUS
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 scripts/setup.sh --packaging
 
 tools=${KUBERNETES_TOOLS:-$PWD/.local/kubernetes}

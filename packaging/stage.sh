@@ -8,7 +8,7 @@ fail() { echo "stage: $*" >&2; exit 1; }
 [ $# -eq 3 ] || fail "usage: stage.sh PROGRAM DIR PREFIX"
 [[ -f $1 && -x $1 ]] || fail "$1 is not a program; build it with 'make release'"
 program=$(realpath "$1") target=$(realpath -m "$2") prefix=$3
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 
 install -D "$program" "$target/bin/apus"
 for name in source-address fault-disk fault-clock; do

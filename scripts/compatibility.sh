@@ -9,7 +9,7 @@
 # A test that needs a missing tool is skipped, or fails if CI=true. The last lines name each such tool, and are also
 # appended to the file $SKIPPED_LOG. A run in which no test has run fails.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 
 # The setup does not compile the Python packages, of which most files are never imported.
 unset PYTHONDONTWRITEBYTECODE

@@ -2,7 +2,7 @@
 # release.sh PRODUCT...: builds products in .build/release. They share their compiled targets only if all are built
 # with the same options, which are therefore here.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 
 if [ ! -e .build/release/apus ] && [ "${1:-}" = apus ]; then
     # A clean build takes about this many minutes of processor time, and keeps up to four cores busy.

@@ -4,7 +4,7 @@
 #
 # It has its own build directory, so that the normal build stays incremental. Building takes about ten minutes.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 sanitizer=${1:?address or thread}
 shift
 if [ "$sanitizer" = thread ] && [ $# -eq 0 ]; then
@@ -18,5 +18,5 @@ export ASAN_OPTIONS=detect_leaks=0 TSAN_OPTIONS=halt_on_error=0:exitcode=0:repor
 export SWIFT_BACKTRACE=enable=no APUS_SANITIZER=$sanitizer APUS_DEBUG=1
 mkdir -p .build
 log=.build/$sanitizer.log
-swift test --disable-xctest "--sanitize=$sanitizer" --scratch-path ".build/$sanitizer" "$@" 2>&1 | tee "$log"
+"${SWIFT:-swift}" test --disable-xctest "--sanitize=$sanitizer" --scratch-path ".build/$sanitizer" "$@" 2>&1 | tee "$log"
 if [ "$sanitizer" = thread ]; then scripts/races.py <"$log"; fi

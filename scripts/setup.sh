@@ -3,14 +3,15 @@
 # clients of the compatibility tests and the linters in .local/venv.
 # With --build, it installs only what the program needs; with --packaging, also the tools of Tests/Packaging.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 
 fail() { echo "setup: $*" >&2; exit 1; }
 
 swift=${SWIFT:-swift}
 if [ "${1:-}" != --packaging ]; then
     command -v "$swift" >/dev/null || fail "swift is not on the PATH; install Swift 6.2 or later from https://www.swift.org/install"
-    version=$("$swift" --version 2>/dev/null | sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' | head -n 1)
+    banner=$("$swift" --version 2>&1) || fail "$swift does not start: $banner"
+    version=$(sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' <<<"$banner" | head -n 1)
     case $version in
     [0-5].* | 6.[01]) fail "Swift $version is too old; 6.2 or later is required" ;;
     esac

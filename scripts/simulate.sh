@@ -10,9 +10,9 @@
 # minutes to build. It is the default with SIMULATE_SEEDS; otherwise the default is `debug`, which the other tests need
 # anyway.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 build=${SIMULATE_BUILD:-$([ -n "${SIMULATE_SEEDS:-}" ] && echo release || echo debug)}
-if [ "$build" = release ]; then scripts/release.sh apus-simulate; else swift build --product apus-simulate; fi
+if [ "$build" = release ]; then scripts/release.sh apus-simulate; else "${SWIFT:-swift}" build --product apus-simulate; fi
 export simulate=.build/$build/apus-simulate
 jobs=${SIMULATE_JOBS:-2}
 mkdir -p .local/simulation

@@ -2,7 +2,7 @@
 # All checks that need no cluster: format, repository rules, imports, settings, mutants, scripts, generated code.
 # With `--changed FILE...`, the two slow checks, format and generated code, cover only what those files can affect.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+CDPATH='' cd "$(dirname "$0")/.."
 # The checks ask git for the files that are not ignored. Sources from an archive get an empty repository for that.
 if [ ! -e .git ]; then
     export GIT_DIR=$PWD/.build/git GIT_WORK_TREE=$PWD
@@ -32,6 +32,6 @@ step "table of metrics" python3 scripts/metrics.py --check
 step "mutants" python3 scripts/mutants.py --check
 step "scripts" python3 scripts/lint.py
 step "console" python3 scripts/console.py
-[ "$generates" -eq 0 ] || step "generated code" swift run generate-messages --check
+[ "$generates" -eq 0 ] || step "generated code" "${SWIFT:-swift}" run generate-messages --check
 [ $failed -eq 0 ] && echo "soundness: all checks passed"
 exit $failed

@@ -4,7 +4,7 @@
 # Every part runs, also after a failure; only a failed build leaves out the parts that need it. The last lines list the
 # parts with their duration and CPU time, and the tests that were skipped. With CI=true, a missing tool is a failure.
 set -uo pipefail
-cd "$(dirname "$0")/.." || exit
+CDPATH='' cd "$(dirname "$0")/.." || exit
 swift=${SWIFT:-swift}
 scratch=$(mktemp -d)
 builder=

@@ -6,6 +6,7 @@ failure. .local/verify has the output of each step, and state.json with the comm
 """
 import argparse
 import contextlib
+import fcntl
 import hashlib
 import json
 import os
@@ -51,7 +52,7 @@ def git(*arguments: str) -> bytes:
 
 def current_sources() -> str:
     """The commit, followed by a digest of the uncommitted changes if there are any."""
-    changes = git("diff", "--binary", "HEAD")
+    changes = git("diff", "--binary", "--no-ext-diff", "--no-textconv", "HEAD")
     for name in git("ls-files", "-z", "--others", "--exclude-standard").split(b"\0"):
         if (file := ROOT / os.fsdecode(name)).is_file():
             changes += name + file.read_bytes()
@@ -114,6 +115,18 @@ def save(records: dict[str, Record]) -> None:
     temporary.replace(FOLDER / "state.json")
 
 
+def lock() -> None:
+    """Waits for other runs, which share the record and the build. Steps inherit the lock, because one outlives kill -9."""
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    descriptor = os.open(FOLDER / "lock", os.O_CREAT | os.O_RDWR)
+    os.set_inheritable(descriptor, True)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        print("verify: waiting for another run or its step; `fuser .local/verify/lock` names it", flush=True)
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+
+
 def run_step(name: str, command: str) -> bool:
     log = FOLDER / f"{name}.log"
     log.parent.mkdir(parents=True, exist_ok=True)
@@ -122,14 +135,19 @@ def run_step(name: str, command: str) -> bool:
     # As in CI, a test whose tool is missing fails. A part would otherwise count as passed without it.
     variables = {name: value for name, value in os.environ.items() if not name.startswith(NARROWING)} | {"CI": "true"}
     with log.open("wb") as output, subprocess.Popen(command, shell=True, cwd=ROOT, env=variables, start_new_session=True,
-                                                    stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT) as step:
+                                                    close_fds=False, stdin=subprocess.DEVNULL, stdout=output,
+                                                    stderr=subprocess.STDOUT) as step:
         try:
             status = step.wait()
         except KeyboardInterrupt:
             # The next run repeats this step, and needs its ports and files.
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(step.pid, signal.SIGINT)
-            step.wait()
+            try:
+                step.wait()
+            except KeyboardInterrupt:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(step.pid, signal.SIGKILL)
             raise
     seconds = f"{time.monotonic() - started:.0f} s"
     print(f"passed in {seconds}" if status == 0 else f"FAILED after {seconds}; see {log.relative_to(ROOT)}\n    {command}",
@@ -140,7 +158,9 @@ def run_step(name: str, command: str) -> bool:
 def run_part(name: str, part: Part, sources: str, records: dict[str, Record]) -> bool:
     record = records[name]
     pending = {step: command for step, command in part.steps.items() if step not in record.done}
-    if pending and subprocess.run(["make", "--no-print-directory", *part.needs], cwd=ROOT, check=False).returncode != 0:
+    # With the flags of `make -i verify` or `make -n verify`, a build that has failed or not run would count.
+    build = ["env", "MAKEFLAGS=", "make", "--no-print-directory", *part.needs]
+    if pending and subprocess.run(build, cwd=ROOT, check=False).returncode != 0:
         return False
     for step, command in pending.items():
         is_passed = run_step(f"{name}/{step}", command)
@@ -175,9 +195,10 @@ def main() -> int:
     options = parser.parse_args()
     if unknown := [name for name in options.parts if name not in known]:
         parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(known)}")
+    if not options.status:
+        lock()
     records = {name: Record() for name in known} | load()
     selected = [] if options.status else [name for name in known if name in (options.parts or known)]
-    FOLDER.mkdir(parents=True, exist_ok=True)
     for name in selected:
         if options.again or records[name].sources != sources:
             records[name].sources, records[name].done = sources, []

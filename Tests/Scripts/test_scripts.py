@@ -64,6 +64,17 @@ def test_a_failure_fails_the_run_and_hides_no_other_part(repository, script, par
     assert (status, results, "the reason" in lines) == (1, dict.fromkeys(PARTS, "passed") | {part: "failed"}, True)
 
 
+def test_the_gate_tests_its_own_clone(repository):
+    repository.write("other/scripts/empty", "")
+    assert gate(repository, CDPATH=str(repository.path / "other"))[0] == 0
+
+
+def test_the_setup_says_why_swift_does_not_start(repository):
+    shutil.copy(ROOT / "scripts/setup.sh", repository.path / "scripts")
+    repository.stand_in("swift", "echo a library is missing >&2; exit 127")
+    assert repository.run("scripts/setup.sh", "--build") == (1, ["setup: ./swift does not start: a library is missing"])
+
+
 def test_a_failed_build_leaves_out_only_what_needs_it(repository):
     repository.stand_in("swift", "echo the reason; exit 3")
     status, results, lines = gate(repository)

@@ -1,6 +1,8 @@
 """`make verify`, with a program that only notes which scenario it was to run."""
 
 import shutil
+import subprocess
+import sys
 
 import pytest
 from small_repository import ROOT, Repository
@@ -100,3 +102,21 @@ def test_nothing_passes_after_a_failed_build_or_with_a_wrong_name(repository):
     assert verify(repository, "chaos", "chaoss") == (2, "")
     repository.write(".build/broken", "")
     assert verify(repository, "chaos") == (1, "")
+    assert repository.run("scripts/verify.py", "chaos", MAKEFLAGS="i")[0] == 1
+
+
+def test_a_tool_for_differences_hides_no_change(repository):
+    repository.run("git", "config", "diff.external", "true")
+    assert verify(repository, "chaos") == (0, "abc")
+    repository.write("chaos/a.yaml", "changed")
+    assert verify(repository, "chaos") == (0, "abc")
+
+
+def test_a_run_waits_for_the_step_of_a_killed_one(repository):
+    repository.write(".build/a", "kill -9 $(cat .build/pid); while [ -e .build/a ]; do sleep 0.05; done")
+    assert repository.run("sh", "-c", "echo $$ >.build/pid; exec scripts/verify.py chaos")[0] == -9
+    with subprocess.Popen([sys.executable, "scripts/verify.py", "chaos-cloud"], cwd=repository.path, text=True, stdout=subprocess.PIPE) as second:
+        first_line = second.stdout.readline()
+        (repository.path / ".build/a").unlink()
+        second.communicate()
+    assert (first_line.split(";")[0], second.returncode) == ("verify: waiting for another run or its step", 0)
