@@ -37,6 +37,13 @@ static inline long apus_curl_status(CURL *transfer) {
     return status;
 }
 
+/// The status of a proxy's response to CONNECT; 0 without one.
+static inline long apus_curl_tunnel_status(CURL *transfer) {
+    long status = 0;
+    curl_easy_getinfo(transfer, CURLINFO_HTTP_CONNECTCODE, &status);
+    return status;
+}
+
 /// The seconds that the response's `Retry-After` asks for; 0 without that header.
 static inline int64_t apus_curl_retry_after(CURL *transfer) {
     curl_off_t seconds = 0;

@@ -51,6 +51,12 @@ final class Transfer {
         }
         guard code == CURLE_OK || code == CURLE_WRITE_ERROR else {
             var error = Self.error(code)
+            if case let status = apus_curl_tunnel_status(self.handle), status >= 300 {
+                // Repeating a refused login could lock its account.
+                let remedy = status == 407 ? "; check the user and password in its URL" : ""
+                error = TransferError(
+                    "the proxy answers CONNECT with status \(status)\(remedy)", isLasting: status == 407)
+            }
             error.reason += self.request.proxy.note
             throw error
         }

@@ -118,6 +118,17 @@ struct WebRequestTests {
         #expect(outcomes == [proxied, proxied, direct, direct, direct])
     }
 
+    @Test("a proxy that refuses a tunnel is named with its status", arguments: [407, 502])
+    func refusedTunnel(status: Int) throws {
+        let proxy = try LoopbackServer { _ in response(status) }
+        defer { proxy.stop() }
+        var request = WebRequest(url: "https" + proxy.url.dropFirst("http".count))
+        request.proxy = WebProxy(url: proxy.url)
+        let error = #expect(throws: TransferError.self) { try request.sendAndWait() }
+        #expect(error?.reason.hasPrefix("the proxy answers CONNECT with status \(status)") == true)
+        #expect(error?.isLasting == (status == 407))
+    }
+
     @Test("a server is trusted only with a certificate for its name from the authorities of the request")
     func authorities() throws {
         let own = ServerIdentity(host: "127.0.0.1")
