@@ -13,7 +13,7 @@ import termios
 import uuid
 
 import pytest
-from cluster import PATIENCE, free_port, kafka_tool, paused, wait_until
+from cluster import PATIENCE, free_port, kafka_tool, paused, log, wait_until
 from command_line import Shell
 from confluent_kafka import Consumer, TopicPartition
 from secured import SecuredCluster
@@ -399,6 +399,11 @@ def test_a_syntax_error_has_its_line(shell, line):
 def test_perf_names_what_has_failed(shell, topic):
     assert "MESSAGE_TOO_LARGE; lower --record-size" in shell.error(f"perf produce --topic {topic} -n 1 -s 2MB")
     assert "running processes" in shell.error(f"perf consume --topic {topic} --broker-pids 2000000000", code=2)
+
+
+def test_the_log_names_the_topic_of_a_failure_without_acks(cluster, shell, topic):
+    shell.run(f"perf produce --topic {topic} -n 1 -s 2MB --acks 0")
+    wait_until(lambda: any(f"acks=0 and {topic}-" in log(cluster, node) for node in range(3)), 20, "the failure is logged")
 
 
 def test_options_may_precede_the_subcommand_and_values_have_kafkas_forms(cluster, shell, topic):

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
@@ -212,8 +213,11 @@ final class WaitingProduce: DelayedProduce {
         self.request.finishWithoutResponse()
         for topic in self.response.responses {
             for partition in topic.partitionResponses where partition.errorCode != .noError {
+                // From version 13 on, a request has only the id of a topic.
+                let known = self.services.metadata.current.image.topic(id: topic.topicId)?.name
+                let name = topic.name.isEmpty ? known ?? topic.topicId.description : topic.name
                 self.request.connection.close(
-                    .requested("acks=0 and \(topic.name)-\(partition.index) failed with \(partition.errorCode)"))
+                    .requested("acks=0 and \(name)-\(partition.index) failed with \(partition.errorCode)"))
                 return
             }
         }

@@ -5,7 +5,7 @@ import KafkaClient
 
 /// Asks the person at a terminal before a change of configs deletes records.
 enum RetentionPrompt {
-    /// What a topic deletes. `Int64.max` is no limit.
+    /// What a topic deletes. `Int64.max` means unlimited.
     private struct Policy {
         var milliseconds: Int64
         var bytes: Int64
@@ -72,7 +72,9 @@ enum RetentionPrompt {
         where outcome.error?.code != .refused(.unknownTopicOrPartition) {
             let settings = Dictionary(try outcome.result.get().map { ($0.name, $0) }) { $1 }
             let before = Policy { settings[$0]?.value }
-            let after = Policy { name in settings[name].flatMap { self.value(of: $0, after: changes, at: source) } ?? defaults[name] }
+            let after = Policy { name in
+                settings[name].flatMap { self.value(of: $0, after: changes, at: source) } ?? defaults[name]
+            }
             losses += try await self.losses(of: outcome.subject.resourceName, before, after, admin)
         }
         return losses

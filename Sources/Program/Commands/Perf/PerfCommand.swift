@@ -92,6 +92,7 @@ enum PerfCommand {
             recordsPerSecond: try AdminInput.integerOrDefault("--throughput", parsed, least: 1, most: self.rateMax))
         let usage = try BrokerUsage(parsed)
         let producer = try PerfProducer(load, configuration, cluster: cluster)
+        let cpuAtStart = clock()
         producer.start()
         var report: PerfReport
         while true {
@@ -100,7 +101,7 @@ enum PerfCommand {
             if isEnded { break }
             if !parsed.has("--quiet") { terminal.progress(report.progress) }
         }
-        self.show(&report, usage, parsed, terminal)
+        self.show(&report, usage, cpuAtStart: cpuAtStart, parsed, terminal)
         guard let error = report.firstError else { return 0 }
         let remedy =
             error == .messageTooLarge ? "; lower --record-size or --batch-size, or raise max.message.bytes" : ""
@@ -122,6 +123,7 @@ enum PerfCommand {
         let consumer = PerfConsumer(
             topic: topic, partitionCount: partitionCount, limit: try parsed.integer("--num-records", least: 1),
             configuration, cluster: cluster)
+        let cpuAtStart = clock()
         consumer.start()
         var report: PerfReport
         while true {
@@ -131,15 +133,16 @@ enum PerfCommand {
             if ended != nil { break }
             if !parsed.has("--quiet") { terminal.progress(report.progress) }
         }
-        self.show(&report, usage, parsed, terminal)
+        self.show(&report, usage, cpuAtStart: cpuAtStart, parsed, terminal)
         return 0
     }
 
     private static func show(
-        _ report: inout PerfReport, _ usage: BrokerUsage?, _ parsed: ParsedCommand, _ terminal: Terminal
+        _ report: inout PerfReport, _ usage: BrokerUsage?, cpuAtStart: clock_t, _ parsed: ParsedCommand,
+        _ terminal: Terminal
     ) {
         report.brokerCPUSeconds = usage?.cpuSeconds
-        report.clientCPUSeconds = Double(clock()) / Double(CLOCKS_PER_SEC)
+        report.clientCPUSeconds = Double(clock() - cpuAtStart) / Double(CLOCKS_PER_SEC)
         if !parsed.has("--quiet") { terminal.progress("") }
         terminal.write(parsed.has("--json") ? report.json.text + "\n" : report.text)
     }
