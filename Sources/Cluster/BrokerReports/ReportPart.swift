@@ -105,6 +105,24 @@ extension TopicIDPartition: ReportPart {
     }
 }
 
+/// A leader's answer about some offsets. The skipped counts follow all logs, because 0.2.0 neither sends nor reads them.
+package struct UnreadLogs: Equatable, ReportPart {
+    package var logs: [UnreadLog?]
+
+    package init(_ logs: [UnreadLog?]) { self.logs = logs }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.logs = try reader.part()
+        guard reader.remaining > 0 else { return }
+        for (index, count) in zip(self.logs.indices, try [Int64](from: &reader)) { self.logs[index]?.skipped = count }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.logs)
+        writer.put(self.logs.map { $0?.skipped ?? 0 })
+    }
+}
+
 extension UnreadLog: ReportPart {
     package init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(

@@ -17,7 +17,9 @@ package struct UnreadLog: Hashable, Sendable {
     /// The last stable offset. It is below `end` while a transaction is open.
     package var stableEnd: Offset
     package var first: First
-    /// The stored size of the unread batches; nil if it is unknown.
+    /// The unread offsets that are known to have no record for a consumer: markers, aborted records and gaps.
+    package var skipped: Int64 = 0
+    /// The stored size of the unread batches, without the skipped ones; nil if it is unknown.
     package var bytes: Int64?
     /// The size of the whole log.
     package var logBytes: Int64
@@ -37,7 +39,7 @@ package struct UnreadLog: Hashable, Sendable {
 
 /// How far a group is behind, in one partition or in several. A measure that is nil is unknown.
 package struct PartitionLag: Hashable, Sendable {
-    /// The high watermark minus the greater of the committed offset and the log start offset.
+    /// The high watermark minus the greater of the committed offset and the log start offset, without skipped offsets.
     package var records: Int64?
     /// The same distance in stored bytes.
     package var bytes: Int64?
@@ -65,7 +67,7 @@ package struct PartitionLag: Hashable, Sendable {
             self = .zero
             return
         }
-        self.records = records
+        self.records = max(1, records - min(max(0, log.skipped), records))
         self.bytes = log.bytes
         guard case .data(let time) = log.first, let age = Self.age(of: time, now: now) else { return }
         self.milliseconds = min(age, caughtUpAt.flatMap { Self.age(of: $0, now: now) } ?? age)

@@ -67,9 +67,9 @@ struct BrokerPolling: Sendable {
         var found: [LogPlace: UnreadLog] = [:]
         for start in stride(from: 0, to: places.count, by: Self.placesMax) {
             let part = Array(places[start...].prefix(Self.placesMax))
-            let result: Result<[UnreadLog?], NodeCallError> = await self.ask(.lag, part.payload, of: leader)
-            guard case .success(let logs) = result else { break }
-            for (place, log) in zip(part, logs) { found[place] = log }
+            let result: Result<UnreadLogs, NodeCallError> = await self.ask(.lag, part.payload, of: leader)
+            guard case .success(let answer) = result else { break }
+            for (place, log) in zip(part, answer.logs) { found[place] = log }
         }
         return found
     }

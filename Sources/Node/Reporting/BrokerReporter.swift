@@ -108,8 +108,8 @@ package final class BrokerReporter: NodeComponent {
             bytes: figures.remoteBytes, lagBytes: figures.pendingBytes, lagRecords: figures.pendingRecords)
     }
 
-    private func logs(_ places: [LogPlace]) -> [UnreadLog?] {
-        places.map { self.services.replicas[$0.partition]?.unreadLog(from: $0.offset) }
+    private func logs(_ places: [LogPlace]) -> UnreadLogs {
+        UnreadLogs(places.map { self.services.replicas[$0.partition]?.unreadLog(from: $0.offset) })
     }
 
     // MARK: - Groups

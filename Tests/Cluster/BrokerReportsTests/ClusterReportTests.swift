@@ -70,7 +70,11 @@ struct ClusterReportTests {
         let logs = [UnreadLog(start: 1, end: 5, stableEnd: 3, first: .data(9), bytes: 2, logBytes: 8), nil]
         #expect(try BrokerReport(payload: report.payload) == report)
         #expect(try [CoordinatedGroup](payload: groups.payload) == groups)
-        #expect(try [UnreadLog?](payload: logs.payload) == logs)
+        var answer = UnreadLogs(logs)
+        #expect(try UnreadLogs(payload: logs.payload) == answer)
+        answer.logs[0]?.skipped = 3
+        #expect(try UnreadLogs(payload: answer.payload) == answer)
+        #expect(try [UnreadLog?](payload: answer.payload) == logs)
         for count in 0..<report.payload.count {
             #expect(throws: DecodeError.self) { try BrokerReport(payload: report.payload[0..<count]) }
         }

@@ -72,8 +72,27 @@ struct PartitionLagTests {
         let aborted = [UnreadScan.Aborted(producerID: 7, firstOffset: 0, lastOffset: 1)]
         let ended = try Self.batch(at: 0, producer: 7) + Self.batch(at: 1, producer: 7, isMarker: true)
         let next = try Self.batch(at: 2, producer: 7)
-        #expect(UnreadScan.step(ByteSlice(ended), aborted: []) == .found(.data(100)))
-        #expect(UnreadScan.step(ByteSlice(ended + next.prefix(60)), aborted: aborted) == .skipped(upTo: 2))
-        #expect(UnreadScan.step(ByteSlice(ended + next.prefix(61)), aborted: aborted) == .found(.data(102)))
+        #expect(Self.scanned([ended], end: 2, aborted: []) == Self.lag(1, nil, 900))
+        #expect(Self.scanned([ended], end: 2, aborted: aborted) == .zero)
+        #expect(Self.scanned([ended + next.prefix(60)], end: 3, aborted: aborted) == Self.lag(1, nil, nil))
+        #expect(Self.scanned([ended + next.prefix(61)], end: 3, aborted: aborted) == Self.lag(1, nil, 898))
+    }
+
+    @Test("aborted records do not count, before or behind the first unread one", arguments: [0, 501])
+    func abortedRecords(at offset: Int64) throws {
+        let first = Offset(offset == 0 ? 1 : 0)
+        let aborted = [UnreadScan.Aborted(producerID: 7, firstOffset: first, lastOffset: first + 500)]
+        let batches = try (Int64(0)...501).map {
+            try Self.batch(at: Offset($0), producer: $0 == offset ? 8 : 7, isMarker: Offset($0) == first + 500)
+        }
+        let reads = stride(from: 0, to: 502, by: 50).map { Array(batches[$0...].prefix(50).joined()) }
+        #expect(Self.scanned(reads, end: 502, aborted: aborted).records == 1)
+    }
+
+    /// The lag of offset 0 after those reads that the scan asks for.
+    private static func scanned(_ reads: [[UInt8]], end: Offset, aborted: [UnreadScan.Aborted]) -> PartitionLag {
+        var scan = UnreadScan(UnreadLog(end: end), from: 0)
+        for read in reads where scan.next != nil { scan.take(ByteSlice(read), aborted: aborted) }
+        return PartitionLag(committed: 0, log: scan.log, now: 1000)
     }
 }

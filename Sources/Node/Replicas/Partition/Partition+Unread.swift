@@ -6,9 +6,8 @@ import Replication
 import StoredObjects
 
 extension Partition {
-    /// A scan reads this many bytes at a time, and gives up after this many reads of markers and aborted batches.
+    /// A scan reads this many bytes at a time.
     private static let unreadBytesMax = 4096
-    private static let unreadStepsMax = 1024
 
     /// The offsets and the size of the log; nil unless this replica is a leader that knows its high watermark. Reads no
     /// files.
@@ -44,30 +43,24 @@ extension Partition {
             log.bytes = self.withState { state in
                 max(0, state.log.bytes(after: read.position) - (end.map { state.log.bytes(after: $0.position) } ?? 0))
             }
-            log.first = try self.firstUnread(read, end: log.end)
+            return try self.scan(UnreadScan(log, from: offset), beginningWith: read)
         } catch {
             // Retention or a truncation has removed the offset meanwhile, or the disk fails. The measures stay unknown.
             return log
         }
-        return log
     }
 
-    private func firstUnread(_ first: LogRead, end: Offset) throws(LogError) -> UnreadLog.First {
-        var read = first
-        for _ in 0..<Self.unreadStepsMax {
-            guard let region = read.region else { return .nothing }
+    private func scan(_ begun: UnreadScan, beginningWith first: LogRead) throws(LogError) -> UnreadLog {
+        var scan = begun
+        var next: LogRead? = first
+        while let read = next.take() {
             let aborted = read.abortedTransactions.map {
                 UnreadScan.Aborted(producerID: $0.producerID, firstOffset: $0.firstOffset, lastOffset: $0.lastOffset)
             }
-            switch UnreadScan.step(try region.contents(), aborted: aborted) {
-            case .found(let first): return first
-            case .skipped(let offset):
-                guard offset < end else { return .nothing }
-                guard let next = try self.headers(from: offset, to: end) else { return .unknown }
-                read = next
-            }
+            scan.take(try read.region?.contents() ?? .empty, aborted: aborted)
+            if let offset = scan.next { next = try self.headers(from: offset, to: scan.log.end) }
         }
-        return .unknown
+        return scan.log
     }
 
     /// The first bytes from the batch at `offset` on; nil if that is not on the local disk.
