@@ -180,7 +180,7 @@ let targets: [Target] =
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones"]),
-            target("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
+            target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
     + room(
         "Node",

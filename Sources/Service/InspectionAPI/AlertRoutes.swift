@@ -73,7 +73,7 @@ struct AlertRoutes: Sendable {
         Route(.get, "/apus/v1/alerts", id: "listAlerts", tag: Self.tag, "List the firing findings of the rules.") { r in
             r.returns(Shapes.finding.data("AlertList")) { call in
                 let state = try await self.state(for: call)
-                return call.shown(state.findings, silences: state.silences, at: try self.service.running.now)
+                return call.shown(state.findings, in: state, at: try self.service.running.now)
             }
         }
     }

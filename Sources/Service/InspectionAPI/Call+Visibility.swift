@@ -71,10 +71,16 @@ extension Call {
     }
 
     /// The findings that the caller may see, as they are at `now`.
-    func shown(_ findings: [Finding], silences: [Silence], at now: Timestamp) -> [ShownFinding] {
-        findings.compactMap { finding in
-            let isSilenced = finding.resolvedAt == nil && silences.contains { $0.covers(finding.observation, at: now) }
-            return self.redacted(finding).map { ShownFinding(finding: $0, isSilenced: isSilenced, now: now) }
+    func shown(_ findings: [Finding], in state: InspectorState?, at now: Timestamp) -> [ShownFinding] {
+        let silences = state?.silences ?? []
+        let recovering = Set(state?.recovering ?? [])
+        return findings.compactMap { finding in
+            let isOpen = finding.resolvedAt == nil
+            let isSilenced = isOpen && silences.contains { $0.covers(finding.observation, at: now) }
+            let isRecovering = isOpen && recovering.contains(finding.id)
+            return self.redacted(finding).map {
+                ShownFinding(finding: $0, isSilenced: isSilenced, isRecovering: isRecovering, now: now)
+            }
         }
     }
 }

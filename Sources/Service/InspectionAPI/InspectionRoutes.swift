@@ -12,6 +12,7 @@ package struct InspectionRoutes: Sendable {
     private struct Findings: Sendable {
         var state: InspectorState?
         var shown: [ShownFinding]
+        var pending: [Finding]
     }
 
     private struct Month: Sendable {
@@ -56,6 +57,9 @@ package struct InspectionRoutes: Sendable {
                     $0.state?.progress.notInspected ?? []
                 }
                 o.field("data", Shapes.finding.list, "The most urgent first.") { $0.shown }
+                o.field("pending", Shapes.pending.list, "Problems that have not lasted long enough to fire.") {
+                    $0.pending
+                }
             }
             return r.returns(output) { call in try await self.findings(call[selection], days: call[days], call) }
         }
@@ -83,8 +87,8 @@ package struct InspectionRoutes: Sendable {
         }
         return Findings(
             state: state,
-            shown: call.shown(
-                findings.sorted(by: Finding.isMoreUrgent), silences: state?.silences ?? [], at: service.now))
+            shown: call.shown(findings.sorted(by: Finding.isMoreUrgent), in: state, at: service.now),
+            pending: (state?.pending ?? []).compactMap(call.redacted))
     }
 
     private var availability: Route {

@@ -6,6 +6,7 @@ import ManagementAPI
 struct ShownFinding: Sendable {
     var finding: Finding
     var isSilenced = false
+    var isRecovering = false
     var now: Timestamp
 }
 
@@ -28,6 +29,15 @@ enum Shapes {
         o.field("duration_seconds", .duration) { .milliseconds($0.finding.duration(at: $0.now)) }
         o.field("silenced", .bool) { $0.isSilenced }
         o.field("rule", .string.orNull) { $0.finding.observation.rule }
+        o.field("group", .string.orNull) { $0.finding.observation.group }
+        o.field("recovering", .bool, "Its problem has ended, and it is resolved if that lasts.") { $0.isRecovering }
+    }
+
+    static let pending = Output<Finding>.object("PendingProblem") { o in
+        o.field("check", .string) { $0.observation.check }
+        o.field("subject", .string) { $0.observation.subject }
+        o.field("value", .string, "What is wrong.") { $0.observation.value }
+        o.field("since", .time) { $0.since }
     }
 
     static let availability = Output<Availability>.object("Availability") { o in

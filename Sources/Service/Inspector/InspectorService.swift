@@ -122,7 +122,7 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
             self.prober.run()
             self.every(self.parts.pace.interval) {
                 self.watch.examine()
-                self.inspector.inspect()
+                self.inspector.intervalElapsed()
             }
             self.every(min(Self.lookInterval, self.parts.pace.interval)) {
                 self.topics.complete(self.parts.image)
@@ -155,12 +155,12 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
         if let before { self.inspector.events.take(publication, after: before, at: self.now) }
         guard self.isServing else { return }
         if !delta.changedBrokers.isEmpty { self.topics.complete(image) }
-        func leader(_ image: MetadataImage?) -> NodeID? {
-            image?.topic(named: InternalTopic.management)?.partitions.first?.leader
+        let hasOwnTopic = delta.createdTopics.contains { image.topic(id: $0)?.name == InternalTopic.management }
+        guard hasOwnTopic || before.map({ MetadataEvents.affectsHealth(publication, after: $0) }) ?? true else {
+            return
         }
-        guard leader(image) != leader(before) else { return }
         self.parts.metadata.whenPublished(upTo: image.lastOffset + 1, on: self.parts.loop) {
-            self.parts.loop.execute { self.inspector.inspect() }
+            self.parts.loop.execute { self.inspector.metadataChanged() }
         }
     }
 

@@ -62,6 +62,21 @@ struct RuleCheckTests {
         }
     }
 
+    @Test("advises more consumers only while the partition with the lag makes progress", arguments: [0, 1])
+    func stuckPartition(progress: Int64) {
+        var check = RuleCheck(pace: Self.pace)
+        let rule = AlertRule(name: "r", owner: Self.owner, group: "g", measure: .records, threshold: 5)
+        let remedies = (0...1).map { minute in
+            var group = GroupsView.Group(
+                id: "g", positions: [Self.position(Offset(progress * Int64(minute)), end: 100)])
+            group.members = 2
+            let view = GroupsView([group], isComplete: true)
+            return check.results([rule], of: view, Context(), at: Self.time(minute)).observations.first?.remedy.prefix(
+                16)
+        }
+        #expect(remedies == ["Make the consume", progress == 0 ? "Check or restart" : "Make the consume"])
+    }
+
     @Test("a dead consumer's lag in seconds grows, whatever the timestamps say")
     func deadConsumer() {
         let cases: [(first: Timestamp?, fromStart: String, afterCatchingUp: String)] = [

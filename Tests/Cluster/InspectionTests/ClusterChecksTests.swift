@@ -95,6 +95,21 @@ struct ClusterChecksTests {
         #expect(check(dead) == ["probe broker 1 critical 0", "broker broker 2 critical 1"])
     }
 
+    @Test("make one finding of a lost quorum, and hold new ones while the nodes return")
+    func lostQuorum() throws {
+        var view = try view()
+        view.voters = nil
+        view.answers[1] = .silent(reason: "")
+        let results = ClusterChecks(view, pace: pace).results
+        #expect(summary(results.observations) == ["quorum cluster critical 1"])
+        #expect(results.observations.first?.consequences == ["broker 1: the broker does not report"])
+        #expect(results.unknownChecks == ["probe", "broker", "partitions"])
+        view.resumedAt = 0
+        #expect(ClusterChecks(view, pace: pace).results.heldChecks == ["probe", "broker", "partitions", "quorum"])
+        view.time = 60_000
+        #expect(ClusterChecks(view, pace: pace).results.heldChecks == [])
+    }
+
     @Test("judge partitions by their missing replicas")
     func partitions() throws {
         #expect(check(try view()) == [])

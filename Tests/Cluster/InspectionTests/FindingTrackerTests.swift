@@ -5,10 +5,12 @@ import Testing
 @Suite("The states of a finding")
 struct FindingTrackerTests {
     /// One letter for each inspection, a minute apart. The input is `w` or `c` for an observation that must last two
-    /// minutes, `.` for none and `?` for no data. The output is the severity of a transition, `r` if it resolves, or `.`.
+    /// minutes, `.` for none, `,` for none in an extra inspection, `?` for no data, and `h` for an observation that is
+    /// held. The output is the severity of a transition, `r` if it resolves, or `.`.
     static let cases = [
         ("ww.ww.", "......"), ("wwww", "..w."), ("www..w...", "..w.....r"), ("www.??.?.", "..w.....r"), ("w?w", "..w"),
         ("wwwccc", "..w..c"), ("cccwwcwww", "..c.....w"), ("www...www", "..w..r..w"), ("cccww..w", "..c....."),
+        ("www,,,...", "..w.....r"), ("hhhhw", "....w"), ("hhh.", "...."),
     ]
 
     @Test("follow the inspections", arguments: Self.cases)
@@ -19,13 +21,32 @@ struct FindingTrackerTests {
                 check: "disk", subject: "s", severity: letter == "c" ? .critical : .warning, value: "", cause: "",
                 remedy: "",
                 after: .seconds(120))
-            var results = CheckResults(letter == "w" || letter == "c" ? [seen] : [])
+            var results = CheckResults("wch".contains(letter) ? [seen] : [])
+            results.isExtra = letter == ","
+            if letter == "h" { results.heldChecks = ["disk"] }
             if letter == "?" { results.unknownChecks = ["disk"] }
             let changed = tracker.take(results, open: open, at: Timestamp(Int64(minute) * 60_000)).first
             if let changed { open[changed.key] = changed.resolvedAt == nil ? changed : nil }
             output += changed.map { $0.resolvedAt == nil ? $0.severity.rawValue.prefix(1) : "r" } ?? "."
         }
         #expect(output == expected)
+    }
+
+    @Test("are pending before they fire, and recovering before they are resolved")
+    func between() {
+        let seen = Observation(
+            check: "broker", subject: "s", severity: .critical, value: "", cause: "", remedy: "", after: .seconds(60))
+        let finding = Finding(seen, since: 0)
+        let open = [finding.key: finding]
+        var tracker = FindingTracker()
+        #expect(tracker.take(CheckResults([seen]), open: [:], at: 0) == [])
+        #expect(tracker.pending(besides: [:]) == [finding])
+        #expect(tracker.pending(besides: open) == [])
+        let recovering = [[seen], [], [seen]].map { observations in
+            _ = tracker.take(CheckResults(observations), open: open, at: 60_000)
+            return tracker.isRecovering(finding)
+        }
+        #expect(recovering == [false, true, false])
     }
 
     @Test("hide topics by their whole names, and keep long subjects apart")

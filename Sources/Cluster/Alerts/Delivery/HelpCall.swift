@@ -59,7 +59,7 @@ package struct HelpCall: Sendable {
         broker: NodeID, interval: Interval, registrationTimeout: Interval? = nil, memory: Memory = Memory(),
         now: Instant, time: Timestamp
     ) {
-        let patience = max(Self.patienceMin, interval + interval + interval)
+        let patience = Self.patience(interval: interval)
         self.broker = broker
         self.patience = patience
         self.startPatience = registrationTimeout.map { min(patience, Interval(nanoseconds: $0.nanoseconds / 2)) }
@@ -68,6 +68,9 @@ package struct HelpCall: Sendable {
         self.waitingSince = time
         self.memory = memory
     }
+
+    /// How long a broker that serves waits for an inspection.
+    static func patience(interval: Interval) -> Interval { max(Self.patienceMin, interval + interval + interval) }
 
     /// Nil while inspections are committed.
     package var finding: Finding? { self.memory.finding }

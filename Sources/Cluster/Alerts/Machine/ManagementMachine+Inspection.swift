@@ -102,6 +102,17 @@ extension ManagementMachine {
         return Outcome(records: records, response: step)
     }
 
+    /// A write that changes nothing. Its commit shows that the log works.
+    package func testLog() -> Outcome<NoResponse> {
+        Outcome(records: [Record(.progress, "", self.progress)], response: NoResponse())
+    }
+
+    /// The ids of the open findings whose problem has ended.
+    package var recovering: [String] { self.open.values.filter(self.tracker.isRecovering).map(\.id).sorted() }
+
+    /// The cluster's own problems that have not lasted long enough to fire.
+    package var pending: [Finding] { self.tracker.pending(besides: self.open) }
+
     package func isSilenced(_ finding: Finding, at now: Timestamp) -> Bool {
         self.silences.values.contains { $0.covers(finding.observation, at: now) }
     }

@@ -55,6 +55,9 @@ struct OffsetTrail {
         self.note(end: unread.end, at: now)
     }
 
+    /// Whether the group has had unread records and no commit for much longer than consumers wait between commits.
+    func isStuck(at now: Timestamp) -> Bool { self.stuckSince.map { now - $0 >= 30_000 } ?? false }
+
     /// The offsets that were deleted before the group read them.
     func lostCount(_ unread: GroupsView.Unread) -> Int64 {
         let count = unread.logStart - self.emptyUpTo

@@ -82,8 +82,10 @@ package struct RuleCheck: Sendable {
         return results
     }
 
+    /// - Parameter isStuck: whether the group makes no progress at `position`.
     private static func met(
-        _ rule: AlertRule, _ group: GroupsView.Group, _ position: GroupsView.Position, value: String, cause: String
+        _ rule: AlertRule, _ group: GroupsView.Group, _ position: GroupsView.Position, isStuck: Bool, value: String,
+        cause: String
     ) -> Observation {
         let (reason, remedy) =
             if group.members == 0 {
@@ -94,10 +96,11 @@ package struct RuleCheck: Sendable {
                     "An open transaction holds back consumers with read_committed.",
                     "Find it with apus transactions list."
                 )
-            } else if rule.measure == .stalled {
+            } else if isStuck {
                 (
-                    "The member that has this partition does not commit.",
-                    "Check or restart that member; apus groups describe names it."
+                    "The member that has this partition does not commit, or no member has it.",
+                    "Check or restart that member; apus groups describe names it. If the group no longer reads the "
+                        + "topic, run apus groups delete-offsets."
                 )
             } else {
                 ("The group has \(Wording.count(group.members, "member")).", "Make the consumers faster, or add some.")
@@ -135,7 +138,8 @@ package struct RuleCheck: Sendable {
         let position = group.positions[worst]
         return .met(
             Self.met(
-                rule, group, position, value: "its lag is \(text(total)), above \(text(threshold))",
+                rule, group, position, isStuck: trails[worst].isStuck(at: now),
+                value: "its lag is \(text(total)), above \(text(threshold))",
                 cause: "The largest lag is \(text(lags[worst] ?? 0)) in \(Wording.partition(position.partition))."))
     }
 
@@ -168,7 +172,7 @@ package struct RuleCheck: Sendable {
         }
         return .met(
             Self.met(
-                rule, group, position,
+                rule, group, position, isStuck: true,
                 value:
                     "no progress for \(isLonger ? "at least " : "")\(Wording.duration(milliseconds: now - since)) in \(Wording.count(stalled.count, "partition"))",
                 cause: "It stands at offset \(position.committed) of \(Wording.partition(position.partition)), with "
@@ -180,13 +184,13 @@ package struct RuleCheck: Sendable {
         at now: Timestamp
     ) -> Verdict {
         let horizon = Interval.seconds(rule.threshold ?? 3600).milliseconds
-        var soonest: (position: GroupsView.Position, left: Int64)?
+        var soonest: (position: GroupsView.Position, isStuck: Bool, left: Int64)?
         for (position, trail) in zip(group.positions, trails) {
             guard let unread = position.unread else { continue }
             let lost = trail.lostCount(unread)
             if lost > 0 {
                 var seen = Self.met(
-                    rule, group, position,
+                    rule, group, position, isStuck: trail.isStuck(at: now),
                     value: "\(Wording.count(lost, "record")) \(lost == 1 ? "was" : "were") deleted unread",
                     cause:
                         "\(Wording.partition(position.partition)) begins at offset \(unread.logStart), and the group stands at \(position.committed)."
@@ -196,13 +200,13 @@ package struct RuleCheck: Sendable {
             }
             let left = Self.timeLeft(
                 unread, growth: trail.growth, context.retention(of: position.partition.topic), at: now)
-            if let left, left <= soonest?.left ?? horizon { soonest = (position, left) }
+            if let left, left <= soonest?.left ?? horizon { soonest = (position, trail.isStuck(at: now), left) }
         }
-        guard let (position, left) = soonest else {
+        guard let (position, isStuck, left) = soonest else {
             return group.positions.contains { $0.unread == nil } ? .unknown : .clear
         }
         var seen = Self.met(
-            rule, group, position,
+            rule, group, position, isStuck: isStuck,
             value: left > 0
                 ? "unread records expire in \(Wording.duration(milliseconds: left))"
                 : "unread records can be deleted at any moment",

@@ -14,10 +14,13 @@ package struct ClusterChecks {
         "event-loops", "transaction", "certificate", "clock", "group",
     ]
 
+    /// The checks that see a node which is down, or its effects.
+    private static let outageChecks: Set = [ProbeCheck.name, "broker", "quorum", "partitions"]
     /// A voter that keeps up fetches at least twice a second.
     private static let voterBehindMilliseconds: Int64 = 3000
     /// The default interval of probes and two of their timeouts.
     private static let probeRecoveryMilliseconds: Int64 = 20_000
+    private static let consequencesMax = 10
     private static let shrinksMax = 5
     private static let rebalancesMax = 5
 
@@ -59,17 +62,35 @@ package struct ClusterChecks {
         }
         results.observations += self.clocks + [self.zoneRisk].compactMap(\.self)
         results.add(self.controllers)
+        if self.view.voters == nil { self.blameQuorum(in: &results) }
+        // Nodes come back one by one.
+        if let resumedAt = self.view.resumedAt, self.view.time - resumedAt < self.grace.milliseconds {
+            results.heldChecks = Self.outageChecks
+        }
         return results
     }
 
-    /// Whether a fenced broker, or a recent absence of the prober itself, explains a failed probe.
+    /// Without a controller, no broker is fenced and no ISR shrinks. So a broker that is down shows as silence, failed probes
+    /// and replicas that never catch up, and these are consequences of the missing controller.
+    private func blameQuorum(in results: inout CheckResults) {
+        let explained = Self.outageChecks.subtracting(["quorum"])
+        let effects = results.observations.filter { explained.contains($0.check) }
+        results.observations.removeAll { explained.contains($0.check) }
+        results.unknownChecks.formUnion(explained)
+        guard let index = results.observations.firstIndex(where: { $0.check == "quorum" }) else { return }
+        let shown = effects.sorted { $0.key < $1.key }.prefix(Self.consequencesMax)
+        results.observations[index].consequences = shown.map { "\($0.subject): \($0.value)" }
+        results.observations[index].topics = Set(shown.flatMap(\.topics)).sorted()
+    }
+
+    /// Whether a broker that is fenced or has just returned, or an outage that has just ended, explains a failed probe.
     ///
     /// Until a silent broker is fenced, probes through the others wait for it as a follower. A prober that is cut off fails
     /// to reach every broker, and reports that when it is back. The next round ends both.
     private func isExplained(_ probe: Observation, by prober: NodeID, fenced: [NodeID], down: [NodeID]) -> Bool {
         if fenced.contains(where: { $0 == prober || "\(probe.subject) ".hasPrefix("broker \($0) ") }) { return true }
         guard let since = probe.since else { return false }
-        let events = down.map { self.view.events.fencedSince[$0] } + [self.view.events.joins[prober]]
+        let events = down.map { self.view.events.fencedSince[$0] } + [self.view.events.lastJoin, self.view.resumedAt]
         return events.compactMap(\.self).contains {
             since <= $0 && self.view.time - $0 < Self.probeRecoveryMilliseconds
         }
@@ -140,10 +161,12 @@ package struct ClusterChecks {
         return seen
     }
 
-    /// Replicas need a moment to join their ISRs after a broker has started; zero if none just has.
+    /// Replicas need this time to join their ISRs after a broker has started.
+    private var grace: Interval { max(.seconds(5), self.pace.minutes(1)) }
+
+    /// Zero unless a broker has just started.
     private var timeToCatchUp: Interval {
-        let grace = max(.seconds(5), self.pace.minutes(1))
-        return self.view.events.lastJoin.map { self.view.time - $0 < grace.milliseconds } == true ? grace : .zero
+        self.view.events.lastJoin.map { self.view.time - $0 < self.grace.milliseconds } == true ? self.grace : .zero
     }
 
     private var zoneRisk: Observation? {

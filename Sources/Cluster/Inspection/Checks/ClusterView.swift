@@ -33,6 +33,8 @@ package struct ClusterView: Sendable {
     package var controllers: [NodeID: Answer] = [:]
     /// Nil if no active controller has answered.
     package var voters: [Voter]?
+    /// When inspections went on after the last outage in which they could not be committed.
+    package var resumedAt: Timestamp?
     /// `min.insync.replicas` of the inspector's file.
     package var minInsyncReplicas: Int
 

@@ -6,7 +6,7 @@ package struct MetadataEvents: Sendable {
     /// Since when brokers are fenced, as far as this process has seen it.
     package private(set) var fencedSince: [NodeID: Timestamp] = [:]
     /// When each broker was last unfenced.
-    private(set) var joins: [NodeID: Timestamp] = [:]
+    private var joins: [NodeID: Timestamp] = [:]
     /// When each running broker was removed from ISRs, the oldest first.
     private var shrinks: [NodeID: [Timestamp]] = [:]
 
@@ -38,6 +38,15 @@ package struct MetadataEvents: Sendable {
                     (self.shrinks[follower] ?? []).filter { now - $0 < Self.window }.suffix(99) + [now]
             }
         }
+    }
+
+    /// Whether a broker, a leader or an ISR has changed. New topics, which any account may create, do not count.
+    package static func affectsHealth(_ publication: MetadataPublication, after before: MetadataImage) -> Bool {
+        !publication.delta.changedBrokers.isEmpty
+            || publication.delta.changedPartitions.contains { id in
+                guard let old = before.partition(id), let new = publication.image.partition(id) else { return false }
+                return old.leader != new.leader || old.isr != new.isr
+            }
     }
 
     var lastJoin: Timestamp? { self.joins.values.max() }

@@ -6,7 +6,8 @@ package import ApusCore
 /// - absent -> pending: a check observes the problem.
 /// - pending -> absent: an inspection with data does not observe it.
 /// - pending -> firing: it has lasted for the time that the observation demands. The same raises a warning to critical.
-/// - firing -> resolved: three inspections with data in a row do not observe it. The same lowers the severity.
+/// - firing -> recovering: an inspection with data does not observe it. The next observation undoes that.
+/// - recovering -> resolved: three regular inspections with data in a row do not observe it. The same lowers the severity.
 ///
 /// An inspection without data changes nothing. The tracker is not stored: after a failover, pending problems and the count
 /// of clean inspections start again.
@@ -16,14 +17,17 @@ package struct FindingTracker: Sendable {
         var seen: Observation?
         var since: Timestamp
         var criticalSince: Timestamp?
-        /// Inspections in a row that saw less than the finding says, and the time of the first of them.
+        /// Regular inspections in a row that saw less than the finding says.
         var milder = 0
-        var milderSince = Timestamp.none
+        /// The first inspection that no longer saw the problem.
+        var endedAt: Timestamp?
     }
 
     private var traces: [FindingKey: Trace] = [:]
 
     package static let cleanInspections = 3
+    /// Pending problems go to other brokers with the state of the inspector.
+    private static let pendingMax = 100
 
     package init() {}
 
@@ -33,6 +37,16 @@ package struct FindingTracker: Sendable {
         var refreshed = finding
         refreshed.observation = seen
         return refreshed
+    }
+
+    package func isRecovering(_ finding: Finding) -> Bool { self.traces[finding.key]?.endedAt != nil }
+
+    /// The problems that have no finding yet, without those of groups. The most urgent come first.
+    package func pending(besides open: [FindingKey: Finding]) -> [Finding] {
+        let pending = self.traces.compactMap { key, trace in
+            trace.seen.flatMap { open[key] == nil && $0.group == nil ? Finding($0, since: trace.since) : nil }
+        }
+        return Array(pending.sorted(by: Finding.isMoreUrgent).prefix(Self.pendingMax))
     }
 
     /// Takes an inspection, and returns the findings that are new, have another severity or are resolved, by key.
@@ -47,34 +61,38 @@ package struct FindingTracker: Sendable {
         }
         var changed: [Finding] = []
         for (key, seen) in observed {
-            if let finding = self.observe(seen, key, open[key], at: now) { changed.append(finding) }
+            if let finding = self.observe(seen, key, open[key], in: results, at: now) { changed.append(finding) }
         }
         for (key, finding) in open where observed[key] == nil && !results.isBlind(to: finding.observation) {
             var trace = self.traces[key] ?? Trace(since: finding.since)
             if trace.seen != nil { trace.milder = 0 }
-            if trace.milder == 0 { trace.milderSince = now }
-            (trace.seen, trace.criticalSince, trace.milder) = (nil, nil, trace.milder + 1)
+            let endedAt = trace.endedAt ?? now
+            trace.endedAt = endedAt
+            trace.seen = nil
+            trace.criticalSince = nil
+            if !results.isExtra { trace.milder += 1 }
             self.traces[key] = trace
             guard trace.milder >= Self.cleanInspections else { continue }
             var resolved = finding
-            resolved.resolvedAt = max(finding.since, trace.milderSince)
+            resolved.resolvedAt = max(finding.since, endedAt)
             changed.append(resolved)
         }
         return changed.sorted { $0.key < $1.key }
     }
 
-    private mutating func observe(_ seen: Observation, _ key: FindingKey, _ open: Finding?, at now: Timestamp)
-        -> Finding?
-    {
+    private mutating func observe(
+        _ seen: Observation, _ key: FindingKey, _ open: Finding?, in results: CheckResults, at now: Timestamp
+    ) -> Finding? {
         let earlier = self.traces[key].flatMap { $0.seen == nil ? nil : $0 }
         var trace = earlier ?? Trace(since: now)
         trace.seen = seen
         trace.since = min(trace.since, seen.since ?? now)
         trace.criticalSince = seen.severity == .critical ? min(trace.criticalSince ?? now, seen.since ?? now) : nil
-        trace.milder = open.map { seen.severity < $0.severity } == true ? trace.milder + 1 : 0
+        trace.milder = open.map { seen.severity < $0.severity } == true ? trace.milder + (results.isExtra ? 0 : 1) : 0
         self.traces[key] = trace
         // Inspections are not exactly one interval apart, which must not cost a whole interval.
-        let isDue = now - (trace.criticalSince ?? trace.since) >= seen.after.milliseconds / 20 * 19
+        let hasLasted = now - (trace.criticalSince ?? trace.since) >= seen.after.milliseconds / 20 * 19
+        let isDue = hasLasted && !results.heldChecks.contains(seen.check)
         guard var finding = open else { return isDue ? Finding(seen, since: trace.since) : nil }
         guard seen.severity > finding.severity ? isDue : trace.milder >= Self.cleanInspections else { return nil }
         finding.observation = seen

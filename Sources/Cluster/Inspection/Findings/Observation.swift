@@ -125,6 +125,10 @@ package struct CheckResults: Equatable, Sendable {
     package var silentBrokers: Set<NodeID> = []
     /// Single subjects without data.
     package var unknownKeys: Set<FindingKey> = []
+    /// Checks whose new problems stay pending, because the cluster is still recovering from an outage.
+    package var heldChecks: Set<String> = []
+    /// Whether the inspection is one between two intervals. It does not count as a clean one.
+    package var isExtra = false
 
     package init(_ observations: [Observation] = []) { self.observations = observations }
 
@@ -139,5 +143,6 @@ package struct CheckResults: Equatable, Sendable {
         self.unknownChecks.formUnion(other.unknownChecks)
         self.silentBrokers.formUnion(other.silentBrokers)
         self.unknownKeys.formUnion(other.unknownKeys)
+        self.heldChecks.formUnion(other.heldChecks)
     }
 }

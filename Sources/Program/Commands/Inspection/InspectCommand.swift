@@ -10,8 +10,8 @@ enum InspectCommand {
                 "inspect", "Show what is wrong with the cluster, why, and what to do.",
                 discussion: """
                     The cluster inspects itself each minute if it has a management listener, an edition or \
-                    apus.inspection.enable=true. The exit status is 1 if an open finding is critical, or if the cluster \
-                    does not answer.
+                    apus.inspection.enable=true. The exit status is 1 if an open finding is critical and not recovering, or \
+                    if the cluster does not answer.
                     """,
                 options: [
                     .flag("--all", "Also show the findings that were resolved."),
@@ -28,7 +28,7 @@ enum InspectCommand {
             try await $0.json("GET", "/findings", query: ["state": isAll ? "all" : nil, "days": days.map(String.init)])
         }
         let open = result.rows.filter { $0.text("state") == "firing" }
-        let critical = open.count { $0.text("severity") == "critical" }
+        let critical = open.count { $0.text("severity") == "critical" && !$0.flag("recovering") }
         APIView(result).print(or: self.text(of: result, open: open.count, critical: critical), parsed, terminal)
         return critical > 0 ? 1 : 0
     }
@@ -39,6 +39,9 @@ enum InspectCommand {
             " Broker \(result.shown("inspector")) inspected the cluster at \(self.time($0))."
         }
         var lines = result.rows.map { self.text(of: $0) }
+        lines += (result["pending"]?.array ?? []).map {
+            "pending  \($0.shown("subject")): \($0.shown("value")) [check \($0.shown("check"))]"
+        }
         lines.append(counts + (time ?? (open == 0 ? " The first inspection has not ended yet." : "")))
         let others = (result["not_inspected"]?.array ?? []).map(\.text)
         if !others.isEmpty { lines.append("These brokers are not inspected: \(others.joined(separator: ", ")).") }
@@ -51,7 +54,8 @@ enum InspectCommand {
     /// The lines of a finding.
     static func text(of finding: JSONValue) -> String {
         let isOpen = finding.text("state") == "firing"
-        let label = isOpen ? finding.shown("severity").uppercased() : "resolved"
+        let isRecovering = finding.flag("recovering")
+        let label = isRecovering ? "recovering" : isOpen ? finding.shown("severity").uppercased() : "resolved"
         let origin = finding.text("rule").map { "rule \($0.printable)" } ?? "check \(finding.shown("check"))"
         var details = [
             (
@@ -61,7 +65,7 @@ enum InspectCommand {
             ("Cause", finding.shown("cause")),
         ]
         details += finding.texts("consequences").map { ("Effect", $0.printable) }
-        if isOpen { details.append(("Remedy", finding.shown("remedy"))) }
+        if isOpen, !isRecovering { details.append(("Remedy", finding.shown("remedy"))) }
         let title =
             "\(label)  \(finding.shown("subject")): \(finding.shown("value")) [\(origin)\(finding.flag("silenced") ? ", silenced" : "")]"
         return title + "\n" + details.map { "  \($0):\(String(repeating: " ", count: 8 - $0.count))\($1)\n" }.joined()

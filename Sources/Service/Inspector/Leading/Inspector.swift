@@ -13,7 +13,7 @@ import StateMachine
 import Telemetry
 import TimeZones
 
-/// Runs the inspections while this broker leads `__apus_management`. Runs on the service loop.
+/// Runs the inspections that `InspectionSchedule` asks for while this broker leads `__apus_management`. Runs on the service loop.
 ///
 /// One inspection: gather -> check -> commit the transitions -> tell the brokers -> notify -> archive and report.
 final class Inspector: @unchecked Sendable {
@@ -24,7 +24,8 @@ final class Inspector: @unchecked Sendable {
         var answers: [NodeID: ClusterView.Answer] = [:]
         var controllers: [NodeID: ClusterView.Answer] = [:]
         var voters: [ClusterView.Voter]?
-        var figures = ReportedFigures(groups: GroupsView([], isComplete: false))
+        /// Nil unless the inspection is a whole one.
+        var figures: ReportedFigures?
         var others: CheckResults
 
         enum Part: Sendable {
@@ -33,7 +34,8 @@ final class Inspector: @unchecked Sendable {
             case figures(ReportedFigures)
         }
 
-        init(_ parts: [Part], others: CheckResults) {
+        init(_ parts: [Part], _ scope: InspectionSchedule.Scope, others: CheckResults) {
+            if scope == .whole { self.figures = ReportedFigures(groups: GroupsView([], isComplete: false)) }
             self.others = others
             for part in parts {
                 switch part {
@@ -47,12 +49,10 @@ final class Inspector: @unchecked Sendable {
         }
     }
 
-    /// What is forgotten when another broker becomes the inspector.
-    private struct Term {
-        var rules: RuleCheck
-        var adviser = Adviser()
-        var inspections = 0
-        var assessedAt: Instant?
+    /// An inspection that is under way.
+    private struct Run: Sendable {
+        let scope: InspectionSchedule.Scope
+        let began: Instant
     }
 
     let sources = FindingSources()
@@ -64,17 +64,15 @@ final class Inspector: @unchecked Sendable {
     private let reports: ReportMaker
     private let quorum: ClusterClient
     private let gauges: InspectorMetrics
-    private var term: Term
-    private var isInspecting = false
+    private var schedule: InspectionSchedule
+    private var term: InspectorTerm
+    private var timer: TimerID?
     private var isAskingQuorum = false
     private var isTidying = false
 
     private static let callTimeout = Interval.seconds(2)
     /// The reports of the brokers take longest, if one of them hangs.
     private static let patience = Interval.seconds(10)
-    /// A new inspector lets probers store the rounds that they have kept before it closes a day.
-    private static let inspectionsBeforeReport = 3
-    private static let historyDays = 100
 
     init(
         _ parts: InspectorParts, shard: ManagementShard, history: HistoryLog, reports: ReportMaker,
@@ -86,7 +84,8 @@ final class Inspector: @unchecked Sendable {
         self.reports = reports
         self.quorum = quorum
         self.events = MetadataEvents(pace: parts.pace)
-        self.term = Term(rules: RuleCheck(pace: parts.pace))
+        self.schedule = InspectionSchedule(pace: parts.pace)
+        self.term = InspectorTerm(pace: parts.pace)
         self.gauges = InspectorMetrics(parts.metrics)
         self.notificationSender = NotificationSender(
             loop: parts.loop, metadata: parts.metadata, post: parts.environment.post, log: parts.log,
@@ -104,39 +103,60 @@ final class Inspector: @unchecked Sendable {
             at: self.parts.loop.clock.wall)
     }
 
-    /// Begins an inspection if this broker is the inspector and the last one has ended.
-    func inspect() {
-        guard self.isLeader else {
-            if self.term.inspections > 0 { self.term = Term(rules: RuleCheck(pace: self.parts.pace)) }
-            return self.gauges.show(nil)
-        }
-        guard !self.isInspecting else { return }
-        self.isInspecting = true
-        self.shard.read { result in
-            guard case .success(let machine) = result else {
-                // The log is being loaded.
-                _ = self.parts.loop.schedule(after: .milliseconds(200)) {
-                    self.isInspecting = false
-                    self.inspect()
-                }
-                return
+    func intervalElapsed() {
+        self.schedule.intervalElapsed()
+        self.advance()
+    }
+
+    /// The published metadata has another broker, leader or ISR.
+    func metadataChanged() {
+        self.schedule.metadataChanged(now: self.parts.loop.now)
+        self.advance()
+    }
+
+    private func ended(isCommitted: Bool) {
+        self.schedule.ended(isCommitted: isCommitted, now: self.parts.loop.now)
+        self.advance()
+    }
+
+    private func advance() {
+        let loop = self.parts.loop
+        if let timer = self.timer.take() { loop.cancel(timer) }
+        switch self.schedule.next(isInspector: self.isLeader, now: loop.now) {
+        case .standBy:
+            self.term = InspectorTerm(pace: self.parts.pace)
+            self.gauges.show(nil)
+        case .wait(let until):
+            self.timer = until.map { loop.schedule(after: $0 - loop.now) { self.advance() } }
+        case .inspect(let scope):
+            self.inspect(Run(scope: scope, began: loop.now))
+        case .testLog:
+            self.shard.run({ machine, _ in machine.testLog() }) { result in
+                if case .success = result { self.ended(isCommitted: true) } else { self.ended(isCommitted: false) }
             }
-            let began = self.parts.loop.now
+        }
+    }
+
+    private func inspect(_ run: Run) {
+        self.shard.read { result in
+            guard case .success(let machine) = result else { return self.ended(isCommitted: false) }
             // The notifications of the previous inspector need not wait for this inspection.
             if self.term.inspections == 0 { self.notificationSender.work() }
             let (rules, progress) = (machine.rules.values.sorted { $0.name < $1.name }, machine.progress)
-            self.gather { self.judge($0, rules: rules, progress: progress, began: began) }
+            self.term.begin(after: progress, at: self.parts.loop.clock.wall)
+            self.gather(run.scope) { self.judge($0, rules: rules, progress: progress, run) }
         }
     }
 
     // MARK: - Gathering
 
-    private func gather(completion: @escaping @Sendable (Gathered) -> Void) {
+    private func gather(_ scope: InspectionSchedule.Scope, completion: @escaping @Sendable (Gathered) -> Void) {
         let (loop, image) = (self.parts.loop, self.parts.image)
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
         let others = self.sources.observe(at: loop.clock.wall)
-        let collected = CollectedParts<Gathered.Part>(count: brokers.count + 2, within: Self.patience, on: loop) {
-            completion(Gathered($0, others: others))
+        let count = brokers.count + (scope == .whole ? 2 : 1)
+        let collected = CollectedParts<Gathered.Part>(count: count, within: Self.patience, on: loop) {
+            completion(Gathered($0, scope, others: others))
         }
         for (index, broker) in brokers.enumerated() {
             self.askForHealth(of: broker) { collected.add(.broker(broker, $0), at: index) }
@@ -151,7 +171,7 @@ final class Inspector: @unchecked Sendable {
             }
             for (index, id) in controllers.enumerated() { self.askForHealth(of: id) { answers.add($0, at: index) } }
         }
-        self.parts.environment.collect { collected.add(.figures($0), at: brokers.count + 1) }
+        if scope == .whole { self.parts.environment.collect { collected.add(.figures($0), at: brokers.count + 1) } }
     }
 
     private func askForHealth(of node: NodeID, completion: @escaping @Sendable (ClusterView.Answer) -> Void) {
@@ -201,18 +221,20 @@ final class Inspector: @unchecked Sendable {
 
     // MARK: - Judging
 
-    private func judge(_ gathered: Gathered, rules: [AlertRule], progress earlier: InspectionProgress, began: Instant) {
-        let (image, time, groups) = (self.parts.image, self.parts.loop.clock.wall, gathered.figures.groups)
+    private func judge(_ gathered: Gathered, rules: [AlertRule], progress earlier: InspectionProgress, _ run: Run) {
+        let (image, time) = (self.parts.image, self.parts.loop.clock.wall)
         var view = ClusterView(
             image: image, events: self.events, time: time,
             minInsyncReplicas: self.parts.configuration.topicDefaults.minInsyncReplicas)
         (view.answers, view.controllers, view.voters) = (gathered.answers, gathered.controllers, gathered.voters)
         let rights = OwnersRights(image, authorizer: self.parts.authorizer, configuration: self.parts.configuration)
-        var results = ClusterChecks(view, pace: self.parts.pace).results
-        results.add(ClusterChecks.results(of: groups))
-        results.add(self.term.rules.results(rules, of: groups, rights, at: time))
+        var results = self.term.results(of: view, groups: gathered.figures?.groups, rules: rules, rights)
         results.add(gathered.others)
-        self.noteAssessment(view, gathered.figures)
+        if let figures = gathered.figures,
+            let assessment = self.term.assessment(of: view, endOffsets: figures.endOffsets, now: self.parts.loop.now)
+        {
+            self.history.keep(HistoryRecord(kind: .assessment, time: time, value: assessment.json))
+        }
         var origins = earlier.origins
         origins.take(
             view.healths.compactMap { broker, health in health.firstGoodRound.map { (image.brokers[broker]?.rack, $0) }
@@ -224,33 +246,22 @@ final class Inspector: @unchecked Sendable {
             (progress.inspectedAt, progress.origins, progress.notInspected) = (time, origins, others)
             return machine.inspect(results, progress: progress, receivers: receivers, operators: operators, context)
         } completion: {
-            self.committed($0, receivers: receivers, time: time, began: began)
+            self.committed($0, receivers: receivers, time: time, run)
         }
-    }
-
-    private func noteAssessment(_ view: ClusterView, _ figures: ReportedFigures) {
-        self.term.adviser.take(figures.groups)
-        let now = self.parts.loop.now
-        guard self.term.assessedAt.map({ now - $0 >= self.parts.pace.minutes(5) }) ?? true else { return }
-        let assessment = self.term.adviser.assessment(of: view, endOffsets: figures.endOffsets)
-        // The first answers of brokers that have just started have no disks yet.
-        if !assessment.disks.isEmpty { self.term.assessedAt = now }
-        self.history.keep(HistoryRecord(kind: .assessment, time: view.time, value: assessment.json))
     }
 
     private func committed(
-        _ result: Result<ManagementMachine.Step, InspectorError>, receivers: [Receiver], time: Timestamp, began: Instant
+        _ result: Result<ManagementMachine.Step, InspectorError>, receivers: [Receiver], time: Timestamp, _ run: Run
     ) {
-        guard case .success(let step) = result else { return self.isInspecting = false }
+        guard case .success(let step) = result else { return self.ended(isCommitted: false) }
         for finding in step.transitions { self.log(finding) }
         guard !step.hasMore else {
             return self.shard.run({ $0.proceed(receivers: receivers, $1) }) {
-                self.committed($0, receivers: receivers, time: time, began: began)
+                self.committed($0, receivers: receivers, time: time, run)
             }
         }
-        self.isInspecting = false
-        self.term.inspections += 1
-        self.gauges.inspected(in: self.parts.loop.clock.monotonic - began)
+        if run.scope == .whole { self.term.committed() }
+        self.gauges.inspected(in: self.parts.loop.clock.monotonic - run.began)
         let image = self.parts.image
         for broker in image.brokerIDs where image.brokers[broker]?.isFenced == false {
             self.parts.calls.call(
@@ -261,8 +272,9 @@ final class Inspector: @unchecked Sendable {
         self.shard.read { result in
             guard case .success(let machine) = result, self.isLeader else { return }
             self.gauges.show(machine)
-            self.tidy(machine)
+            if run.scope == .whole { self.tidy(machine) }
         }
+        self.ended(isCommitted: true)
     }
 
     private func log(_ finding: Finding) {
@@ -306,19 +318,20 @@ final class Inspector: @unchecked Sendable {
     }
 
     private func closeDay(after machine: ManagementMachine, completion: @escaping () -> Void) {
-        let (calendar, now) = (self.reports.calendar, self.parts.loop.clock.wall)
-        guard let origin = machine.progress.origins.cluster, self.term.inspections >= Self.inspectionsBeforeReport
-        else { return completion() }
-        if let last = machine.progress.lastReportedDay(before: calendar.date(at: now)),
-            last != machine.progress.reportedThrough
-        {
+        let closing = machine.progress.nextClosing(
+            self.reports.calendar, pace: self.parts.pace, at: self.parts.loop.clock.wall)
+        switch self.term.mayCloseDays ? closing : nil {
+        case nil:
+            completion()
+        case .reopen(let last):
             self.shard.run({ machine, _ in machine.reported(through: last) }) { _ in }
-            return completion()
+            completion()
+        case .report(let date):
+            self.report(date, of: machine, completion: completion)
         }
-        let oldest = calendar.date(at: now).adding(days: -Self.historyDays)
-        let date = max(oldest, calendar.date(at: origin), machine.progress.reportedThrough?.adding(days: 1) ?? oldest)
-        guard now - calendar.start(of: date.adding(days: 1)) >= max(10_000, self.parts.pace.minutes(2).milliseconds)
-        else { return completion() }
+    }
+
+    private func report(_ date: CivilDate, of machine: ManagementMachine, completion: @escaping () -> Void) {
         let target = self.sources.all.lazy.compactMap(\.availabilityTarget).first
         self.reports.make(date, state: self.state(of: machine), target: target) { result in
             guard case .success(let report) = result else { return completion() }

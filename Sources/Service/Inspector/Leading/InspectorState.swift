@@ -15,6 +15,10 @@ package struct InspectorState: Sendable {
     package var progress: InspectionProgress
     /// The open findings, the most urgent first.
     package var findings: [Finding]
+    /// The ids of those whose problem has ended.
+    package var recovering: [String]
+    /// The cluster's own problems that have not lasted long enough to fire.
+    package var pending: [Finding]
     /// Resolved findings that may not be in the history yet.
     package var resolved: [Finding]
     /// By name.
@@ -31,6 +35,7 @@ extension InspectorState {
     ) {
         self.init(
             inspector: inspector, progress: machine.progress, findings: machine.findings,
+            recovering: machine.recovering, pending: machine.pending,
             resolved: machine.resolved.values.sorted(by: Finding.isMoreUrgent),
             rules: machine.rules.values.sorted { $0.name < $1.name },
             silences: machine.silences.values.filter { $0.endsAt > now }.sorted {
@@ -47,7 +52,7 @@ extension InspectorState: StoredValue {
         .object([
             "inspector": Stored.node(self.inspector), "progress": self.progress.json, "findings": self.findings.json,
             "resolved": self.resolved.json, "rules": self.rules.json, "silences": self.silences.json,
-            "queues": self.queues.json,
+            "queues": self.queues.json, "recovering": Stored.texts(self.recovering), "pending": self.pending.json,
         ])
     }
 
@@ -57,7 +62,7 @@ extension InspectorState: StoredValue {
         }
         self.init(
             inspector: inspector, progress: progress, findings: json.values("findings"),
-            resolved: json.values("resolved"),
+            recovering: json.texts("recovering"), pending: json.values("pending"), resolved: json.values("resolved"),
             rules: json.values("rules"), silences: json.values("silences"), queues: json.values("queues"))
     }
 }

@@ -24,6 +24,8 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
     private var open: [String: Finding] = [:]
     /// The same for calls for help. Each broker sends its own, so starts and ends of one id may alternate.
     private var calls: [String: Finding] = [:]
+    /// The check and subject of each finding and call that has fired, by id, without those that this workload has caused.
+    private var heard: [String: String] = [:]
 
     private static let receiver = [
         ("apus.alert.receiver.operator.default", "true"),
@@ -56,6 +58,9 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
     /// The checks of the findings that the receiver knows as firing.
     package var firing: Set<String> { Set(self.observations.map(\.check)) }
 
+    /// What the receiver was told about the faults of the cluster, such as `broker: broker 2`, once for each finding.
+    package var alarms: [String] { self.heard.values.sorted() }
+
     private var observations: [Observation] { [self.open, self.calls].flatMap(\.values).map(\.observation) }
 
     /// Open findings that healing must end. Clocks stay wrong, placement stays as it is, and ISR shrinks count for ten
@@ -86,6 +91,9 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
         let findings = notification.findings.filter { $0.observation.check != HelpCall.check }
         self.context.world.note(
             .client, "the receiver gets \(notification.findings.map { "\($0.observation.subject) \($0.eventID)" })")
+        for finding in notification.findings where Self.troubledBroker(of: finding) == nil {
+            self.heard[finding.id] = "\(finding.observation.check): \(finding.observation.subject)"
+        }
         for call in notification.findings where call.observation.check == HelpCall.check {
             self.calls[call.id] = call.resolvedAt == nil ? call : nil
         }
