@@ -6,7 +6,7 @@ import ManagementAPI
 
 /// ACLs, and why an operation is allowed or denied.
 enum ACLRoutes {
-    static let all = [Self.list, Self.create, Self.delete, Self.explain]
+    static let all = [Self.list, Self.create, Self.delete, Self.explain, RightsRoute.route]
 
     private struct Explanation: Sendable {
         var isAllowed: Bool

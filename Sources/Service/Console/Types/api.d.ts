@@ -39,6 +39,7 @@ declare namespace API {
     "records": RecordPage;
     "reports": ReportList;
     "reports/{date}": DailyReport;
+    "rights": Rights;
     "session": Session;
     "throughput": Throughput;
     "tokens": TokenList;
@@ -847,6 +848,10 @@ declare namespace API {
     new: Int64;
     /** The records after the new offset. */
     lag: Int64;
+  }
+
+  interface Rights {
+    operations: ("READ" | "WRITE" | "CREATE" | "DELETE" | "ALTER" | "DESCRIBE" | "DESCRIBE_CONFIGS" | "ALTER_CONFIGS")[];
   }
 
   interface RunningMove {
