@@ -54,17 +54,18 @@ def call(url, method, path, body=None, login=None, **query):
 class Console:
     """One tab. It collects exceptions, violations of the content security policy, and failed requests."""
 
-    def __init__(self, browser, url, **options):
+    def __init__(self, browser, url, beside=None, **options):
+        """`beside` is a tab with which this one shares its window."""
         self.url, self._problems, self._forgiven = url, [], []
         # Without a graphics card, animations would take most of the browser's time.
         defaults = {"viewport": {"width": 1280, "height": 800}, "reduced_motion": "reduce"}
-        self.context = browser.new_context(**defaults | options)
+        self.context = beside.context if beside else browser.new_context(**defaults | options)
         self.context.set_default_timeout(TIMEOUT_MS)
         self.page = self.context.new_page()
         self.page.on("pageerror", lambda error: self._problems.append(error.stack or error.message))
         self.page.on("console", self._log)
         if SITE:
-            self.page.route(f"{url}/console/**", self._serve_working_file)
+            self.page.route("**/console/**", self._serve_working_file)
         self.main, self.dialog = self.page.locator("main"), self.page.locator("dialog[open]")
         self.page.goto(url)
 
@@ -124,11 +125,14 @@ class Console:
     def submit(self):
         self.dialog.locator("[type=submit]").click()
 
-    def complete(self, says, preview=None, **values):
+    def complete(self, says, preview=None, warns=None, **values):
         """Fills the dialog of a change, and waits for its message of success."""
         self.fill(values)
-        if preview:
+        if preview or warns:
             self.submit()
+        if warns:
+            expect(self.dialog.locator("[role=alert] .notice.warn")).to_contain_text(warns)
+        if preview:
             expect(self.dialog.locator("[role=alert] .card")).to_contain_text(preview)
         expect(self.dialog.locator(".curl pre")).to_contain_text("curl -X")
         self.page.evaluate("document.querySelector('.toasts').replaceChildren()")

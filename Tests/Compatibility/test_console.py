@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import tempfile
 import threading
+import time
 
 import pytest
 from browser import Console, call, chromium, expect
@@ -20,6 +21,7 @@ from secured import SECRETS, SecuredCluster
 MARKUP = '<img src=x onerror="alert(1)"><script>alert(2)</script>'
 ODD_GROUPS = ["a/b", "..", "%2F", "-", "订单", "a&b=c#d+e ?'", MARKUP]
 LARGE = 9007199254740993
+RAW_NAME = re.compile("[A-Z]{3,}_[A-Z]{3,}|needs [A-Z]{3,}")
 
 PAGES = [
     ("", {}, "Brokers up"),
@@ -384,18 +386,16 @@ def test_a_user_gets_access_and_sees_only_that(site, console, new_tab):
         erin.sees("Access denied", "User:erin")
     erin.open("topic", name="orders")
     erin.sees("order-119")
-    erin.choose("Delete topic")
-    erin.fill({"confirm": "orders"})
-    erin.submit()
-    expect(erin.dialog.locator(".notice.bad")).to_be_visible()
+    expect(erin.main.get_by_label("More actions")).to_have_count(0)
 
     console.click("Delete this ACL of User:erin")
     console.complete("Deleted")
     console.open("access")
     console.click("Change the password of erin")
     console.complete("Set the password", password="another")
-    expect(erin.page.locator("h1")).to_have_text("Log in to Apus")
+    expect(erin.dialog.locator("h1")).to_have_text("Log in to Apus")
     erin.log_in("erin", "another")
+    expect(erin.dialog).to_have_count(0)
     token = erin.page.locator(".frame").evaluate("() => sessionStorage['apus.token']")
     erin.page.get_by_label("Log out").click()
     expect(erin.page.locator("h1")).to_have_text("Log in to Apus")
@@ -477,7 +477,7 @@ def test_alerts_throughput_and_reports(site, console):
 
     console.open("group", id="billing")
     console.choose("Add an alert rule")
-    console.complete("Added", name="behind", threshold="10", seconds="0")
+    console.complete("Added", warns="tell nobody", name="behind", threshold="10", seconds="0")
     console.open("alerts")
     console.click("Silence")
     console.complete("Added", comment=MARKUP)
@@ -490,8 +490,8 @@ def test_alerts_throughput_and_reports(site, console):
     console.click("Delete behind")
     console.complete("Deleted")
     console.click("Add rule")
-    console.complete("Added", name="stuck", group="billing", measure="stalled", stalled="120")
-    console.sees("Stalled for 2 min", "The default ones")
+    console.complete("Added", warns="tell nobody", name="stuck", group="billing", measure="stalled", stalled="2min")
+    console.sees("Stalled for 2 min", "Tells nobody")
     assert [(rule["threshold"], rule["for_seconds"]) for rule in site.api("GET", "alerts/rules")["data"]] == [("120", 0)]
     assert site.api("DELETE", "alerts/rules", name="stuck") is None
 
@@ -558,3 +558,207 @@ def test_a_page_shows_that_it_loads_and_that_it_has_failed(console):
     console.page.unroute("**/apus/v1/quorum")
     console.sees("High watermark")
     console.forgive("502")
+
+
+def config(site, topic, name):
+    return next(one["value"] for one in site.api("GET", "configs", type="topic", name=topic)["data"] if one["name"] == name)
+
+
+def test_configs_take_units_and_a_change_that_deletes_records_asks(site, console):
+    site.topic("kept", [{"value": "old", "timestamp": int(time.time() - 2 * 86400) * 1000}] * 2 + [{"value": "new"}])
+    console.open("topic", name="kept", tab="configs", search="retention.ms")
+    console.click("Edit retention.ms")
+    expect(console.dialog.get_by_label("Value")).to_have_value("7d")
+    console.fill({"value": "3GB"})
+    assert console.dialog.get_by_label("Value").evaluate("field => field.validationMessage").endswith("such as 12h or 3d.")
+    console.complete("Changed", value="3d")
+    console.sees("259200000 · 3 d")
+
+    console.click("Edit retention.ms")
+    for value, warning in [("3", "kept for only 3 ms.kept will delete up to 3 of its 3 records"), ("1d", "up to 2 of its 3 records")]:
+        console.fill({"value": value})
+        console.submit()
+        expect(console.dialog.get_by_role("alert")).to_contain_text(warning)
+    console.page.keyboard.press("Enter")
+    expect(console.dialog).to_have_count(0)
+    assert config(site, "kept", "retention.ms") == "259200000"
+
+    console.click("Set config")
+    console.complete("Changed", warns="down to 1.07 GB in each partition", name="retention.bytes", value="1GiB")
+    assert config(site, "kept", "retention.bytes") == str(2 ** 30)
+    console.click("Set config")
+    console.complete("Changed", warns="not the newest with its key", name="cleanup.policy", value="compact,delete")
+
+
+def test_a_reset_and_a_default_of_the_brokers_ask_before_they_delete_records(site, console):
+    console.open("topics")
+    console.click("Create topic")
+    console.complete("Created", name="archive", partitions="1", configs="retention.ms=52w")
+    producer = Producer(site.settings("admin"))
+    producer.produce("archive", "old", timestamp=int(time.time() - 30 * 86400) * 1000)
+    assert producer.flush(60) == 0
+    console.open("topic", name="archive", tab="configs")
+    console.click("Reset retention.ms")
+    console.submit()
+    expect(console.dialog.get_by_role("alert")).to_contain_text("up to 1 of its 1 record that are older than 7 d")
+    console.open("brokers", tab="configs")
+    console.click("Set config")
+    console.fill({"name": "log.retention.ms", "value": "3"})
+    console.submit()
+    expect(console.dialog.get_by_role("alert")).to_contain_text("orders will delete up to 120 of its 120 records")
+    expect(console.dialog.get_by_role("alert")).not_to_contain_text("archive")
+
+
+def test_a_rule_says_that_it_watches_nothing_and_tells_nobody(site, console):
+    console.open("alerts", tab="rules")
+    console.click("Add rule")
+    console.complete("Added", warns="will watch nothing", name="typo", group="biling", threshold="10")
+    expect(console.row("typo")).to_contain_text(re.compile("Watches nothing.*Tells nobody"))
+    expect(console.row("typo")).not_to_contain_text(re.compile("Quiet|default ones"))
+    console.check_accessibility()
+    assert site.api("DELETE", "alerts/rules", name="typo") is None
+
+
+def test_a_group_shows_its_alerts_its_lag_over_time_and_a_stuck_partition(site, new_tab):
+    site.topic("jobs", [{"value": f"job-{n}", "partition": n % 2} for n in range(10)], partitions=2)
+
+    def commit(partition, offset):
+        offsets = [{"topic": "jobs", "partition": partition, "offset": str(offset)}]
+        wait_until(lambda: site.api("POST", "group/offsets", {"offsets": offsets}, id="workers") is None, 20, "a commit")
+
+    commit(0, 1)
+    commit(1, 1)
+    site.api("POST", "alerts/rules", {"name": "backlog", "group": "workers", "measure": "records", "threshold": "1"})
+    console = new_tab(site.url)
+    console.log_in("admin", SECRETS["admin"])
+    console.open("group", id="workers")
+    console.sees("Lag over timeRecords8", "rule backlog", "1 firing")
+    console.page.clock.set_system_time(time.time() + 10)
+    commit(0, 5)
+    console.sees("Lag over timeRecords4")
+    expect(console.main).not_to_contain_text("is stuck")
+    console.page.clock.set_system_time(time.time() + 60)
+    console.sees("jobs-1 is stuck")
+    console.check_accessibility()
+    console.click("Skip the record")
+    console.complete("Reset", preview="jobs-1")
+    assert [one["committed"] for one in site.api("GET", "group", id="workers")["offsets"]] == ["5", "2"]
+    assert site.api("DELETE", "alerts/rules", name="backlog") is None
+
+
+def test_times_name_their_zone_and_a_link_means_the_same_instant_everywhere(site, new_tab):
+    noon = int(time.time()) // 86400 * 86400 - 43200
+    day = time.strftime("%Y-%m-%d", time.gmtime(noon))
+    site.topic("timed", [{"value": value, "timestamp": (noon + shift) * 1000} for value, shift in [("early", -60), ("late", 0)]])
+    india = new_tab(site.url, timezone_id="Asia/Kolkata")
+    india.log_in("admin", SECRETS["admin"])
+    india.open("topic", name="timed")
+    india.fill({"from": "time", "since": f"{day}T17:30"}, india.main)
+    india.click("Search")
+    expect(india.main.locator("tbody tr")).to_contain_text([f"{day} 17:30:00 UTC+5:30"])
+    expect(india.main.locator("tbody tr")).to_have_count(1)
+
+    peru = new_tab(india.page.url, timezone_id="America/Lima")
+    peru.log_in("admin", SECRETS["admin"])
+    expect(peru.main.locator("tbody td:first-child")).to_have_text([f"{day} 07:00:00 UTC-5"])
+    expect(peru.main.get_by_label("Time (America/Lima)")).to_have_value(re.compile(f"{day}T07:00"))
+    peru.page.get_by_title("Show times in UTC").click()
+    expect(peru.main.locator("tbody td:first-child")).to_have_text([f"{day} 12:00:00 UTC"])
+    expect(peru.main.get_by_label("Time (UTC)")).to_have_value(re.compile(f"{day}T12:00"))
+
+
+def test_a_decommission_says_that_the_broker_is_a_voter(console):
+    console.open("broker", id=2)
+    console.choose("Decommission")
+    console.submit()
+    expect(console.dialog.get_by_role("alert")).to_contain_text("Node 2 is also a voter of the metadata quorum, which needs 2 of its 3")
+
+
+def test_one_dialog_gives_a_user_a_prefix_and_the_user_is_offered_only_that(site, console, new_tab):
+    console.open("access")
+    console.click("Add user")
+    console.complete("granted access", name="shop", password="secret", role="producer consumer", topic="shop.")
+    acls = site.api("GET", "acls", principal="User:shop")["data"]
+    assert sorted((acl["resource_type"], acl["operation"]) for acl in acls) == [
+        ("GROUP", "READ"), ("TOPIC", "CREATE"), ("TOPIC", "DESCRIBE"), ("TOPIC", "READ"), ("TOPIC", "WRITE")]
+    assert {(acl["resource_name"], acl["pattern_type"]) for acl in acls} == {("shop.", "PREFIXED")}
+    console.click("Grant access to shop")
+    console.complete("Granted", role="consumer", pattern="LITERAL", topic="orders", group="billing")
+
+    shop = new_tab(site.url)
+    shop.log_in("shop", "secret")
+    shop.open("topics")
+    shop.click("Create topic")
+    shop.complete("denied", name="other")
+    expect(shop.dialog.get_by_role("alert")).not_to_contain_text(RAW_NAME)
+    shop.complete("Created", name="shop.carts")
+    shop.click("Produce")
+    shop.complete("Wrote offset 0", value="cart")
+    expect(shop.page.locator(".sidebar nav")).not_to_contain_text("Quorum")
+    offered = set()
+    for path, query, _ in PAGES:
+        shop.open(path, **query)
+        if path != "api":
+            expect(shop.main).not_to_contain_text(RAW_NAME)
+            offered |= set(shop.main.locator("button:is(.button, .icon-button), .menu button").evaluate_all(
+                "all => all.map(one => one.title || one.textContent)"))
+    reads = {"Search", "Read again", "Show the curl command", "Download these records", "Follow live", "Load more", "Explain", "CSV"}
+    assert offered - reads == {"Create topic", "Reset offsets", "Add an alert rule", "Add rule", "Add silence", "Create token"}
+    shop.forgive("403")
+
+
+def test_tabs_share_a_login_and_an_ended_session_keeps_the_open_form(site, new_tab):
+    first = new_tab(site.url)
+    first.log_in("admin", SECRETS["admin"])
+    first.open("topics")
+    second = new_tab(f"{site.url}/#/groups", beside=first)
+    second.sees("billing")
+
+    first.click("Create topic")
+    first.fill({"name": "half-typed"})
+    token = first.page.evaluate("sessionStorage['apus.token']")
+    assert first.context.request.delete(f"{site.url}/apus/v1/session", headers={"Authorization": f"Bearer {token}"}).ok
+    for tab in (first, second):
+        expect(tab.page.locator("dialog.cover")).to_contain_text("Your session has ended")
+    first.log_in("admin", SECRETS["admin"])
+    for tab in (first, second):
+        expect(tab.page.locator("dialog.cover")).to_have_count(0)
+        tab.forgive("401")
+    first.complete("Created half-typed")
+    assert token not in first.page.evaluate("JSON.stringify(localStorage)")
+    first.page.get_by_label("Log out").click()
+    expect(second.page.locator("h1")).to_have_text("Log in to Apus")
+
+
+def test_a_tail_holds_no_connection_and_shows_the_end_of_a_burst(site, console):
+    site.topic("burst")
+    asked = []
+
+    def note(request):
+        asked.append(request.url)
+
+    console.page.on("request", note)
+    console.open("topic", name="burst", **{"from": "tail"})
+    console.sees("Waiting for records")
+    for first, last in [(0, 249), (250, 1249)]:
+        console.click("Pause")
+        assert site.kcat("-P", "-t", "burst", input="".join(f"{n}\n" for n in range(first, last + 1))).returncode == 0
+        console.click("Resume")
+        expect(console.main.locator("tbody td.wide")).to_have_text([str(n) for n in range(last, last - 200, -1)])
+    console.page.remove_listener("request", note)
+    assert [url for url in asked if "wait_ms" in url] == []
+
+
+def test_findings_that_are_pending_or_recovering_are_shown_as_such(console):
+    answer = {"inspector": 0, "inspected_at": "2030-01-01T00:00:00Z", "not_inspected": [], "data": [],
+              "pending": [{"check": "broker", "subject": "broker 2", "value": "It does not answer."}]}
+    console.page.route("**/apus/v1/findings", lambda route: route.fulfill(json=answer))
+    for path in ("", "findings"):
+        console.open(path)
+        console.sees("Pending", "It does not answer.")
+        expect(console.main).not_to_contain_text("All checks have passed")
+    answer["data"] = [{"check": "broker", "subject": "broker 1", "severity": "critical", "state": "firing", "recovering": True,
+                       "value": "It was down.", "consequences": [], "since": "2030-01-01T00:00:00Z", "rule": None}]
+    console.sees("Recovering")
+    expect(console.main).not_to_contain_text("Critical")
+    console.page.unroute("**/apus/v1/findings")

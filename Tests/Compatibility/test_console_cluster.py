@@ -37,9 +37,29 @@ def test_a_killed_node_is_shown_and_so_is_the_loss_of_the_own_one(local, console
     os.kill(pid(local, 2), signal.SIGKILL)
     console.sees("Broker 2 is down", "2 of 3")
     console.check_accessibility()
+    console.open("findings")
+    expect(console.main).not_to_contain_text("All checks have passed")
     console.open("topics")
     os.kill(own, signal.SIGKILL)
     console.sees("does not answer", "This is the state of")
+    console.forgive("net::ERR|503")
+
+
+def test_a_tail_resumes_on_another_broker_and_on_its_own_when_that_returns(local, console):
+    other = console.url.replace(str(port := int(console.url.rsplit(":", 1)[1])), str(port + 100))
+    assert call(other, "POST", "topics", {"name": "events", "partitions": 1})["name"] == "events"
+    records = f"/v3/clusters/{call(other, 'GET', 'overview')['cluster_id']}/topics/events/records"
+    console.open("topic", name="events", **{"from": "tail"})
+    console.sees("Waiting for records")
+    local.run("cluster kill 0")
+    console.sees("Reconnecting")
+    link = console.main.get_by_role("link", name="broker 1").get_attribute("href")
+    assert link.startswith(f"{other}/#/topic?name=events")
+    record = {"value": {"type": "STRING", "data": "meanwhile"}}
+    wait_until(lambda: call(other, "POST", records, record)["error_code"] == 200, 60, "another broker leads")
+    Console(None, link, beside=console).sees("meanwhile")
+    local.run("cluster restart 0")
+    console.sees("meanwhile")
     console.forgive("net::ERR|503")
 
 

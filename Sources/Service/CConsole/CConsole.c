@@ -28,11 +28,23 @@ static const unsigned char core_input_js[] = {
 static const unsigned char core_json_js[] = {
 #embed "../Console/Site/core/json.js"
 };
+static const unsigned char core_rights_js[] = {
+#embed "../Console/Site/core/rights.js"
+};
 static const unsigned char core_router_js[] = {
 #embed "../Console/Site/core/router.js"
 };
 static const unsigned char core_session_js[] = {
 #embed "../Console/Site/core/session.js"
+};
+static const unsigned char core_units_js[] = {
+#embed "../Console/Site/core/units.js"
+};
+static const unsigned char core_wording_js[] = {
+#embed "../Console/Site/core/wording.js"
+};
+static const unsigned char core_zone_js[] = {
+#embed "../Console/Site/core/zone.js"
 };
 static const unsigned char icon_svg[] = {
 #embed "../Console/Site/icon.svg"
@@ -55,6 +67,9 @@ static const unsigned char pages_access_explain_js[] = {
 static const unsigned char pages_access_page_js[] = {
 #embed "../Console/Site/pages/access/page.js"
 };
+static const unsigned char pages_access_presets_js[] = {
+#embed "../Console/Site/pages/access/presets.js"
+};
 static const unsigned char pages_access_quotas_js[] = {
 #embed "../Console/Site/pages/access/quotas.js"
 };
@@ -66,6 +81,9 @@ static const unsigned char pages_access_users_js[] = {
 };
 static const unsigned char pages_alerts_page_js[] = {
 #embed "../Console/Site/pages/alerts/page.js"
+};
+static const unsigned char pages_alerts_reach_js[] = {
+#embed "../Console/Site/pages/alerts/reach.js"
 };
 static const unsigned char pages_alerts_receivers_js[] = {
 #embed "../Console/Site/pages/alerts/receivers.js"
@@ -112,6 +130,9 @@ static const unsigned char pages_groups_lag_js[] = {
 static const unsigned char pages_groups_list_js[] = {
 #embed "../Console/Site/pages/groups/list.js"
 };
+static const unsigned char pages_groups_progress_js[] = {
+#embed "../Console/Site/pages/groups/progress.js"
+};
 static const unsigned char pages_overview_js[] = {
 #embed "../Console/Site/pages/overview.js"
 };
@@ -148,6 +169,9 @@ static const unsigned char pages_topics_actions_js[] = {
 static const unsigned char pages_topics_list_js[] = {
 #embed "../Console/Site/pages/topics/list.js"
 };
+static const unsigned char pages_topics_losses_js[] = {
+#embed "../Console/Site/pages/topics/losses.js"
+};
 static const unsigned char pages_topics_partitions_js[] = {
 #embed "../Console/Site/pages/topics/partitions.js"
 };
@@ -171,6 +195,9 @@ static const unsigned char shell_keys_js[] = {
 };
 static const unsigned char shell_login_js[] = {
 #embed "../Console/Site/shell/login.js"
+};
+static const unsigned char shell_others_js[] = {
+#embed "../Console/Site/shell/others.js"
 };
 static const unsigned char shell_palette_js[] = {
 #embed "../Console/Site/shell/palette.js"
@@ -230,8 +257,12 @@ static const apus_console_file files[] = {
     {"core/format.js", core_format_js, sizeof core_format_js},
     {"core/input.js", core_input_js, sizeof core_input_js},
     {"core/json.js", core_json_js, sizeof core_json_js},
+    {"core/rights.js", core_rights_js, sizeof core_rights_js},
     {"core/router.js", core_router_js, sizeof core_router_js},
     {"core/session.js", core_session_js, sizeof core_session_js},
+    {"core/units.js", core_units_js, sizeof core_units_js},
+    {"core/wording.js", core_wording_js, sizeof core_wording_js},
+    {"core/zone.js", core_zone_js, sizeof core_zone_js},
     {"icon.svg", icon_svg, sizeof icon_svg},
     {"index.html", index_html, sizeof index_html},
     {"main.js", main_js, sizeof main_js},
@@ -239,10 +270,12 @@ static const apus_console_file files[] = {
     {"pages/access/addresses.js", pages_access_addresses_js, sizeof pages_access_addresses_js},
     {"pages/access/explain.js", pages_access_explain_js, sizeof pages_access_explain_js},
     {"pages/access/page.js", pages_access_page_js, sizeof pages_access_page_js},
+    {"pages/access/presets.js", pages_access_presets_js, sizeof pages_access_presets_js},
     {"pages/access/quotas.js", pages_access_quotas_js, sizeof pages_access_quotas_js},
     {"pages/access/tokens.js", pages_access_tokens_js, sizeof pages_access_tokens_js},
     {"pages/access/users.js", pages_access_users_js, sizeof pages_access_users_js},
     {"pages/alerts/page.js", pages_alerts_page_js, sizeof pages_alerts_page_js},
+    {"pages/alerts/reach.js", pages_alerts_reach_js, sizeof pages_alerts_reach_js},
     {"pages/alerts/receivers.js", pages_alerts_receivers_js, sizeof pages_alerts_receivers_js},
     {"pages/alerts/rules.js", pages_alerts_rules_js, sizeof pages_alerts_rules_js},
     {"pages/alerts/silences.js", pages_alerts_silences_js, sizeof pages_alerts_silences_js},
@@ -258,6 +291,7 @@ static const apus_console_file files[] = {
     {"pages/groups/group.js", pages_groups_group_js, sizeof pages_groups_group_js},
     {"pages/groups/lag.js", pages_groups_lag_js, sizeof pages_groups_lag_js},
     {"pages/groups/list.js", pages_groups_list_js, sizeof pages_groups_list_js},
+    {"pages/groups/progress.js", pages_groups_progress_js, sizeof pages_groups_progress_js},
     {"pages/overview.js", pages_overview_js, sizeof pages_overview_js},
     {"pages/quorum.js", pages_quorum_js, sizeof pages_quorum_js},
     {"pages/records/browser.js", pages_records_browser_js, sizeof pages_records_browser_js},
@@ -270,6 +304,7 @@ static const apus_console_file files[] = {
     {"pages/throughput.js", pages_throughput_js, sizeof pages_throughput_js},
     {"pages/topics/actions.js", pages_topics_actions_js, sizeof pages_topics_actions_js},
     {"pages/topics/list.js", pages_topics_list_js, sizeof pages_topics_list_js},
+    {"pages/topics/losses.js", pages_topics_losses_js, sizeof pages_topics_losses_js},
     {"pages/topics/partitions.js", pages_topics_partitions_js, sizeof pages_topics_partitions_js},
     {"pages/topics/topic.js", pages_topics_topic_js, sizeof pages_topics_topic_js},
     {"pages/traffic.js", pages_traffic_js, sizeof pages_traffic_js},
@@ -278,6 +313,7 @@ static const apus_console_file files[] = {
     {"shell/frame.js", shell_frame_js, sizeof shell_frame_js},
     {"shell/keys.js", shell_keys_js, sizeof shell_keys_js},
     {"shell/login.js", shell_login_js, sizeof shell_login_js},
+    {"shell/others.js", shell_others_js, sizeof shell_others_js},
     {"shell/palette.js", shell_palette_js, sizeof shell_palette_js},
     {"shell/theme.js", shell_theme_js, sizeof shell_theme_js},
     {"styles/content.css", styles_content_css, sizeof styles_content_css},

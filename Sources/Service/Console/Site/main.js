@@ -1,10 +1,11 @@
 // Starts the console: the login if the listener needs one, and then the pages.
 
-import { ApiError } from "./core/api.js";
+import { ApiError, onLoginEnded } from "./core/api.js";
 import { h } from "./core/dom.js";
+import { loadRights } from "./core/rights.js";
 import { loginMethods, resume } from "./core/session.js";
 import { frame } from "./shell/frame.js";
-import { loginPage } from "./shell/login.js";
+import { logInAgain, loginPage } from "./shell/login.js";
 import { applyTheme } from "./shell/theme.js";
 import { failure } from "./ui/states.js";
 
@@ -12,6 +13,10 @@ async function start() {
   try {
     const methods = await loginMethods();
     const session = await resume(methods);
+    if (session) {
+      onLoginEnded(() => logInAgain(methods));
+      await loadRights();
+    }
     document.body.replaceChildren(session ? frame(session) : loginPage(methods, start));
     if (!session) document.querySelector("input")?.focus();
   } catch (error) {

@@ -57,6 +57,8 @@ interface Column<Row> {
   sort?: string;
 }
 
+type Unit = "milliseconds" | "seconds" | "minutes" | "hours" | "bytes" | "bytes per second";
+
 interface Field {
   name: string;
   label: string;
@@ -66,6 +68,8 @@ interface Field {
   value?: string;
   placeholder?: string;
   hint?: string;
+  /** What a bare number counts. The field also takes suffixes, and says what its text means. */
+  unit?: Unit | ((values: Values) => Unit | undefined);
   required?: boolean;
   /** Shares its line with other short fields. */
   short?: boolean;
@@ -90,7 +94,10 @@ interface Change<Result, Preview> {
   confirm?: string;
   /** A request that changes nothing. The user sees its result before the change. */
   preview?: { call(values: Values): Call; render(preview: Preview): Child };
-  call(values: Values, preview?: Preview): Call;
+  /** What the user must know before the change. If there is anything, the dialog shows it and asks again. */
+  warnings?(values: Values): Promise<string[]> | string[];
+  /** Several requests are sent in order, until one fails. The result is that of the last. */
+  call(values: Values, preview?: Preview): Call | Call[];
   /** Returns the message of success. It throws an `ApiError` if the result reports a failure. */
   done(result: Result, values: Values): string;
 }
@@ -109,6 +116,8 @@ interface Destination {
   icon: keyof typeof import("../Site/ui/icons.js").shapes;
   /** `g` and this key open the page. */
   key: string;
+  /** The page shows nothing without Describe on the cluster. */
+  isOfCluster?: boolean;
   render(view: View): Child;
   /** The page of one item of the list. */
   detail?: { path: string; render(view: View): Child };

@@ -1,8 +1,13 @@
 // Requests to the management API of the node that served the page.
 
 import { parse } from "./json.js";
+import { plainly } from "./wording.js";
 
-const TOKEN_KEY = "apus.token";
+/** The path below which a proxy serves the node, without a final slash. Empty without a proxy. */
+export const PREFIX = location.pathname.replace(/\/[^/]*$/, "");
+
+/** One proxy can serve several clusters, and each has its own login. */
+export const TOKEN_KEY = `apus.token${PREFIX}`;
 
 /** Longer than the longest wait of a read of records. */
 const TIMEOUT_MS = 40_000;
@@ -11,7 +16,7 @@ const TIMEOUT_MS = 40_000;
 export class ApiError extends Error {
   /** @param {number} status @param {string} message */
   constructor(status, message) {
-    super(message);
+    super(plainly(message));
     this.status = status;
   }
 
@@ -48,14 +53,25 @@ export function queryString(query) {
   return pairs.map(([name, value], index) => `${index === 0 ? "?" : "&"}${name}=${encode(value)}`).join("");
 }
 
-/** The path and query of a call. A path without a leading slash is below `/apus/v1`. @param {Call} call */
+/** The URL of a call. A path without a leading slash is below `/apus/v1`. @param {Call} call */
 export function target({ path, query = {} }) {
-  return (path.startsWith("/") ? path : `/apus/v1/${path}`) + queryString(query);
+  return location.origin + PREFIX + (path.startsWith("/") ? path : `/apus/v1/${path}`) + queryString(query);
 }
 
 /** @typedef {{ signal?: AbortSignal, authorization?: string, timeoutMs?: number }} Options */
 
-/** Sends a request and returns the text of the response. @param {Call} call @param {Options} options */
+/** Returns when the user has a session again. @type {(() => Promise<void>) | null} */
+let renewLogin = null;
+
+/** Sets what happens when the node does not accept the login any more. @param {() => Promise<void>} renew */
+export function onLoginEnded(renew) {
+  renewLogin = renew;
+}
+
+/**
+ * Sends a request and returns the text of the response. If the session has ended, a read waits for the next login.
+ * @param {Call} call @param {Options} options @returns {Promise<string>}
+ */
 export async function sendForText(call, { signal, authorization, timeoutMs = TIMEOUT_MS } = {}) {
   const login = authorization ?? (token.get() && `Bearer ${token.get()}`);
   const body = call.body === undefined ? undefined : JSON.stringify(call.body);
@@ -73,7 +89,12 @@ export async function sendForText(call, { signal, authorization, timeoutMs = TIM
     throw new ApiError(0, `The node at ${location.host} does not answer.${outcome}`);
   }
   if (response.ok) return text;
-  if (response.status === 401 && !authorization) dispatchEvent(new Event("apus:logged-out"));
+  if (response.status === 401 && !authorization && renewLogin) {
+    // The answer may be that to a session which has been replaced since.
+    if (!login || login === `Bearer ${token.get()}`) await renewLogin();
+    if (call.method === "GET") return sendForText(call, { signal, timeoutMs });
+    throw new ApiError(401, "The session had ended, so nothing was changed. Send it again.");
+  }
   throw new ApiError(response.status, messageOf(text) ?? `The node answered with status ${response.status}.`);
 }
 

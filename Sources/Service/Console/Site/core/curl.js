@@ -20,5 +20,5 @@ export function curl(call) {
   const body = call.body === undefined
     ? []
     : ["-H 'Content-Type: application/json'", `-d ${quoted(JSON.stringify(call.body))}`];
-  return [`curl ${method}${quoted(location.origin + target(call))}`, ...login(), ...body].join(" \\\n  ");
+  return [`curl ${method}${quoted(target(call))}`, ...login(), ...body].join(" \\\n  ");
 }

@@ -1,5 +1,7 @@
 // Numbers and times as text. A figure that is missing is a dash, never a zero.
 
+import { wallTime, zoneOffset } from "./zone.js";
+
 /** @typedef {number | string | null | undefined} Figure A number; 64-bit integers are strings. */
 
 export const MISSING = "–";
@@ -46,21 +48,18 @@ export const duration = known((seconds) => {
   return `${count(Math.floor(whole / large))} ${unit}${remainder > 0 ? ` ${remainder} ${rest}` : ""}`;
 });
 
-/** @param {number} value */
-const two = (value) => String(value).padStart(2, "0");
-
-/** The local time of day. @param {string | number} time */
+/** The time of day with its zone. @param {string | number} time */
 export function clock(time) {
   const date = new Date(time);
-  return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+  return `${wallTime(date).slice(-8)} ${zoneOffset(date)}`;
 }
 
-/** The local date and time. @param {string | null | undefined} time */
-export function dateTime(time) {
+/** The date and time with its zone. @param {string | null | undefined} time */
+export function dateTime(time, { hasSeconds = true } = {}) {
   if (!time) return MISSING;
   const date = new Date(time);
-  if (Number.isNaN(date.getTime())) return time;
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock(time)}`;
+  const text = wallTime(date).replace("T", " ");
+  return text ? `${hasSeconds ? text : text.slice(0, -3)} ${zoneOffset(date)}` : time;
 }
 
 /** @param {number} number @param {string} noun */

@@ -25,7 +25,7 @@ export function dictionary(text) {
   return Object.fromEntries(pairs(text).map(([name, value]) => [name, value?.trim() ?? ""]));
 }
 
-/** A local date and time in ISO 8601, or undefined for an empty field. @param {string} text */
+/** A time in ISO 8601, or undefined for an empty field. @param {string} text */
 export function instant(text) {
   return Number.isNaN(Date.parse(text)) ? text || undefined : new Date(text).toISOString();
 }

@@ -20,10 +20,30 @@ export function refresh() {
   refreshes.dispatchEvent(new Event("refresh"));
 }
 
+/** Builds the page again. */
+export function redraw() {
+  dispatchEvent(new Event("hashchange"));
+}
+
+/** How far the page has come, if that is not in its URL. @type {Query} */
+let progress = {};
+
+/** Notes parameters with which the page would continue on another broker. @param {Query} query */
+export function noteProgress(query) {
+  progress = query;
+}
+
+/** The fragment that continues this page on another broker. */
+export function portableHash() {
+  const further = queryString(progress);
+  return location.hash + (location.hash.includes("?") ? further.replace("?", "&") : further);
+}
+
 /** Calls `show` now and after each navigation. @param {(path: string, view: View) => void} show */
 export function route(show) {
   const navigate = () => {
     const signal = leavePage();
+    progress = {};
     const [, path = "", query = ""] = location.hash.match(/^#\/([^?]*)\??(.*)/s) ?? [];
     const parameters = new URLSearchParams(query);
     show(path, {

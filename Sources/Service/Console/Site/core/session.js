@@ -1,12 +1,40 @@
 // The login of this tab.
 
-import { ApiError, get, send, token } from "./api.js";
+import { ApiError, get, optional, send, token, TOKEN_KEY } from "./api.js";
 import { base64 } from "./bytes.js";
 
 /** @type {API.Session | null} */
 let current = null;
 
 export const session = () => current;
+
+/** The tabs of this console pass their login to each other, so that it is never written to a disk. */
+const tabs = new BroadcastChannel(TOKEN_KEY);
+
+/** Called with the token of another tab, while this one has no valid login. @type {((offer: string) => void) | null} */
+let takeOffer = null;
+
+tabs.onmessage = (/** @type {MessageEvent<{ kind: "ask" | "offer" | "logout", token: string }>} */ { data }) => {
+  if (data.kind === "ask" && current && token.get() && !takeOffer) offerLogin();
+  if (data.kind === "offer") takeOffer?.(data.token);
+  if (data.kind === "logout" && data.token === token.get()) forget();
+};
+
+const offerLogin = () => tabs.postMessage({ kind: "offer", token: token.get() });
+
+/** Calls `done` once another tab has passed on a valid login, unless the user logs in here first. @param {() => unknown} done */
+export function borrowLogin(done) {
+  /** @param {string} offer */
+  async function take(offer) {
+    const isValid = await optional(get("session", {}, { authorization: `Bearer ${offer}` }));
+    if (!isValid || takeOffer !== take) return;
+    takeOffer = null;
+    token.set(offer);
+    done();
+  }
+  takeOffer = take;
+  tabs.postMessage({ kind: "ask" });
+}
 
 export async function loginMethods() {
   return (await get("login")).methods;
@@ -30,7 +58,9 @@ export async function logIn({ user, password, bearer }) {
   const authorization = bearer ? `Bearer ${bearer.trim()}` : `Basic ${base64(`${user}:${password}`)}`;
   /** @type {{ token: string }} */
   const answer = await send({ method: "POST", path: "session" }, { authorization });
+  takeOffer = null;
   token.set(answer.token);
+  offerLogin();
 }
 
 /** Forgets the login and all that the page has loaded with it. */
@@ -40,5 +70,10 @@ export function forget() {
 }
 
 export function logOut() {
-  send({ method: "DELETE", path: "session" }, { timeoutMs: 3000 }).then(forget, forget);
+  const authorization = `Bearer ${token.get()}`;
+  const leave = () => {
+    tabs.postMessage({ kind: "logout", token: token.get() });
+    forget();
+  };
+  send({ method: "DELETE", path: "session" }, { authorization, timeoutMs: 3000 }).then(leave, leave);
 }

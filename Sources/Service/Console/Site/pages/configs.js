@@ -1,13 +1,16 @@
 // The configs of a topic, a broker or a group.
 
 import { get } from "../core/api.js";
-import { h } from "../core/dom.js";
-import { bytes, duration, words } from "../core/format.js";
+import { h, patch } from "../core/dom.js";
+import { words } from "../core/format.js";
+import { may, rightsOn } from "../core/rights.js";
+import { readable, unitOf } from "../core/units.js";
 import { change } from "../ui/change.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
 import { choice, localPage, pagedTable, searchField, toolbar } from "../ui/table.js";
 import { badge, button, iconButton, mono, muted } from "../ui/widgets.js";
+import { losses } from "./topics/losses.js";
 
 /** @typedef {{ type: string, name?: string }} Owner */
 
@@ -18,9 +21,16 @@ function setConfig(owner, config) {
     text: config?.documentation,
     fields: [
       { name: "name", label: "Name", required: true, when: () => !config },
-      { name: "value", label: "Value", type: config?.sensitive ? "password" : "text", value: config?.value ?? "" },
+      {
+        name: "value",
+        label: "Value",
+        type: config?.sensitive ? "password" : "text",
+        value: config?.value ?? "",
+        unit: config ? unitOf(config.name) : ({ name }) => unitOf(name),
+      },
     ],
     submit: "Save",
+    warnings: ({ name, value }) => losses(owner, config?.name ?? name, value),
     call: ({ name, value }) => ({
       method: "PATCH",
       path: "configs",
@@ -38,22 +48,37 @@ function resetConfig(owner, { name }) {
     text: "This removes the value that is set here. The default applies again.",
     submit: "Reset",
     destructive: true,
+    warnings: () => losses(owner, name, null),
     call: () => ({ method: "PATCH", path: "configs", query: owner, body: { delete: [name] } }),
     done: () => `Reset ${name}.`,
   });
 }
 
-/** The value as it is, and in larger units where that helps. @param {API.Config} config */
+/** The value as it is, and with its unit. @param {API.Config} config */
 function shownValue({ name, value, sensitive }) {
   if (value === null || value === "") return muted(sensitive ? "hidden" : value === null ? "not set" : "empty");
-  const isLarge = /^\d{4,18}$/.test(value);
-  const gloss = isLarge &&
-    (name.endsWith(".ms") ? duration(Number(value) / 1000) : name.endsWith(".bytes") && bytes(value));
+  const gloss = readable(value, unitOf(name));
   return [mono(value), gloss && muted(` · ${gloss}`)];
+}
+
+/** @param {Owner} owner */
+async function mayChange({ type, name }) {
+  if (type === "topic" || type === "group") return (await rightsOn(type.toUpperCase(), name))("ALTER_CONFIGS");
+  return may.onCluster("ALTER_CONFIGS");
 }
 
 /** @param {View} view @param {Owner} owner */
 export function configsTab(view, owner) {
+  const actions = h("div.actions");
+  let isEditable = false;
+
+  async function load() {
+    const [configs, isAllowed] = await Promise.all([get("configs", owner), mayChange(owner)]);
+    isEditable = isAllowed;
+    patch(actions, isEditable && button("Set config", () => setConfig(owner), { icon: "plus" }));
+    return configs;
+  }
+
   /** @type {Column<API.Config>[]} */
   const columns = [
     { title: "Name", kind: "text", cell: ({ name, documentation }) => h("span", { title: documentation }, name) },
@@ -66,10 +91,11 @@ export function configsTab(view, owner) {
     {
       title: "Actions",
       kind: "actions",
-      cell: (config) => [
-        config.own && iconButton("undo", `Reset ${config.name}`, () => resetConfig(owner, config)),
-        !config.read_only && iconButton("edit", `Edit ${config.name}`, () => setConfig(owner, config)),
-      ],
+      cell: (config) =>
+        isEditable && [
+          config.own && iconButton("undo", `Reset ${config.name}`, () => resetConfig(owner, config)),
+          !config.read_only && iconButton("edit", `Edit ${config.name}`, () => setConfig(owner, config)),
+        ],
     },
   ];
 
@@ -86,8 +112,8 @@ export function configsTab(view, owner) {
     toolbar(
       searchField(view, "Filter configs"),
       choice(view, "changed", "Configs to show", [["", "All configs"], ["true", "Not default"]]),
-      h("div.actions", button("Set config", () => setConfig(owner), { icon: "plus" })),
+      actions,
     ),
-    live(view, () => get("configs", owner), render),
+    live(view, load, render),
   ];
 }

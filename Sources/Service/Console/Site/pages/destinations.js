@@ -1,5 +1,6 @@
 // All pages, in the order of the navigation.
 
+import { may } from "../core/rights.js";
 import { accessPage } from "./access/page.js";
 import { alertsPage } from "./alerts/page.js";
 import { brokerPage } from "./brokers/broker.js";
@@ -58,10 +59,34 @@ export const destinations = [
     render: brokersPage,
     detail: { path: "broker", render: brokerPage },
   },
-  { section: "Cluster", path: "quorum", title: "Quorum", icon: "quorum", key: "q", render: quorumPage },
-  { section: "Cluster", path: "clients", title: "Clients", icon: "clients", key: "c", render: clientsPage },
+  {
+    section: "Cluster",
+    path: "quorum",
+    title: "Quorum",
+    icon: "quorum",
+    key: "q",
+    isOfCluster: true,
+    render: quorumPage,
+  },
+  {
+    section: "Cluster",
+    path: "clients",
+    title: "Clients",
+    icon: "clients",
+    key: "c",
+    isOfCluster: true,
+    render: clientsPage,
+  },
   { section: "Cluster", path: "access", title: "Access", icon: "access", key: "a", render: accessPage },
-  { section: "Operations", path: "findings", title: "Findings", icon: "findings", key: "f", render: findingsPage },
+  {
+    section: "Operations",
+    path: "findings",
+    title: "Findings",
+    icon: "findings",
+    key: "f",
+    isOfCluster: true,
+    render: findingsPage,
+  },
   { section: "Operations", path: "alerts", title: "Alerts", icon: "alerts", key: "l", render: alertsPage },
   {
     section: "Operations",
@@ -69,6 +94,7 @@ export const destinations = [
     title: "Reports",
     icon: "reports",
     key: "r",
+    isOfCluster: true,
     render: reportsPage,
     detail: { path: "report", render: reportPage },
   },
@@ -78,8 +104,12 @@ export const destinations = [
     title: "Throughput",
     icon: "throughput",
     key: "p",
+    isOfCluster: true,
     render: throughputPage,
   },
   { section: "Operations", path: "usage", title: "Usage", icon: "usage", key: "u", render: usagePage },
   { section: "Develop", path: "api", title: "API reference", icon: "code", key: "i", render: referencePage },
 ];
+
+/** The pages that have something to show to this user. */
+export const openDestinations = () => destinations.filter((one) => !one.isOfCluster || may.onCluster("DESCRIBE"));

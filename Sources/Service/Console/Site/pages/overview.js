@@ -4,13 +4,14 @@ import { get } from "../core/api.js";
 import { isDown } from "../core/cluster.js";
 import { h } from "../core/dom.js";
 import { byteRate, bytes, count, plural } from "../core/format.js";
+import { may, mayCreateTopics } from "../core/rights.js";
 import { href } from "../core/router.js";
 import { live, liveCluster } from "../ui/live.js";
 import { empty } from "../ui/states.js";
 import { table } from "../ui/table.js";
 import { button, card, groupLink, heading, stats, topicLink } from "../ui/widgets.js";
 import { zonePicture } from "./brokers/picture.js";
-import { finding } from "./findings.js";
+import { finding, pendingList } from "./findings.js";
 import { lagColumns } from "./groups/lag.js";
 import { createTopic } from "./topics/actions.js";
 import { trafficCharts } from "./traffic.js";
@@ -48,7 +49,7 @@ function figures(overview) {
     {
       label: "Connections",
       value: count(overview.connections),
-      note: h("a", { href: href("clients") }, "Show clients"),
+      note: may.onCluster("DESCRIBE") && h("a", { href: href("clients") }, "Show clients"),
     },
   ]);
 }
@@ -56,7 +57,7 @@ function figures(overview) {
 /** @param {API.TopicPage} page */
 function busiestTopics({ data }) {
   const content = data.length === 0
-    ? empty("No topics yet", null, button("Create topic", createTopic, { icon: "plus" }))
+    ? empty("No topics yet", null, mayCreateTopics() && button("Create topic", createTopic, { icon: "plus" }))
     : table("Busiest topics", data, [
       { title: "Topic", kind: "wide", cell: (topic) => topicLink(topic.name) },
       { title: "In", kind: "number", cell: (topic) => byteRate(topic.bytes_in_per_second) },
@@ -77,10 +78,12 @@ function largestLag({ data }) {
   return card("Largest lag", h("a", { href: href("groups") }, "All groups"), content);
 }
 
-/** @param {API.AlertList} list */
-function openFindings({ data }) {
+/** @param {API.Findings} findings */
+function openFindings(findings) {
+  const { data } = findings;
   const all = h("a", { href: href("findings") }, data.length > ROWS ? `All ${data.length} findings` : "All findings");
-  return data.length > 0 && card("Open findings", all, data.slice(0, ROWS).map(finding));
+  const rows = [...data.slice(0, ROWS).map(finding), ...pendingList(findings)].slice(0, ROWS);
+  return rows.length > 0 && card("Open findings", all, rows);
 }
 
 /** @param {View} view */
@@ -92,7 +95,7 @@ export function overviewPage(view) {
       trafficCharts((all) => all),
       zonePicture(overview),
     ]),
-    live(view, () => get("findings"), openFindings, { isOptional: true }),
+    may.onCluster("DESCRIBE") && live(view, () => get("findings"), openFindings, { isOptional: true }),
     h(
       "div.columns.halves",
       live(view, () => get("topics", { sort: "bytes_in", order: "desc", limit: ROWS }), busiestTopics),

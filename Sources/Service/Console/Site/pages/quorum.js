@@ -3,6 +3,7 @@
 import { get } from "../core/api.js";
 import { count, duration, MISSING, plural } from "../core/format.js";
 import { integer } from "../core/input.js";
+import { may } from "../core/rights.js";
 import { change } from "../ui/change.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
@@ -70,10 +71,10 @@ function members({ leader, epoch, high_watermark, dynamic, voters, observers }) 
     ]),
     card(
       "Voters",
-      dynamic && button("Add voter", addVoter, { kind: "small", icon: "plus" }),
+      dynamic && may.onCluster("ALTER") && button("Add voter", addVoter, { kind: "small", icon: "plus" }),
       table("Voters", voters, [
         ...columns,
-        dynamic &&
+        may.onCluster("ALTER") && dynamic &&
         {
           title: "Actions",
           kind: "actions",

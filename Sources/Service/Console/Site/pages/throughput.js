@@ -4,6 +4,9 @@ import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { byteRate, duration, words } from "../core/format.js";
 import { integer } from "../core/input.js";
+import { may } from "../core/rights.js";
+import { inUnit } from "../core/units.js";
+import { zoneName } from "../core/zone.js";
 import { change } from "../ui/change.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
@@ -18,10 +21,12 @@ const RATES = [
   ["fetch_ceiling", "Fetch: ceiling in MB/s"],
 ];
 
-/** Megabytes as bytes, or undefined for an empty field. @param {string} text */
+/** Megabytes, or a rate with a unit, as bytes. Undefined for an empty field. @param {string} text */
 function megabytes(text) {
   if (text.trim() === "") return undefined;
-  return Number.isFinite(Number(text)) ? String(Math.round(Number(text) * 1e6)) : text;
+  return Number.isFinite(Number(text))
+    ? String(Math.round(Number(text) * 1e6))
+    : inUnit(text, "bytes per second") ?? text;
 }
 
 /** The body that sets the filled fields, and removes those with "none". @param {Values} values */
@@ -49,7 +54,7 @@ function setLimits() {
         name: "edition",
         label: "Edition",
         options: editions,
-        hint: "It gives the ceiling that is not set, and the availability target.",
+        hint: "It sets the availability target, and the ceiling unless you set one.",
       },
       ...RATES.map(([name, label]) => ({ name, label, placeholder: "Unchanged", half: true })),
     ],
@@ -74,7 +79,7 @@ function addSchedule() {
       },
       { name: "at", label: "Starts at", type: "time", required: true, short: true },
       { name: "minutes", label: "Minutes", type: "integer", value: "60", required: true, short: true },
-      { name: "zone", label: "Time zone", value: Intl.DateTimeFormat().resolvedOptions().timeZone, short: true },
+      { name: "zone", label: "Time zone", value: zoneName(), short: true },
       { name: "produce", label: "Produce MB/s", short: true },
       { name: "fetch", label: "Fetch MB/s", short: true },
     ],
@@ -103,7 +108,7 @@ function deleteSchedule(name) {
 /** A bar up to the ceiling, with a mark at the reserved rate. @param {string} title @param {API.ThroughputLimit} limit */
 function gauge(title, { reserved, ceiling, schedule, used }) {
   if (reserved === null && ceiling === null) {
-    return card(title, null, empty("Not limited", "No rate is reserved, and none is the ceiling."));
+    return card(title, null, empty("Not limited", "There is no reserved rate and no ceiling."));
   }
   const top = Math.max(Number(reserved), Number(ceiling), Number(used));
   const isElastic = reserved !== null && Number(used) > Number(reserved);
@@ -137,7 +142,8 @@ const columns = [
   {
     title: "Actions",
     kind: "actions",
-    cell: ({ name }) => iconButton("trash", `Delete ${name}`, () => deleteSchedule(name)),
+    cell: ({ name }) =>
+      may.onCluster("ALTER_CONFIGS") && iconButton("trash", `Delete ${name}`, () => deleteSchedule(name)),
   },
 ];
 
@@ -150,14 +156,14 @@ export function throughputPage(view) {
         edition && `${words(edition)} edition. `,
         "Traffic between the reserved rate and the ceiling is metered as elastic.",
       ],
-      actions: button("Set throughput", setLimits, { icon: "edit" }),
+      actions: may.onCluster("ALTER_CONFIGS") && button("Set throughput", setLimits, { icon: "edit" }),
     });
   return live(view, () => get("throughput"), ({ edition, produce, fetch, schedules }) => [
     head(edition),
     h("div.columns", gauge("Produce", produce), gauge("Fetch", fetch)),
     card(
       "Schedules",
-      button("Add schedule", addSchedule, { kind: "small", icon: "plus" }),
+      may.onCluster("ALTER_CONFIGS") && button("Add schedule", addSchedule, { kind: "small", icon: "plus" }),
       schedules.length > 0
         ? table("Schedules", schedules, columns)
         : empty("No schedules", "A schedule raises the reserved rates at set times."),

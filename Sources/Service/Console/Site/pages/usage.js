@@ -37,6 +37,9 @@ function query(view) {
   return { by: (view.get("by") || "account,topic").split(","), ...period(view.get("days")) };
 }
 
+/** Such as "3 GB-hours". @param {API.Int64} value */
+const byteHours = (value) => `${bytes(value).replace(/ B$/, " byte")}-hours`;
+
 /** @param {View} view @param {API.UsageStatement} usage */
 function statement(view, { total, hours, data }) {
   /** @param {"elastic_bytes_in" | "elastic_bytes_out"} figure */
@@ -49,7 +52,7 @@ function statement(view, { total, hours, data }) {
   const largest = data.reduce((most, row) => Math.max(most, Number(row.bytes_in)), 0);
   const has = (/** @type {"start" | "account" | "topic"} */ column) => data.some((row) => row[column] !== null);
   const short = hours.filter(({ start, complete }) => !complete && Date.parse(start) + HOUR_MS < Date.now());
-  const starts = short.slice(-3).map(({ start }) => dateTime(start).slice(0, 16)).join(", ");
+  const starts = short.slice(-3).map(({ start }) => dateTime(start, { hasSeconds: false })).join(", ");
   return [
     h(
       "div.slot",
@@ -65,10 +68,10 @@ function statement(view, { total, hours, data }) {
       { label: "Produced", value: bytes(total.bytes_in), note: elastic("elastic_bytes_in") },
       { label: "Fetched", value: bytes(total.bytes_out), note: elastic("elastic_bytes_out") },
       { label: "Across zones", value: bytes(total.bytes_across_zones), note: "to consumers and followers" },
-      { label: "Stored", value: `${bytes(total.stored_byte_hours)}·h`, note: "of one replica" },
+      { label: "Stored", value: byteHours(total.stored_byte_hours), note: "size of one replica times hours" },
     ]),
     pagedTable(view, "rows", localPage(view, rows, ({ account, topic }) => [account, topic].join(" ")), [
-      has("start") && { title: "From", cell: ({ start }) => dateTime(start).slice(0, 16) },
+      has("start") && { title: "From", cell: ({ start }) => dateTime(start, { hasSeconds: false }) },
       has("account") && { title: "Account", kind: "text", cell: ({ account }) => account },
       has("topic") && { title: "Topic", kind: "text", cell: ({ topic }) => topic },
       {
@@ -78,7 +81,7 @@ function statement(view, { total, hours, data }) {
       },
       { title: "Fetched", kind: "number", cell: (row) => bytes(row.bytes_out) },
       { title: "Across zones", kind: "number", minor: true, cell: (row) => bytes(row.bytes_across_zones) },
-      { title: "Stored", kind: "number", minor: true, cell: (row) => `${bytes(row.stored_byte_hours)}·h` },
+      { title: "Stored", kind: "number", minor: true, cell: (row) => byteHours(row.stored_byte_hours) },
     ], empty("No usage in this period", "The brokers record their counts once a minute.")),
   ];
 }

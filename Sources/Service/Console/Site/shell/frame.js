@@ -1,23 +1,28 @@
 // What surrounds every page: the navigation, the cluster's condition and the user.
 
 import { token } from "../core/api.js";
-import { cluster, health, onCluster, watchCluster } from "../core/cluster.js";
+import { cluster, health, onCluster, pause, watchCluster } from "../core/cluster.js";
 import { fill, h, patch } from "../core/dom.js";
-import { href, route } from "../core/router.js";
-import { forget, logOut } from "../core/session.js";
-import { destinations } from "../pages/destinations.js";
+import { loadRights } from "../core/rights.js";
+import { href, redraw, route } from "../core/router.js";
+import { logOut } from "../core/session.js";
+import { isUtc, toggleUtc, zoneOffset } from "../core/zone.js";
+import { destinations, openDestinations } from "../pages/destinations.js";
 import { toasts } from "../ui/dialog.js";
 import { icon } from "../ui/icons.js";
 import { empty } from "../ui/states.js";
 import { heading, iconButton, notice, status } from "../ui/widgets.js";
 import { listenToKeys } from "./keys.js";
+import { findOtherConsoles, otherConsoles } from "./others.js";
 import { openPalette } from "./palette.js";
 import { toggleTheme } from "./theme.js";
 
+const RIGHTS_INTERVAL_MS = 30_000;
+
 /** @param {Destination | undefined} current */
 function links(current) {
-  return destinations.map((one, index) => [
-    one.section !== destinations[index - 1]?.section && one.section && h("span.section", one.section),
+  return openDestinations().map((one, index, all) => [
+    one.section !== all[index - 1]?.section && one.section && h("span.section", one.section),
     h("a", { href: href(one.path), "aria-current": one === current && "page" }, icon(one.icon), one.title),
   ]);
 }
@@ -27,12 +32,37 @@ function showCondition(condition, banner) {
   const { overview, error } = cluster;
   if (error?.isTransient) {
     patch(condition, status("No answer", "bad"));
-    patch(banner, notice("bad", `${error.message} The console keeps trying; other brokers may serve it too.`));
+    const others = otherConsoles().map((link, index) => [index === 0 ? " Or continue on " : ", ", link]);
+    patch(banner, notice("bad", error.message, " The console keeps trying.", others, others.length > 0 && "."));
   } else if (overview) {
     const { tone, label, problems } = health(overview);
     patch(condition, status(label, tone));
     const link = h("a", { href: href("brokers") }, "Show brokers");
     patch(banner, problems.length > 0 && notice(tone, problems.join(" "), " ", link));
+  }
+}
+
+/** Shows the zone of all times, and switches between the browser's and UTC. */
+function zoneSwitch() {
+  const element = h("button.zone-switch", { type: "button", onclick });
+  function show() {
+    element.textContent = zoneOffset(new Date());
+    element.title = isUtc() ? "Show times in the browser's zone" : "Show times in UTC";
+  }
+  function onclick() {
+    toggleUtc();
+    show();
+    redraw();
+  }
+  show();
+  return element;
+}
+
+/** ACLs change rarely. The next page that the user opens follows them. */
+async function watchRights() {
+  while (true) {
+    await pause(RIGHTS_INTERVAL_MS);
+    if (!cluster.error) await loadRights();
   }
 }
 
@@ -49,7 +79,7 @@ export function frame(session) {
   const sidebar = h(
     "aside.sidebar",
     h("button.skip.button", { type: "button", onclick: () => main.focus() }, "Skip to the page"),
-    h("div.brand", toggle, h("img", { src: "/console/icon.svg", alt: "" }), h("b", "Apus"), condition),
+    h("div.brand", toggle, h("img", { src: "console/icon.svg", alt: "" }), h("b", "Apus"), condition),
     h("button.finder", { type: "button", onclick: openPalette }, icon("search"), "Search", h("kbd", shortcut)),
     navigation,
     h(
@@ -59,6 +89,7 @@ export function frame(session) {
         h("b", { title: session.principal }, session.principal.replace(/^User:/, "")),
         `on node ${session.node_id}`,
       ),
+      zoneSwitch(),
       iconButton("theme", "Switch between light and dark", toggleTheme),
       token.get() !== null && iconButton("logout", "Log out", logOut),
     ),
@@ -68,7 +99,7 @@ export function frame(session) {
     const current = destinations.find((one) => one.path === path || one.detail?.path === path);
     const content = current?.path === path ? current : current?.detail;
     const tabHadFocus = document.activeElement?.closest(".tabs");
-    for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+    for (const dialog of document.querySelectorAll("dialog")) if (!dialog.matches(".cover")) dialog.close();
     setMenu(false);
     patch(navigation, links(current));
     fill(page, content?.render(view) ?? [heading("Not found"), h("div.card", empty("This page does not exist"))]);
@@ -77,8 +108,9 @@ export function frame(session) {
     if (!tab) scrollTo(0, 0);
   });
   onCluster(() => showCondition(condition, banner));
-  addEventListener("apus:logged-out", forget, { once: true });
+  onCluster(findOtherConsoles);
   listenToKeys();
   watchCluster();
+  watchRights();
   return h("div.frame", sidebar, main, toasts);
 }

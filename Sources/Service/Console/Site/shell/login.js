@@ -1,14 +1,14 @@
 // The page that asks for a password or an access token.
 
-import { ApiError } from "../core/api.js";
+import { ApiError, get, optional, token } from "../core/api.js";
 import { fill, h } from "../core/dom.js";
-import { logIn } from "../core/session.js";
+import { borrowLogin, forget, logIn, session } from "../core/session.js";
 import { fields } from "../ui/form.js";
 import { notice } from "../ui/widgets.js";
 
-/** @param {string[]} methods What the listener accepts. @param {() => unknown} done */
-export function loginPage(methods, done) {
-  document.title = "Log in · Apus";
+/** @param {string[]} methods What the listener accepts. @param {string} text @param {() => unknown} done */
+function loginForm(methods, text, done) {
+  borrowLogin(done);
   /** @type {[string, string][]} */
   const all = [["password", "User and password"], ["bearer", "Access token"]];
   const options = all.filter(([method]) => methods.includes(method));
@@ -37,15 +37,45 @@ export function loginPage(methods, done) {
   }
 
   return h(
-    "main.entrance",
-    h(
-      "form.card",
-      { onsubmit, oninput: form.read },
-      h("img", { src: "/console/icon.svg", alt: "", width: 40, height: 40 }),
-      h("div", h("h1", "Log in to Apus"), h("p.muted", "Use the credentials of your Kafka clients.")),
-      options.length > 0
-        ? [form.element, outcome, h("button.button.primary", { type: "submit" }, "Log in")]
-        : notice("info", "This listener needs a client certificate. Install one in the browser and reload the page."),
-    ),
+    "form.card",
+    { onsubmit, oninput: form.read },
+    h("img", { src: "console/icon.svg", alt: "", width: 40, height: 40 }),
+    h("div", h("h1", "Log in to Apus"), h("p.muted", text)),
+    options.length > 0
+      ? [form.element, outcome, h("button.button.primary", { type: "submit" }, "Log in")]
+      : notice("info", "This listener needs a client certificate. Install one in the browser and reload the page."),
   );
+}
+
+/** @param {string[]} methods What the listener accepts. @param {() => unknown} done */
+export function loginPage(methods, done) {
+  document.title = "Log in · Apus";
+  return h("main.entrance", loginForm(methods, "Use the credentials of your Kafka clients.", done));
+}
+
+/** The login that all requests wait for. @type {Promise<void> | null} */
+let renewal = null;
+
+/** Covers the page until the same user has logged in again. Another user gets a new page. @param {string[]} methods */
+export function logInAgain(methods) {
+  if (token.get() === null) forget();
+  return renewal ??= new Promise((resolve) => {
+    async function done() {
+      const renewed = await optional(get("session", {}, { authorization: `Bearer ${token.get()}` }));
+      if (renewed?.principal !== session()?.principal) return location.reload();
+      cover.remove();
+      renewal = null;
+      resolve();
+    }
+    const text = "Your session has ended. The page and its forms stay as you left them.";
+    const cover = h(
+      "dialog.cover",
+      { "aria-label": "Log in" },
+      h("div.entrance", loginForm(methods, text, done)),
+    );
+    // Escape closes any dialog.
+    cover.addEventListener("close", () => cover.isConnected && cover.showModal());
+    document.body.append(cover);
+    cover.showModal();
+  });
 }

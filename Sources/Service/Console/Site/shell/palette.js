@@ -3,10 +3,12 @@
 import { get, optional } from "../core/api.js";
 import { cluster } from "../core/cluster.js";
 import { h, patch } from "../core/dom.js";
+import { may, mayCreateTopics } from "../core/rights.js";
 import { go } from "../core/router.js";
 import { addAcl } from "../pages/access/acls.js";
+import { grantAccess } from "../pages/access/presets.js";
 import { setPassword } from "../pages/access/users.js";
-import { destinations } from "../pages/destinations.js";
+import { openDestinations } from "../pages/destinations.js";
 import { createTopic } from "../pages/topics/actions.js";
 import { modal } from "../ui/dialog.js";
 import { icon } from "../ui/icons.js";
@@ -23,17 +25,18 @@ function localEntries(search) {
   const entry = (title, kind, icon, run) => ({ title, kind, icon, run });
   const brokers = search === "" ? [] : cluster.overview?.brokers ?? [];
   return [
-    ...destinations.map((page) => entry(page.title, "Page", page.icon, () => go(page.path))),
+    ...openDestinations().map((page) => entry(page.title, "Page", page.icon, () => go(page.path))),
     entry("Users", "Page", "access", () => go("access")),
     entry("ACLs", "Page", "access", () => go("access", { tab: "acls" })),
     entry("Quotas", "Page", "access", () => go("access", { tab: "quotas" })),
     entry("Why was this denied?", "Page", "access", () => go("access", { tab: "explain" })),
-    entry("Create a topic", "Action", "plus", createTopic),
-    entry("Add a user", "Action", "plus", () => setPassword()),
-    entry("Add an ACL", "Action", "plus", () => addAcl()),
+    mayCreateTopics() && entry("Create a topic", "Action", "plus", createTopic),
+    may.onCluster("ALTER") && entry("Add a user", "Action", "plus", () => setPassword()),
+    may.onCluster("ALTER") && entry("Grant access", "Action", "plus", () => grantAccess()),
+    may.onCluster("ALTER") && entry("Add an ACL", "Action", "plus", () => addAcl()),
     entry("Switch between light and dark", "Action", "theme", toggleTheme),
     ...brokers.map(({ id }) => entry(`Broker ${id}`, "Broker", "brokers", () => go("broker", { id }))),
-  ].filter(({ title }) => title.toLowerCase().includes(search.toLowerCase()));
+  ].filter((one) => one !== false).filter(({ title }) => title.toLowerCase().includes(search.toLowerCase()));
 }
 
 /** @param {string} search @returns {Promise<Entry[]>} */

@@ -8,6 +8,29 @@ import { copyable, openDialog, toast } from "./dialog.js";
 import { fields } from "./form.js";
 import { button, notice } from "./widgets.js";
 
+/** A check that fails is a warning too, and does not block the change. @param {Pick<Change<never, never>, "warnings">} spec @param {Values} values */
+async function warningsOf(spec, values) {
+  try {
+    return await spec.warnings?.(values) ?? [];
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return [`The effects of this change could not be checked: ${error.message}`];
+  }
+}
+
+/** @template Result @param {Call[]} calls @returns {Promise<Result>} */
+async function sendAll([first, ...rest]) {
+  /** @type {Result} */
+  const result = await send(first);
+  if (rest.length === 0) return result;
+  try {
+    return await sendAll(rest);
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    throw new ApiError(error.status, `The first step is done, but the next has failed: ${error.message}`);
+  }
+}
+
 /** @template Result, Preview @param {Change<Result, Preview>} spec */
 export function change(spec) {
   const own = spec.fields ?? [];
@@ -18,51 +41,69 @@ export function change(spec) {
   const cancel = button("Cancel", () => dialog.close());
   /** The preview of the current values. @type {Preview | undefined} */
   let preview;
+  /** The warnings about the current values, once they are known. @type {string[] | undefined} */
+  let warnings;
   let isSending = false;
   let edits = 0;
 
   const needsPreview = () => spec.preview !== undefined && preview === undefined;
 
   /** @param {Values} values */
-  const nextCall = (values) => spec.preview && needsPreview() ? spec.preview.call(values) : spec.call(values, preview);
+  const nextCalls = (values) =>
+    [spec.preview && needsPreview() ? spec.preview.call(values) : spec.call(values, preview)].flat();
 
   function update() {
     const values = form.read();
-    submit.textContent = needsPreview() ? "Preview" : spec.submit;
-    submit.className = `button ${spec.destructive && !needsPreview() ? "danger" : "primary"}`;
+    const isWarned = warnings !== undefined && warnings.length > 0;
+    submit.textContent = needsPreview() ? "Preview" : isWarned ? `${spec.submit} anyway` : spec.submit;
+    submit.className = `button ${(spec.destructive || isWarned) && !needsPreview() ? "danger" : "primary"}`;
     submit.disabled = !needsPreview() && values.confirm !== spec.confirm;
     submit.setAttribute("aria-busy", String(isSending));
     for (const { name, type } of own) if (type === "password" && values[name]) values[name] = name.toUpperCase();
-    fill(command, copyable(curl(nextCall(values)), "the curl command"));
+    fill(command, copyable(nextCalls(values).map(curl).join("\n"), "the curl command"));
   }
 
   /** @param {Event} event */
   function oninput({ target }) {
     if (!(target instanceof HTMLInputElement && target.name === "confirm")) {
       edits++;
-      preview = undefined;
+      preview = warnings = undefined;
       fill(outcome);
     }
     update();
+  }
+
+  /** Shows the preview and the warnings. Returns false if the user has to read them first. @param {Values} values */
+  async function prepare(values) {
+    if (warnings !== undefined) return true;
+    const edit = edits;
+    /** @type {Preview | undefined} */
+    const answer = spec.preview && await send(spec.preview.call(values));
+    const found = await warningsOf(spec, values);
+    if (edit !== edits || !dialog.open) return false;
+    [preview, warnings] = [answer, found];
+    fill(
+      outcome,
+      answer !== undefined && h("div.card", spec.preview?.render(answer)),
+      found.length > 0 && notice("warn", found.map((text) => h("p", text))),
+    );
+    // A second Enter must not pass over a warning.
+    if (found.length > 0) cancel.focus();
+    return answer === undefined && found.length === 0;
   }
 
   /** @param {Event} event */
   async function onsubmit(event) {
     event.preventDefault();
     if (isSending) return;
-    const [values, edit] = [form.read(), edits];
+    const values = form.read();
     isSending = true;
     update();
     try {
-      if (spec.preview && needsPreview()) {
-        /** @type {Preview} */
-        const answer = await send(nextCall(values));
-        if (edit === edits) fill(outcome, h("div.card", spec.preview.render(preview = answer)));
-      } else {
-        toast(spec.done(await send(nextCall(values)), values));
-        dialog.close();
-        refresh();
-      }
+      if (!await prepare(values)) return;
+      toast(spec.done(await sendAll(nextCalls(values)), values));
+      dialog.close();
+      refresh();
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       fill(outcome, notice("bad", error.message));

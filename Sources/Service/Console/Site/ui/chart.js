@@ -47,12 +47,14 @@ export function lineChart({ label, times, series, format, start = times[0], end 
     fill(cursor, h("div", time(times[nearest]), legend(series, (values) => format(values[nearest]))));
   }
 
+  // There is room for the zone only once.
+  const ticks = [time(start).split(" ")[0], time((start + end) / 2).split(" ")[0], time(end)];
   const frame = { viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img", "aria-label": label };
   return h(
     "div.chart",
     h("div.scale", [top, top / 2, 0].map((value) => h("span", format(value)))),
     h("div.plot", { onpointermove }, svg("svg", frame, lines), h("div.cursor", { "data-keep": true })),
-    h("div.times", [start, (start + end) / 2, end].map((at) => h("span", time(at)))),
+    h("div.times", ticks.map((text) => h("span", text))),
   );
 }
 

@@ -34,6 +34,7 @@ export function menu(label, actions) {
     };
     return h("button", { type: "button", class: kind, onclick }, text);
   });
+  if (items.length === 0) return null;
   return h("details.menu", h("summary.button", { "aria-label": label, title: label }, icon("more")), h("div", items));
 }
 

@@ -3,11 +3,13 @@
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { words } from "../../core/format.js";
+import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
 import { badge, button, iconButton, mono, muted, name } from "../../ui/widgets.js";
+import { grantAccess, principal } from "./presets.js";
 
 /** @param {string} names @returns {[string, string][]} */
 const options = (names) => names.split(" ").map((one) => [one, words(one)]);
@@ -20,9 +22,6 @@ export const OPERATIONS = options(
 
 /** The cluster is the only resource of its type. @param {Values} values */
 export const resourceName = (values) => values.resource_type === "CLUSTER" ? "kafka-cluster" : values.resource_name;
-
-/** A name alone means a user. @param {string} text */
-export const principal = (text) => text.includes(":") ? text : `User:${text}`;
 
 /** @param {Values} given Values that the fields begin with. */
 export function addAcl(given = {}) {
@@ -105,7 +104,8 @@ export const aclColumns = [
   {
     title: "Actions",
     kind: "actions",
-    cell: (acl) => iconButton("trash", `Delete this ACL of ${acl.principal}`, () => deleteAcl(acl)),
+    cell: (acl) =>
+      may.onCluster("ALTER") && iconButton("trash", `Delete this ACL of ${acl.principal}`, () => deleteAcl(acl)),
   },
 ];
 
@@ -118,7 +118,12 @@ export function aclsTab(view) {
   return [
     toolbar(
       searchField(view, "Filter ACLs"),
-      h("div.actions", button("Add ACL", () => addAcl(), { icon: "plus", kind: "primary" })),
+      may.onCluster("ALTER") &&
+        h(
+          "div.actions",
+          button("Add ACL", () => addAcl()),
+          button("Grant access", () => grantAccess(), { icon: "plus", kind: "primary" }),
+        ),
     ),
     live(
       view,

@@ -4,6 +4,7 @@ import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { MISSING } from "../../core/format.js";
 import { list } from "../../core/input.js";
+import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
@@ -56,7 +57,8 @@ const columns = [
   {
     title: "Actions",
     kind: "actions",
-    cell: (entry) => iconButton("edit", `Edit the lists of ${scope(entry)}`, () => setLists(entry)),
+    cell: (entry) =>
+      may.onCluster("ALTER_CONFIGS") && iconButton("edit", `Edit the lists of ${scope(entry)}`, () => setLists(entry)),
   },
 ];
 
@@ -65,7 +67,10 @@ export function addressesTab(view) {
   return [
     toolbar(
       searchField(view, "Filter address lists"),
-      h("div.actions", button("Add lists", () => setLists(), { icon: "plus", kind: "primary" })),
+      h(
+        "div.actions",
+        may.onCluster("ALTER_CONFIGS") && button("Add lists", () => setLists(), { icon: "plus", kind: "primary" }),
+      ),
     ),
     live(view, () => get("address-lists"), ({ data }) => {
       const page = localPage(view, data, (entry) => [scope(entry), entry.allow, entry.deny].join(" "));

@@ -2,12 +2,14 @@
 
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
+import { may } from "../../core/rights.js";
 import { fields } from "../../ui/form.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { table } from "../../ui/table.js";
 import { button, card, notice } from "../../ui/widgets.js";
-import { aclColumns, addAcl, OPERATIONS, principal, RESOURCE_TYPES, resourceName } from "./acls.js";
+import { aclColumns, addAcl, OPERATIONS, RESOURCE_TYPES, resourceName } from "./acls.js";
+import { principal } from "./presets.js";
 
 /** @type {Field[]} */
 const QUESTION = [
@@ -31,7 +33,7 @@ function verdict({ allowed, explanation, acl, address_refusal }, question) {
     address_refusal && notice("warn", address_refusal),
     acl && card("The ACL that decides", null, table("The ACL that decides", [acl], aclColumns)),
     !allowed && !acl && !address_refusal &&
-    h("div", button("Add an ACL that allows it", () => addAcl(question), { icon: "plus" })),
+    may.onCluster("ALTER") && h("div", button("Add an ACL that allows it", () => addAcl(question), { icon: "plus" })),
   ];
 }
 

@@ -3,6 +3,8 @@
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { byteRate, MISSING, rate } from "../../core/format.js";
+import { may } from "../../core/rights.js";
+import { unitOf } from "../../core/units.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
@@ -63,6 +65,7 @@ function setQuota(quota) {
     name: key,
     label,
     placeholder: "No limit",
+    unit: unitOf(key),
     half: true,
     value: String(quota?.values[key] ?? ""),
     when: (/** @type {Values} */ values) => kinds(values).includes("ip") === (key === "connection_creation_rate"),
@@ -114,10 +117,11 @@ const columns = [
     kind: "actions",
     cell: (
       quota,
-    ) => [
-      iconButton("edit", "Edit this quota", () => setQuota(quota)),
-      iconButton("trash", "Delete this quota", () => deleteQuota(quota)),
-    ],
+    ) =>
+      may.onCluster("ALTER_CONFIGS") && [
+        iconButton("edit", "Edit this quota", () => setQuota(quota)),
+        iconButton("trash", "Delete this quota", () => deleteQuota(quota)),
+      ],
   },
 ];
 
@@ -126,7 +130,10 @@ export function quotasTab(view) {
   return [
     toolbar(
       searchField(view, "Filter quotas"),
-      h("div.actions", button("Add quota", () => setQuota(), { icon: "plus", kind: "primary" })),
+      h(
+        "div.actions",
+        may.onCluster("ALTER_CONFIGS") && button("Add quota", () => setQuota(), { icon: "plus", kind: "primary" }),
+      ),
     ),
     live(view, () => get("quotas"), ({ data }) => {
       const page = localPage(view, data, ({ user, client_id, ip }) => [user, client_id, ip].join(" "));

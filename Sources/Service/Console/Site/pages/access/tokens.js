@@ -10,7 +10,7 @@ import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
 import { button, iconButton, mono, relative } from "../../ui/widgets.js";
-import { principal } from "./acls.js";
+import { principal } from "./presets.js";
 
 function createToken() {
   change({
@@ -18,7 +18,7 @@ function createToken() {
     text: "A client that logs in with a delegation token has the rights of its owner.",
     fields: [
       { name: "owner", label: "Owner", placeholder: "You", short: true },
-      { name: "lifetime", label: "Lifetime in seconds", type: "integer", placeholder: "The longest", short: true },
+      { name: "lifetime", label: "Lifetime", unit: "seconds", placeholder: "The longest", short: true },
     ],
     submit: "Create token",
     call: ({ owner, lifetime }) => ({
@@ -82,10 +82,11 @@ const columns = [
     kind: "actions",
     cell: (
       token,
-    ) => [
-      iconButton("undo", "Renew this token", () => renewToken(token)),
-      iconButton("trash", "Expire this token", () => expireToken(token)),
-    ],
+    ) =>
+      [token.owner, token.requester, ...token.renewers].includes(session()?.principal ?? "") && [
+        iconButton("undo", "Renew this token", () => renewToken(token)),
+        iconButton("trash", "Expire this token", () => expireToken(token)),
+      ],
   },
 ];
 

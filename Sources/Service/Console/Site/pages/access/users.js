@@ -2,12 +2,14 @@
 
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
+import { may } from "../../core/rights.js";
 import { href } from "../../core/router.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
 import { badge, button, iconButton, name } from "../../ui/widgets.js";
+import { grantAccess, presetCall, presetFields } from "./presets.js";
 
 const MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
 
@@ -21,16 +23,17 @@ export function setPassword(user) {
     fields: [
       { name: "name", label: "Name", required: true, when: () => user === undefined },
       { name: "password", label: "Password", type: "password", required: true },
+      ...user === undefined ? presetFields(true) : [],
     ],
     submit: user === undefined ? "Add user" : "Change password",
     // Both mechanisms, so that no old password stays valid for one of them.
-    call: (values) => ({
+    call: (values) => [{
       method: "PUT",
       path: "users",
       query: { name: user ?? values.name },
       body: { password: values.password, mechanisms: MECHANISMS },
-    }),
-    done: (_, values) => `Set the password of ${user ?? values.name}.`,
+    }, ...values.role ? [presetCall(`User:${values.name}`, values)] : []],
+    done: (_, values) => `Set the password of ${user ?? values.name}${values.role ? ", and granted access" : ""}.`,
   });
 }
 
@@ -53,7 +56,10 @@ export function usersTab(view) {
   return [
     toolbar(
       searchField(view, "Filter users"),
-      h("div.actions", button("Add user", () => setPassword(), { icon: "plus", kind: "primary" })),
+      h(
+        "div.actions",
+        may.onCluster("ALTER") && button("Add user", () => setPassword(), { icon: "plus", kind: "primary" }),
+      ),
     ),
     live(view, () => get("users", pageQuery(view, "search")), (page) =>
       pagedTable(view, "users", page, [
@@ -71,10 +77,12 @@ export function usersTab(view) {
         {
           title: "Actions",
           kind: "actions",
-          cell: (user) => [
-            iconButton("edit", `Change the password of ${user.name}`, () => setPassword(user.name)),
-            iconButton("trash", `Delete ${user.name}`, () => deleteUser(user.name)),
-          ],
+          cell: (user) =>
+            may.onCluster("ALTER") && [
+              iconButton("access", `Grant access to ${user.name}`, () => grantAccess(`User:${user.name}`)),
+              iconButton("edit", `Change the password of ${user.name}`, () => setPassword(user.name)),
+              iconButton("trash", `Delete ${user.name}`, () => deleteUser(user.name)),
+            ],
         },
       ], none())),
   ];

@@ -3,11 +3,13 @@
 import { ApiError, get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { count } from "../../core/format.js";
+import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
 import { badge, button, iconButton, mono, status } from "../../ui/widgets.js";
+import { mayEnd } from "./reach.js";
 
 /** @type {[string, string][]} */
 const FORMATS = [["webhook", "Webhook"], ["alertmanager", "Alertmanager"], ["slack", "Slack"], [
@@ -72,6 +74,9 @@ function deleteReceiver(name) {
   });
 }
 
+/** An account uses the receivers that have its name, or begin with its name and a dot. @param {string} name */
+const mayUse = (name) => mayEnd({ owner: `User:${name}` });
+
 /** @type {Column<API.Receiver>[]} */
 const columns = [
   { title: "Receiver", kind: "text", cell: (one) => [one.name, " ", one.default && badge("Default", "info")] },
@@ -89,8 +94,8 @@ const columns = [
     cell: (
       { name },
     ) => [
-      iconButton("play", `Test ${name}`, () => testReceiver(name)),
-      iconButton("trash", `Delete ${name}`, () => deleteReceiver(name)),
+      mayUse(name) && iconButton("play", `Test ${name}`, () => testReceiver(name)),
+      may.onCluster("ALTER_CONFIGS") && iconButton("trash", `Delete ${name}`, () => deleteReceiver(name)),
     ],
   },
 ];
@@ -100,7 +105,10 @@ export function receiversTab(view) {
   return [
     toolbar(
       searchField(view, "Filter receivers"),
-      h("div.actions", button("Add receiver", addReceiver, { icon: "plus", kind: "primary" })),
+      h(
+        "div.actions",
+        may.onCluster("ALTER_CONFIGS") && button("Add receiver", addReceiver, { icon: "plus", kind: "primary" }),
+      ),
     ),
     live(view, () => get("alerts/receivers"), ({ data }) => {
       const none = empty("No receivers", "Notifications can go to a webhook, Alertmanager, Slack or DingTalk.");

@@ -1,14 +1,15 @@
 // The rules that watch groups.
 
-import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, count, duration } from "../../core/format.js";
 import { integer, list } from "../../core/input.js";
+import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
 import { badge, button, groupLink, iconButton, muted, name, status } from "../../ui/widgets.js";
+import { idleReasons, loadRules, mayEnd, muteReasons } from "./reach.js";
 
 /** @type {[string, string][]} */
 const MEASURES = [
@@ -18,6 +19,20 @@ const MEASURES = [
   ["stalled", "The group is stalled"],
   ["expiring", "Records will expire unread"],
 ];
+
+/** @type {Record<string, Unit | undefined>} */
+const UNITS = { bytes: "bytes", seconds: "seconds" };
+
+/** @param {Values} values */
+async function warnings({ match, group, topic, receivers }) {
+  const scope = { group: null, group_prefix: null, [match]: group, topic: topic || null };
+  const [idle, mute] = await Promise.all([idleReasons([scope]), muteReasons()]);
+  const targets = { receivers: list(receivers), default_receivers: may.onCluster("ALTER_CONFIGS") };
+  return [
+    idle(scope) && `The rule will watch nothing for now. ${idle(scope)}`,
+    mute(targets) && `The rule will tell nobody. ${mute(targets)}`,
+  ].filter((text) => text !== null);
+}
 
 /** @param {string} [group] */
 export function addRule(group) {
@@ -35,28 +50,41 @@ export function addRule(group) {
       { name: "group", label: "Group", value: group, short: true },
       { name: "topic", label: "Topic", placeholder: "All", short: true },
       { name: "measure", label: "Measure", options: MEASURES, short: true },
-      { name: "threshold", label: "Threshold", type: "integer", required: true, short: true, when: hasThreshold },
-      { name: "seconds", label: "For seconds", type: "integer", value: "300", short: true, when: hasThreshold },
+      {
+        name: "threshold",
+        label: "Threshold",
+        unit: ({ measure }) => UNITS[measure],
+        required: true,
+        short: true,
+        when: hasThreshold,
+      },
+      { name: "seconds", label: "For", unit: "seconds", value: "300", short: true, when: hasThreshold },
       {
         name: "stalled",
-        label: "For seconds",
-        type: "integer",
+        label: "For",
+        unit: "seconds",
         value: "300",
         short: true,
         when: ({ measure }) => measure === "stalled",
       },
       {
         name: "expiring",
-        label: "Within seconds",
-        type: "integer",
+        label: "Within",
+        unit: "seconds",
         value: "3600",
         short: true,
         when: ({ measure }) => measure === "expiring",
       },
       { name: "severity", label: "Severity", options: [["warning", "Warning"], ["critical", "Critical"]], short: true },
-      { name: "receivers", label: "Receivers", placeholder: "The default ones", short: true },
+      {
+        name: "receivers",
+        label: "Receivers",
+        placeholder: may.onCluster("ALTER_CONFIGS") ? "The default ones" : "None",
+        short: true,
+      },
     ],
     submit: "Add rule",
+    warnings,
     call: ({ name, match, group, topic, measure, threshold, seconds, stalled, expiring, severity, receivers }) => ({
       method: "POST",
       path: "alerts/rules",
@@ -99,14 +127,29 @@ function condition({ measure, threshold, for_seconds }) {
   return [text, for_seconds > 0 && muted(`, after ${duration(for_seconds)}`)];
 }
 
-/** @type {Column<API.AlertRule>[]} */
-const columns = [
+/** @typedef {API.AlertRule & { idle: string | null, mute: string | null }} CheckedRule With why it watches nothing or tells nobody. */
+
+/** @param {API.AlertRule[]} rules @returns {Promise<CheckedRule[]>} */
+export async function checkRules(rules) {
+  const [idle, mute] = await Promise.all([idleReasons(rules), muteReasons()]);
+  return rules.map((rule) => ({ ...rule, idle: idle(rule), mute: mute(rule) }));
+}
+
+/** @param {CheckedRule} rule */
+function state({ firing, severity, idle, mute }) {
+  const fault = (/** @type {string} */ title, /** @type {string} */ reason) =>
+    h("div", badge(title, "warn"), " ", muted(reason));
+  return [
+    firing > 0 && badge(`${firing} firing`, severity === "critical" ? "bad" : "warn"),
+    firing === 0 && (idle ? fault("Watches nothing", idle) : status("Quiet", mute ? "plain" : "good")),
+    mute && fault("Tells nobody", mute),
+  ];
+}
+
+/** @type {Column<CheckedRule>[]} */
+export const ruleColumns = [
   { title: "Rule", kind: "text", cell: (rule) => rule.name },
-  {
-    title: "State",
-    cell: ({ firing, severity }) =>
-      firing > 0 ? badge(`${firing} firing`, severity === "critical" ? "bad" : "warn") : status("Quiet", "good"),
-  },
+  { title: "State", kind: "text", cell: state },
   {
     title: "Group",
     kind: "text",
@@ -120,32 +163,40 @@ const columns = [
     title: "Receivers",
     kind: "text",
     minor: true,
-    cell: ({ receivers, default_receivers }) =>
+    cell: ({ receivers, default_receivers, mute }) =>
       receivers.length > 0
         ? receivers.map((receiver) => badge(receiver))
-        : muted(default_receivers ? "The default ones" : "None"),
+        : muted(default_receivers && !mute ? "The default ones" : "None"),
   },
   {
     title: "Actions",
     kind: "actions",
-    cell: (rule) => iconButton("trash", `Delete ${rule.name}`, () => deleteRule(rule.name)),
+    cell: (rule) => mayEnd(rule) && iconButton("trash", `Delete ${rule.name}`, () => deleteRule(rule.name)),
   },
 ];
 
 /** @param {View} view */
 export function rulesTab(view) {
+  async function load() {
+    const text = (/** @type {API.AlertRule} */ rule) =>
+      [rule.name, rule.group, rule.group_prefix, rule.topic].join(" ");
+    const { data, total } = localPage(view, await loadRules(), text);
+    return { data: await checkRules(data), total };
+  }
   return [
     toolbar(
       searchField(view, "Filter rules"),
-      h("div.actions", button("Add rule", () => addRule(), { icon: "plus", kind: "primary" })),
+      h(
+        "div.actions",
+        may.onSomeGroup("READ") && button("Add rule", () => addRule(), { icon: "plus", kind: "primary" }),
+      ),
     ),
-    live(view, () => get("alerts/rules"), ({ data }) => {
-      const page = localPage(view, data, (rule) => [rule.name, rule.group, rule.group_prefix, rule.topic].join(" "));
+    live(view, load, (page) => {
       return pagedTable(
         view,
         "rules",
         page,
-        columns,
+        ruleColumns,
         empty("No rules", "A rule fires when a group lags, stalls, or is about to lose records."),
       );
     }),

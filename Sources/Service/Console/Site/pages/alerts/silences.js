@@ -2,11 +2,13 @@
 
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
+import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
 import { button, iconButton, muted, relative } from "../../ui/widgets.js";
+import { mayEnd } from "./reach.js";
 
 /** @type {[string, string][]} */
 const DURATIONS = [["3600", "1 hour"], ["14400", "4 hours"], ["86400", "1 day"], ["604800", "1 week"]];
@@ -20,7 +22,7 @@ export function addSilence(finding) {
       {
         name: "kind",
         label: "Of",
-        options: [["check", "A check"], ["rule", "A rule"]],
+        options: may.onCluster("ALTER_CONFIGS") ? [["check", "A check"], ["rule", "A rule"]] : [["rule", "A rule"]],
         value: finding?.rule ? "rule" : "check",
         short: true,
       },
@@ -65,7 +67,7 @@ const columns = [
   {
     title: "Actions",
     kind: "actions",
-    cell: (silence) => iconButton("trash", "End this silence", () => endSilence(silence)),
+    cell: (silence) => mayEnd(silence) && iconButton("trash", "End this silence", () => endSilence(silence)),
   },
 ];
 
@@ -74,7 +76,11 @@ export function silencesTab(view) {
   return [
     toolbar(
       searchField(view, "Filter silences"),
-      h("div.actions", button("Add silence", () => addSilence(), { icon: "plus", kind: "primary" })),
+      h(
+        "div.actions",
+        (may.onCluster("ALTER_CONFIGS") || may.onSomeGroup("READ")) &&
+          button("Add silence", () => addSilence(), { icon: "plus", kind: "primary" }),
+      ),
     ),
     live(view, () => get("alerts/silences"), ({ data }) => {
       const page = localPage(view, data, (one) => [one.rule, one.check, one.subject, one.comment].join(" "));

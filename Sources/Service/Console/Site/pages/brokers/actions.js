@@ -1,5 +1,6 @@
 // The changes of brokers, zones and the balancer.
 
+import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, duration, plural } from "../../core/format.js";
 import { go } from "../../core/router.js";
@@ -52,8 +53,8 @@ export function configureBalancer(balancer) {
       { name: "mode", label: "Mode", options: ["off", "membership", "continuous"], value: balancer.mode, short: true },
       {
         name: "rate",
-        label: "Bytes per second",
-        type: "integer",
+        label: "Rate limit",
+        unit: "bytes per second",
         value: balancer.bytes_per_second,
         required: true,
         short: true,
@@ -65,12 +66,27 @@ export function configureBalancer(balancer) {
   });
 }
 
+/** Says what stopping a broker does to the metadata quorum, if it is a voter. @param {number} id */
+async function voterWarnings(id) {
+  const { voters, dynamic } = await get("quorum");
+  if (!voters.some((voter) => voter.id === id)) return [];
+  const majority = Math.floor(voters.length / 2) + 1;
+  const remedy = dynamic && voters.length > 1 ? "remove it on the Quorum page before you stop it, or keep" : "keep";
+  return [
+    `Node ${id} is also a voter of the metadata quorum, which needs ${majority} of its ${
+      plural(voters.length, "voter")
+    }. ` +
+    `It stays a voter, so ${remedy} it running with process.roles=controller.`,
+  ];
+}
+
 /** @param {number} id */
 export function decommission(id) {
   change({
     title: `Decommission broker ${id}`,
-    text: "The balancer moves all replicas off this broker. You can stop it when it is empty.",
+    text: "The balancer moves all replicas off this broker. It is not needed as a broker once it is empty.",
     submit: "Decommission",
+    warnings: () => voterWarnings(id),
     destructive: true,
     preview: {
       call: () => ({ method: "GET", path: "balancer/plan", query: { decommission: id } }),
@@ -103,6 +119,7 @@ export function unregister(id) {
     title: `Unregister broker ${id}`,
     text: "The cluster forgets this broker. Do this only for one that will not return.",
     submit: "Unregister",
+    warnings: () => voterWarnings(id),
     destructive: true,
     confirm: String(id),
     call: () => ({ method: "DELETE", path: `brokers/${id}` }),

@@ -4,6 +4,7 @@ import { get } from "../../core/api.js";
 import { isDown } from "../../core/cluster.js";
 import { h } from "../../core/dom.js";
 import { bytes, count } from "../../core/format.js";
+import { may } from "../../core/rights.js";
 import { live, liveCluster } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { pagedTable, pageQuery, table } from "../../ui/table.js";
@@ -32,8 +33,10 @@ function summary(broker) {
   const { id } = broker;
   const isLeaving = broker.state === "decommissioning" || broker.state === "decommissioned";
   const actions = menu("More actions", [
-    isLeaving ? ["Recommission", () => recommission(id)] : ["Decommission", () => decommission(id), "danger"],
-    (isDown(broker) || broker.state === "decommissioned") && ["Unregister", () => unregister(id), "danger"],
+    may.onCluster("ALTER_CONFIGS") &&
+    (isLeaving ? ["Recommission", () => recommission(id)] : ["Decommission", () => decommission(id), "danger"]),
+    may.onCluster("ALTER") && (isDown(broker) || broker.state === "decommissioned") &&
+    ["Unregister", () => unregister(id), "danger"],
   ]);
   const text = [broker.address, broker.zone].filter(Boolean).join(" · ");
   return [
@@ -69,7 +72,9 @@ function directories(view, id) {
     {
       title: "Actions",
       kind: "actions",
-      cell: (one) => button(one.cordoned ? "Uncordon" : "Cordon", () => cordon(id, one), { kind: "small" }),
+      cell: (one) =>
+        may.onCluster("ALTER_CONFIGS") &&
+        button(one.cordoned ? "Uncordon" : "Cordon", () => cordon(id, one), { kind: "small" }),
     },
   ];
   return live(view, () => get("log-dirs", { broker: id }), ({ data, missing_brokers }) => [

@@ -3,6 +3,7 @@
 import { get, optional } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { byteRate, bytes, count, duration, MISSING, plural, words } from "../../core/format.js";
+import { may } from "../../core/rights.js";
 import { live, liveCluster } from "../../ui/live.js";
 import { allClear } from "../../ui/states.js";
 import { table } from "../../ui/table.js";
@@ -68,7 +69,7 @@ function moves({ data, total }) {
   ];
   return card(
     "Moves in progress",
-    [plural(total, "partition"), button("Cancel all", cancelMoves, { kind: "small" })],
+    [plural(total, "partition"), may.onCluster("ALTER") && button("Cancel all", cancelMoves, { kind: "small" })],
     table("Moves in progress", data, [
       { title: "Partition", kind: "wide", cell: ({ topic, partition }) => [topicLink(topic), muted(`-${partition}`)] },
       { title: "Replicas", cell: path },
@@ -97,7 +98,7 @@ function balancer(state) {
   const left = `${bytes(state.remaining_bytes)}, ${time}`;
   return card(
     "Balancer",
-    button("Configure", () => configureBalancer(state), { kind: "small" }),
+    may.onCluster("ALTER_CONFIGS") && button("Configure", () => configureBalancer(state), { kind: "small" }),
     h(
       "div.body",
       facts([
@@ -126,9 +127,10 @@ function layout(view) {
     return [
       zone.partitions_at_risk > 0 && badge(`Needed by ${plural(zone.partitions_at_risk, "partition")}`, "warn"),
       zone.state !== "leads" && badge(words(zone.state), "info"),
-      zone.state === "leads"
+      may.onCluster("ALTER_CONFIGS") &&
+      (zone.state === "leads"
         ? button("Drain", () => drainZone(name), { kind: "small" })
-        : button("Restore", () => restoreZone(name), { kind: "small" }),
+        : button("Restore", () => restoreZone(name), { kind: "small" })),
     ];
   }
   const loadMoves = async () => {
@@ -140,6 +142,7 @@ function layout(view) {
       view,
       (overview) => [zonePicture(overview, zoneActions), h("div.card", table("Brokers", overview.brokers, columns))],
     ),
+    may.onCluster("DESCRIBE") &&
     h("div.columns.halves", live(view, loadMoves, moves, { seconds: 2 }), live(view, () => get("balancer"), balancer)),
   ];
 }
@@ -147,7 +150,7 @@ function layout(view) {
 /** @param {View} view */
 export function brokersPage(view) {
   return [
-    heading("Brokers", { actions: button("Elect preferred leaders", () => electLeaders()) }),
+    heading("Brokers", { actions: may.onCluster("ALTER") && button("Elect preferred leaders", () => electLeaders()) }),
     tabs(view, "brokers", {}, [
       ["zones", "Zones and moves", () => layout(view)],
       ["configs", "Configs of all brokers", () => configsTab(view, { type: "broker_defaults" })],

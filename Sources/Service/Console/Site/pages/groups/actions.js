@@ -10,51 +10,54 @@ import { name } from "../../ui/widgets.js";
 /** @param {API.GroupDetails} group */
 const topicsOf = ({ offsets }) => [...new Set(offsets.map(({ topic }) => topic))];
 
-/** @param {API.GroupDetails} group */
-export function resetOffsets(group) {
+/** @param {API.GroupDetails} group @returns {Field[]} */
+const resetFields = (group) => [
+  {
+    name: "to",
+    label: "Move to",
+    short: true,
+    options: [["earliest", "The start"], ["latest", "The end"], ["time", "A time"], ["offset", "An offset"], [
+      "shift",
+      "A distance from here",
+    ]],
+  },
+  {
+    name: "time",
+    label: "Time",
+    type: "datetime-local",
+    short: true,
+    required: true,
+    when: ({ to }) => to === "time",
+  },
+  {
+    name: "offset",
+    label: "Offset",
+    type: "integer",
+    short: true,
+    required: true,
+    when: ({ to }) => to === "offset",
+  },
+  {
+    name: "shift",
+    label: "Distance",
+    type: "integer",
+    placeholder: "-100",
+    short: true,
+    required: true,
+    when: ({ to }) => to === "shift",
+  },
+  { name: "topic", label: "Topic", short: true, options: [["", "All of the group"], ...topicsOf(group)] },
+  { name: "partitions", label: "Partitions", placeholder: "All", short: true, when: ({ topic }) => topic !== "" },
+];
+
+/** @param {API.GroupDetails} group @param {Values} given Values that the fields begin with. */
+export function resetOffsets(group, given = {}) {
   const query = { id: group.id };
   const running = group.members.length > 0 && ` Stop its ${plural(group.members.length, "member")} first.`;
   change({
     title: "Reset offsets",
     text: ["The group continues at the new offsets, so it skips records or reads them again.", running],
-    fields: [
-      {
-        name: "to",
-        label: "Move to",
-        short: true,
-        options: [["earliest", "The start"], ["latest", "The end"], ["time", "A time"], ["offset", "An offset"], [
-          "shift",
-          "A distance from here",
-        ]],
-      },
-      {
-        name: "time",
-        label: "Time",
-        type: "datetime-local",
-        short: true,
-        required: true,
-        when: ({ to }) => to === "time",
-      },
-      {
-        name: "offset",
-        label: "Offset",
-        type: "integer",
-        short: true,
-        required: true,
-        when: ({ to }) => to === "offset",
-      },
-      {
-        name: "shift",
-        label: "Distance",
-        type: "integer",
-        placeholder: "-100",
-        short: true,
-        required: true,
-        when: ({ to }) => to === "shift",
-      },
-      { name: "topic", label: "Topic", short: true, options: [["", "All of the group"], ...topicsOf(group)] },
-      { name: "partitions", label: "Partitions", placeholder: "All", short: true, when: ({ topic }) => topic !== "" },
-    ],
+    fields: resetFields(group).map((field) => ({ ...field, value: given[field.name] })),
     submit: "Reset offsets",
     destructive: true,
     preview: {
@@ -105,11 +108,12 @@ export function deleteOffsets(group) {
   });
 }
 
-/** @param {string} id */
-export function deleteGroup(id) {
+/** @param {API.GroupDetails} group */
+export function deleteGroup({ id, offsets }) {
   change({
     title: `Delete ${name(id)}`,
-    text: "This deletes the group and all its offsets. It cannot be undone. The group must have no members.",
+    text: `This deletes the group and its offsets in ${plural(offsets.length, "partition")}. It cannot be undone. ` +
+      "The group must have no members.",
     submit: "Delete group",
     destructive: true,
     call: () => ({ method: "DELETE", path: "group", query: { id } }),

@@ -3,14 +3,16 @@
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, count, dateTime, duration, MISSING, words } from "../../core/format.js";
+import { rightsOn } from "../../core/rights.js";
 import { href } from "../../core/router.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable } from "../../ui/table.js";
+import { localPage, pagedTable, table } from "../../ui/table.js";
 import {
   badge,
   brokerLink,
   button,
+  card,
   heading,
   menu,
   mono,
@@ -20,11 +22,14 @@ import {
   tabs,
   topicLink,
 } from "../../ui/widgets.js";
-import { addRule } from "../alerts/rules.js";
+import { covers, loadRules } from "../alerts/reach.js";
+import { addRule, checkRules, ruleColumns } from "../alerts/rules.js";
 import { configsTab } from "../configs.js";
+import { findingList } from "../findings.js";
 import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
 import { lagColumns } from "./lag.js";
 import { groupState } from "./list.js";
+import { lagCharts, observe, stuckPartitions } from "./progress.js";
 
 /** @param {View} view @param {API.GroupDetails} group */
 function offsets(view, group) {
@@ -91,15 +96,15 @@ function rebalances(view, group) {
   ], none);
 }
 
-/** @param {View} view @param {API.GroupDetails} group */
-function content(view, group) {
+/** @param {View} view @param {API.GroupDetails} group @param {import("../../core/rights.js").Rights} allows */
+function content(view, group, allows) {
   const { id, lag } = group;
   const actions = [
-    button("Reset offsets", () => resetOffsets(group), { icon: "undo" }),
+    allows("READ") && button("Reset offsets", () => resetOffsets(group), { icon: "undo" }),
     menu("More actions", [
-      ["Add an alert rule", () => addRule(id)],
-      group.offsets.length > 0 && ["Delete offsets", () => deleteOffsets(group), "danger"],
-      ["Delete group", () => deleteGroup(id), "danger"],
+      allows("READ") && ["Add an alert rule", () => addRule(id)],
+      allows("DELETE") && group.offsets.length > 0 && ["Delete offsets", () => deleteOffsets(group), "danger"],
+      allows("DELETE") && ["Delete group", () => deleteGroup(group), "danger"],
     ]),
   ];
   return [
@@ -111,8 +116,9 @@ function content(view, group) {
       { label: "Lag in bytes", value: bytes(lag.bytes) },
       { label: "Lag in time", value: duration(lag.seconds), note: "of the oldest unread record" },
     ]),
+    h("div.slot", stuckPartitions(group, allows("READ"))),
     tabs(view, "group", { id }, [
-      ["offsets", "Offsets", () => offsets(view, group)],
+      ["offsets", "Offsets", () => [lagCharts(), offsets(view, group)]],
       ["members", "Members", () => members(view, group)],
       ["rebalances", "Rebalances", () => rebalances(view, group)],
       ["configs", "Configs", () => null],
@@ -120,12 +126,41 @@ function content(view, group) {
   ];
 }
 
+/** The firing alerts of a group, and the rules that watch it. @param {string} id */
+async function loadAlerts(id) {
+  const [{ data }, rules] = await Promise.all([get("alerts"), loadRules()]);
+  const isOwn = (/** @type {API.Finding & { group?: string | null }} */ alert) =>
+    alert.group === id || alert.subject === `group ${id}`;
+  const firing = data.filter(isOwn);
+  // A rule with a prefix may fire for other groups.
+  const own = rules.filter((rule) => covers(rule, id))
+    .map((rule) => ({ ...rule, firing: firing.filter((alert) => alert.rule === rule.name).length }));
+  return { firing, rules: await checkRules(own) };
+}
+
+/** @param {Awaited<ReturnType<typeof loadAlerts>>} alerts */
+function alertsCard({ firing, rules }) {
+  const columns = ruleColumns.filter(({ title }) => title !== "Group");
+  if (rules.length === 0) return card("Alerts", "No rule watches this group.");
+  return card("Alerts", null, findingList(firing), table("Rules", rules, columns));
+}
+
 /** @param {View} view */
 export function groupPage(view) {
   const id = view.get("id");
   const head = () => heading(name(id), { parent: ["groups", "Groups"] });
+  async function load() {
+    const loaded = await Promise.all([get("group", { id }), rightsOn("GROUP", id)]);
+    if (!view.signal.aborted) observe(loaded[0]);
+    return loaded;
+  }
   return [
-    live(view, () => get("group", { id }), (group) => content(view, group), { head, seconds: 2 }),
-    view.get("tab") === "configs" && h("div.stack", configsTab(view, { type: "group", name: id })),
+    live(view, load, ([group, allows]) => content(view, group, allows), { head, seconds: 2 }),
+    h(
+      "div.stack",
+      view.get("tab") === "configs"
+        ? configsTab(view, { type: "group", name: id })
+        : live(view, () => loadAlerts(id), alertsCard, { isOptional: true }),
+    ),
   ];
 }

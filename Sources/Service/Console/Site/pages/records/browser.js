@@ -5,7 +5,8 @@ import { decode, hex } from "../../core/bytes.js";
 import { curl } from "../../core/curl.js";
 import { download, h, patch } from "../../core/dom.js";
 import { bytes, dateTime, plural } from "../../core/format.js";
-import { go } from "../../core/router.js";
+import { go, noteProgress } from "../../core/router.js";
+import { plainly } from "../../core/wording.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { fields } from "../../ui/form.js";
 import { empty, failure, loading } from "../../ui/states.js";
@@ -64,7 +65,12 @@ function controls(view, topic, reader) {
     "header",
     h(
       "div.actions",
-      isTail && (isReading ? status("Live", "good") : status("Paused", "plain")),
+      isTail &&
+        (!isReading
+          ? status("Paused", "plain")
+          : reader.error
+          ? status("Reconnecting", "warn")
+          : status("Live", "good")),
       plural(records.length, "record"),
       searched && ` found in ${plural(scanned.records, "record")}, ${bytes(scanned.bytes)}`,
       reader.hasSkipped && " · a sample, because the topic is too fast to show all",
@@ -91,17 +97,15 @@ function controls(view, topic, reader) {
 /** @param {View} view @param {string} topic @param {RecordReader} reader */
 function results(view, topic, reader) {
   const { records, error, isReading, isTail, isDone, query, failedPartitions: failed } = reader;
-  if (error && records.length === 0) return h("div.card", failure(error, () => reader.read()));
-  if (isReading && !reader.hasPosition) return loading();
+  if (error && !isReading && records.length === 0) return h("div.card", failure(error, () => reader.read()));
+  if (isReading && !reader.hasPosition && !error) return loading();
   const none = () => {
     if (isTail) return empty("Waiting for records", "Records appear here as they are written.");
     if (!isDone) return empty(isReading ? "Searching" : "Nothing found so far");
     const isAll = Object.entries(query).every(([name, value]) =>
       ["topic", "order"].includes(name) || value === undefined
     );
-    return isAll
-      ? empty("This topic has no records", "Produce one, or follow the topic live.")
-      : empty("No records match");
+    return isAll ? empty("This topic has no records", "Follow it live to see new ones.") : empty("No records match");
   };
   const more = button(records.length > 0 ? "Load more" : "Continue", () => reader.read(), { kind: "small" });
   return [
@@ -111,7 +115,9 @@ function results(view, topic, reader) {
       failed.length > 0 &&
         notice(
           "warn",
-          `Partitions ${failed.map((one) => one.partition).join(", ")} cannot be read: ${failed[0].error}`,
+          `Partitions ${failed.map((one) => one.partition).join(", ")} cannot be read: ${
+            plainly(failed[0].error ?? "")
+          }`,
         ),
     ),
     h(
@@ -174,6 +180,9 @@ function filters(view) {
 /** @param {View} view @param {string} topic */
 export function recordsTab(view, topic) {
   const region = h("div.live");
+  // A link from a broker that has failed says where its tail was. A reload must not return there.
+  const cursor = view.get("cursor") || undefined;
+  if (cursor) view.set({ cursor: "" });
   /** @type {RecordReader | undefined} */
   let reader;
   function restart() {
@@ -182,9 +191,10 @@ export function recordsTab(view, topic) {
     reader?.stop();
     const next = reader = new RecordReader(query, () => {
       if (reader !== next) return;
-      region.setAttribute("aria-busy", String(next.isReading && !next.hasPosition));
+      if (!view.signal.aborted) noteProgress({ cursor: next.isTail ? next.cursor : undefined });
+      region.setAttribute("aria-busy", String(next.isReading && !next.hasPosition && !next.error));
       patch(region, results(view, topic, next));
-    });
+    }, reader === undefined && query.from === "latest" ? cursor : undefined);
     next.read();
   }
   view.onRefresh(restart);

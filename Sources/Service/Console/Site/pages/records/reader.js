@@ -6,9 +6,15 @@ import { instant, list } from "../../core/input.js";
 
 const PAGE_SIZE = 50;
 
-/** The tail keeps this many records, and asks this often. A faster topic makes it skip ahead. */
+/** The tail keeps this many records. If more arrive between two requests, it skips to the newest. */
 const TAIL_SIZE = 200;
+
+/**
+ * The pauses of the tail after records, and after none or a failure. It does not wait at the node, because all tabs of
+ * a browser share six connections to it.
+ */
 const TAIL_PAUSE_MS = 400;
+const TAIL_IDLE_PAUSE_MS = 1000;
 
 /** The list needs only the beginning of large keys and values. */
 const PREVIEW_BYTES = 2048;
@@ -60,14 +66,19 @@ export class RecordReader {
   /** @type {AbortController | null} */
   #run = null;
 
-  /** @param {Query} query @param {() => void} changed */
-  constructor(query, changed) {
+  /** @param {Query} query @param {() => void} changed @param {string} [cursor] Where an earlier read has ended. */
+  constructor(query, changed, cursor) {
+    this.#cursor = cursor;
     this.query = query;
     this.changed = changed;
   }
 
   get isTail() {
     return this.query.from === "latest";
+  }
+
+  get cursor() {
+    return this.#cursor;
   }
 
   get isReading() {
@@ -108,13 +119,42 @@ export class RecordReader {
     }
   }
 
-  /** @param {AbortSignal} signal */
+  /** One round of the tail. While the node is away, it keeps its position and tries again. @param {AbortSignal} signal */
   async #follow(signal) {
-    const page = await this.#next({ limit: TAIL_SIZE, wait_ms: this.#cursor ? 20_000 : 0 }, signal);
-    this.records = [...page.records.toReversed(), ...this.records].slice(0, TAIL_SIZE);
-    if (page.records.length === TAIL_SIZE && !page.done) [this.#cursor, this.hasSkipped] = [undefined, true];
+    let hasRecords = false;
+    try {
+      const page = await this.#next({ limit: TAIL_SIZE }, signal);
+      hasRecords = page.records.length > 0;
+      this.#prepend(page.records.toReversed());
+      if (page.stopped === "limit" || page.stopped === "bytes") await this.#skipToNewest(page, signal);
+      this.error = null;
+    } catch (error) {
+      if (!(error instanceof ApiError) || !error.isTransient || signal.aborted) throw error;
+      this.error = error;
+    }
     this.changed();
-    await pause(TAIL_PAUSE_MS);
+    await pause(hasRecords ? TAIL_PAUSE_MS : TAIL_IDLE_PAUSE_MS);
+  }
+
+  /** @param {API.Record[]} records The newest first. */
+  #prepend(records) {
+    this.records = [...records, ...this.records].slice(0, TAIL_SIZE);
+  }
+
+  /** Moves to the end of the topic, and adds the newest of the records in between. @param {API.RecordPage} last @param {AbortSignal} signal */
+  async #skipToNewest(last, signal) {
+    const query = { ...this.query, truncate: PREVIEW_BYTES };
+    const end = await get("records", { ...query, limit: 1 }, { signal });
+    const newest = await get("records", { ...query, from: undefined, order: "newest", limit: TAIL_SIZE }, { signal });
+    // A partition without a position would lose its place, so the tail reads on in order.
+    if (end.partitions.some(({ position }) => position === null)) return;
+    const [isAfterLast, isAfterEnd] = [last, end].map(({ partitions }) => {
+      const positions = new Map(partitions.map(({ partition, position }) => [partition, BigInt(position ?? 0)]));
+      return (/** @type {API.Record} */ { partition, offset }) => BigInt(offset) >= (positions.get(partition) ?? 0n);
+    });
+    this.#prepend(newest.records.filter((record) => isAfterLast(record) && !isAfterEnd(record)));
+    this.#cursor = end.cursor;
+    this.hasSkipped ||= !newest.done && newest.records.every(isAfterLast);
   }
 
   /** @param {Query} limits @param {AbortSignal} signal */
@@ -129,8 +169,8 @@ export class RecordReader {
     return page;
   }
 
-  /** Whether the node has answered at least once. */
+  /** Whether it is known where the read continues. */
   get hasPosition() {
-    return this.#cursor !== undefined || this.hasSkipped;
+    return this.#cursor !== undefined;
   }
 }

@@ -4,6 +4,7 @@ import { ApiError } from "../../core/api.js";
 import { decode, hex, hexDump } from "../../core/bytes.js";
 import { download, fill, h } from "../../core/dom.js";
 import { bytes, dateTime } from "../../core/format.js";
+import { rightsOn } from "../../core/rights.js";
 import { href } from "../../core/router.js";
 import { highlighted } from "../../ui/code.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
@@ -74,6 +75,7 @@ export async function showRecord(topic, listed) {
     const record = await whole(topic, listed);
     fill(body, details(topic, record));
     if (record.headers.some(({ name }) => name.type === "BINARY")) return;
+    if (!(await rightsOn("TOPIC", topic))("WRITE")) return;
     footer.append(button("Produce again", () => {
       dialog.close();
       produceAgain(topic, record);

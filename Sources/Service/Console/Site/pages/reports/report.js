@@ -15,12 +15,17 @@ import { availabilityTone } from "./list.js";
 
 /** @param {API.DailyReport} report */
 function charts({ points, start, end, time_zone: timeZone }) {
-  const hours = new Intl.DateTimeFormat("en-GB", { timeZone, timeStyle: "short" });
+  const hours = new Intl.DateTimeFormat("en-GB", {
+    timeZone,
+    hour: "2-digit",
+    minute: "2-digit",
+    timeZoneName: "shortOffset",
+  });
   const axis = {
     times: points.map(({ time }) => Date.parse(time)),
     start: Date.parse(start),
     end: Date.parse(end),
-    time: (/** @type {number} */ time) => hours.format(time),
+    time: (/** @type {number} */ time) => hours.format(time).replace("GMT", "UTC").replace(/\+0$/, ""),
   };
   /** @param {string} label @param {(value: number | null) => string} format @param {[string, Exclude<keyof API.ReportPoint, "time">][]} lines */
   function chart(label, format, ...lines) {

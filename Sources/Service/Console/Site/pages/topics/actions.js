@@ -1,10 +1,20 @@
 // The changes of topics.
 
-import { count, plural } from "../../core/format.js";
+import { h } from "../../core/dom.js";
+import { bytes, count, plural } from "../../core/format.js";
 import { dictionary, instant, integer, integers } from "../../core/input.js";
 import { go } from "../../core/router.js";
+import { inUnit, unitOf } from "../../core/units.js";
+import { plainly } from "../../core/wording.js";
 import { change, checkOutcomes } from "../../ui/change.js";
 import { table } from "../../ui/table.js";
+import { deletedCount, shortRetention } from "./losses.js";
+
+/** Lines of configs with their units converted. What cannot be converted is passed on. @param {string} text */
+function configsIn(text) {
+  const entries = Object.entries(dictionary(text));
+  return Object.fromEntries(entries.map(([name, value]) => [name, inUnit(value, unitOf(name)) ?? value]));
+}
 
 export function createTopic() {
   change({
@@ -17,10 +27,12 @@ export function createTopic() {
         name: "configs",
         label: "Configs",
         type: "lines",
-        placeholder: "retention.ms=86400000\ncleanup.policy=compact",
+        placeholder: "retention.ms=3d\ncleanup.policy=compact",
+        hint: "One name=value a line. Durations and sizes take units, such as 3d or 1GiB.",
       },
     ],
     submit: "Create topic",
+    warnings: ({ configs }) => shortRetention(configsIn(configs)["retention.ms"]),
     call: ({ name, partitions, replicas, configs }) => ({
       method: "POST",
       path: "topics",
@@ -28,7 +40,7 @@ export function createTopic() {
         name,
         partitions: integer(partitions),
         replication_factor: integer(replicas),
-        configs: dictionary(configs),
+        configs: configsIn(configs),
       },
     }),
     done(_, { name }) {
@@ -38,12 +50,14 @@ export function createTopic() {
   });
 }
 
-/** @param {string} name */
-export function deleteTopic(name) {
+/** @param {API.Topic} topic */
+export function deleteTopic({ name, records, bytes: local, remote_bytes: remote }) {
+  const size = bytes(Math.max(Number(local), Number(remote)));
+  const amount = records === null ? "" : ` (${plural(Number(records), "record")} with ${size} at its last report)`;
   change({
     title: `Delete ${name}`,
-    text:
-      "This deletes all records of the topic, and the offsets that groups have committed for it. It cannot be undone.",
+    text: `This deletes all records of the topic${amount}, and the offsets that groups have committed for it. ` +
+      "It cannot be undone.",
     submit: "Delete topic",
     destructive: true,
     confirm: name,
@@ -137,12 +151,18 @@ export function deleteRecords(name) {
       call: (values) => call(values, true),
       render: (
         /** @type {API.RecordDeletionList} */ { data },
-      ) =>
+      ) => [
+        h("div.notes", `This deletes up to ${plural(deletedCount(data), "record")}.`),
         table("Preview", data, [
           { title: "Partition", cell: (row) => row.partition },
           { title: "Starts at", kind: "number", cell: (row) => count(row.start_offset_before) },
-          { title: "Will start at", kind: "number", cell: (row) => row.error ?? count(row.start_offset) },
+          {
+            title: "Will start at",
+            kind: "number",
+            cell: (row) => row.error ? plainly(row.error) : count(row.start_offset),
+          },
         ]),
+      ],
     },
     call: (values) => call(values, false),
     done(/** @type {API.PartitionOutcomeList} */ { data }) {
@@ -166,7 +186,7 @@ export function reassign({ name, replication_factor }) {
         value: String(replication_factor),
         short: true,
       },
-      { name: "throttle", label: "Bytes per second", type: "integer", placeholder: "No limit", short: true },
+      { name: "throttle", label: "Rate limit", unit: "bytes per second", placeholder: "No limit", short: true },
     ],
     submit: "Start moving",
     preview: {

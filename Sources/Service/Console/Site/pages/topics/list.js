@@ -2,6 +2,7 @@
 
 import { get } from "../../core/api.js";
 import { byteRate, bytes, count, duration, words } from "../../core/format.js";
+import { mayCreateTopics } from "../../core/rights.js";
 import { live } from "../../ui/live.js";
 import { allClear, empty } from "../../ui/states.js";
 import { choice, pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
@@ -70,7 +71,9 @@ export function topicsPage(view) {
       ? allClear("No topic has this problem")
       : empty("No topics yet", "Topics that you may describe appear here.");
   return [
-    heading("Topics", { actions: button("Create topic", createTopic, { icon: "plus", kind: "primary" }) }),
+    heading("Topics", {
+      actions: mayCreateTopics() && button("Create topic", createTopic, { icon: "plus", kind: "primary" }),
+    }),
     toolbar(
       searchField(view, "Filter topics"),
       choice(view, "health", "Health", [["", "Any health"], ["under_replicated", "Under-replicated"], [

@@ -3,6 +3,7 @@
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, count, MISSING } from "../../core/format.js";
+import { may } from "../../core/rights.js";
 import { href } from "../../core/router.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
@@ -64,7 +65,8 @@ function producers(view, topic, partition) {
       title: "Actions",
       kind: "actions",
       cell: ({ transaction_start_offset: start }) =>
-        start !== null && button("Abort", () => abortTransaction(topic, partition, start), { kind: "small" }),
+        start !== null && may.onCluster("ALTER") &&
+        button("Abort", () => abortTransaction(topic, partition, start), { kind: "small" }),
     },
   ];
   const none = () => empty("No producers", "Idempotent and transactional producers appear here when they write.");

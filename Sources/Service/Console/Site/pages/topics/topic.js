@@ -3,6 +3,7 @@
 import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { byteRate, bytes, count, plural, words } from "../../core/format.js";
+import { may, rightsOn } from "../../core/rights.js";
 import { live } from "../../ui/live.js";
 import { badge, button, heading, menu, stats, tabs } from "../../ui/widgets.js";
 import { configsTab } from "../configs.js";
@@ -13,31 +14,32 @@ import { addPartitions, deleteRecords, deleteTopic, editNote, electLeaders, reas
 import { figuresAge, topicHealth } from "./list.js";
 import { partitionsTab } from "./partitions.js";
 
-/** @param {API.Topic} topic */
-function actions(topic) {
+/** @param {API.Topic} topic @param {import("../../core/rights.js").Rights} allows */
+function actions(topic, allows) {
+  const mayChange = (/** @type {Parameters<typeof allows>[0]} */ right) => !topic.internal && allows(right);
   return [
-    !topic.internal && button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
+    mayChange("WRITE") && button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
     menu("More actions", [
       // Saving replaces the note, so it must be known.
-      topic.tags !== null && ["Edit remark and tags", () => editNote(topic)],
-      !topic.internal && ["Add partitions", () => addPartitions(topic)],
-      ["Reassign partitions", () => reassign(topic)],
-      ["Elect preferred leaders", () => electLeaders(topic.name)],
-      !topic.internal && ["Delete records", () => deleteRecords(topic.name), "danger"],
-      !topic.internal && ["Delete topic", () => deleteTopic(topic.name), "danger"],
+      allows("ALTER_CONFIGS") && topic.tags !== null && ["Edit remark and tags", () => editNote(topic)],
+      mayChange("ALTER") && ["Add partitions", () => addPartitions(topic)],
+      may.onCluster("ALTER") && ["Reassign partitions", () => reassign(topic)],
+      may.onCluster("ALTER") && ["Elect preferred leaders", () => electLeaders(topic.name)],
+      mayChange("DELETE") && ["Delete records", () => deleteRecords(topic.name), "danger"],
+      mayChange("DELETE") && ["Delete topic", () => deleteTopic(topic), "danger"],
     ]),
   ];
 }
 
-/** @param {API.Topic} topic */
-function summary(topic) {
+/** @param {[API.Topic, import("../../core/rights.js").Rights]} loaded */
+function summary([topic, allows]) {
   const isRemote = topic.storage !== "local";
   const tags = Object.entries(topic.tags ?? {}).map(([key, value]) => badge(value ? `${key}: ${value}` : key));
   return [
     heading(topic.name, {
       parent: ["topics", "Topics"],
       text: (topic.remark || tags.length > 0) && [topic.remark, " ", tags],
-      actions: actions(topic),
+      actions: actions(topic, allows),
     }),
     stats([
       { label: "Partitions", value: count(topic.partition_count), note: topicHealth(topic) },
@@ -66,5 +68,6 @@ export function topicPage(view) {
     ]),
   );
   const head = () => heading(name, { parent: ["topics", "Topics"] });
-  return [live(view, () => get("topics/{topic}", { topic: name }), summary, { head, seconds: 2 }), sections];
+  const load = () => Promise.all([get("topics/{topic}", { topic: name }), rightsOn("TOPIC", name)]);
+  return [live(view, load, summary, { head, seconds: 2 }), sections];
 }

@@ -1,0 +1,97 @@
+// What the browser has seen of a group: its lag over time, and the partitions that do not move.
+
+import { h } from "../../core/dom.js";
+import { compact, count, duration } from "../../core/format.js";
+import { href } from "../../core/router.js";
+import { legend, lineChart } from "../../ui/chart.js";
+import { button, card, name, notice } from "../../ui/widgets.js";
+import { resetOffsets } from "./actions.js";
+
+const HISTORY_MS = 900_000;
+
+/** A chart is at least this wide, and draws no line across a longer time without a sample. */
+const SPAN_MIN_MS = 30_000;
+
+/** Clients commit every five seconds by default, so an offset that stays this long is not just between two commits. */
+const STUCK_MS = 30_000;
+
+/** If more partitions are stuck, the cause is not one record. */
+const STUCK_SHOWN = 3;
+
+/**
+ * Only the group that was opened last is remembered.
+ * @type {{ id: string, samples: { time: number, lag: API.GroupLag | null }[],
+ *   positions: Map<string, { committed: string | null, waitsSince: number, movedAt: number }> } | null}
+ */
+let seen = null;
+
+/** @param {API.GroupOffset} offset */
+const key = ({ topic, partition }) => `${topic}-${partition}`;
+
+/** @param {API.GroupOffset} offset */
+const lags = ({ lag }) => Number(lag.records) > 0;
+
+/** Adds a sample. @param {API.GroupDetails} group */
+export function observe({ id, lag, offsets }) {
+  const time = Date.now();
+  const before = seen?.id === id ? seen : null;
+  const samples = before?.samples.filter((sample) => sample.time > time - HISTORY_MS) ?? [];
+  if (time - (samples.at(-1)?.time ?? time) > SPAN_MIN_MS) samples.push({ time: time - 1, lag: null });
+  const positions = new Map(offsets.map((offset) => {
+    const old = before?.positions.get(key(offset));
+    const hasMoved = old !== undefined && old.committed !== offset.committed;
+    const waitsSince = !lags(offset) ? Infinity : old && !hasMoved ? Math.min(old.waitsSince, time) : time;
+    return [key(offset), { committed: offset.committed, waitsSince, movedAt: hasMoved ? time : old?.movedAt ?? 0 }];
+  }));
+  seen = { id, samples: [...samples, { time, lag }], positions };
+}
+
+export function lagCharts() {
+  const samples = seen?.samples ?? [];
+  const times = samples.map(({ time }) => time);
+  const start = Math.min(times[0], (times.at(-1) ?? 0) - SPAN_MIN_MS);
+  /** @param {string} label @param {string} name @param {"records" | "seconds"} measure @param {typeof compact} format */
+  function chart(label, name, measure, format) {
+    const values = samples.map(({ lag }) => lag === null || lag[measure] === null ? null : Number(lag[measure]));
+    const series = [{ name, values }];
+    return card(label, legend(series, () => format(values.at(-1))), lineChart({ label, times, series, format, start }));
+  }
+  return h(
+    "div.columns",
+    chart("Lag over time", "Records", "records", compact),
+    chart("Age of the oldest unread record", "Age", "seconds", duration),
+  );
+}
+
+/** Names each partition that waits while the group reads the others, with a remedy. @param {API.GroupDetails} group @param {boolean} mayReset */
+export function stuckPartitions(group, mayReset) {
+  const now = seen?.samples.at(-1)?.time ?? 0;
+  const since = (/** @type {API.GroupOffset} */ offset) => seen?.positions.get(key(offset))?.waitsSince ?? Infinity;
+  const waiting = group.offsets.filter((offset) => offset.committed !== null && now - since(offset) >= STUCK_MS);
+  const others = group.offsets.filter((offset) => !waiting.includes(offset));
+  const isRead = (/** @type {API.GroupOffset} */ other, /** @type {number} */ after) =>
+    (seen?.positions.get(key(other))?.movedAt ?? 0) > after || (other.member !== null && !lags(other));
+  const stuck = waiting.filter((offset) => others.some((other) => isRead(other, since(offset))));
+  if (stuck.length === 0 || stuck.length > STUCK_SHOWN) return null;
+  return notice(
+    "warn",
+    stuck.map((offset) => {
+      const { topic, partition, committed, member } = offset;
+      const client = group.members.find(({ id }) => id === member);
+      const record = href("topic", { name: topic, partitions: partition, from: "offset", at: committed });
+      const skip = () => resetOffsets(group, { to: "shift", shift: "1", topic, partitions: String(partition) });
+      return h(
+        "p",
+        h("strong", `${key(offset)} is stuck. `),
+        `It has stayed at offset ${count(committed)} for ${duration((now - since(offset)) / 1000)}, while the group `,
+        "reads its other partitions. More consumers will not help. ",
+        client
+          ? `Look in the log of ${name(client.client_id)} on ${client.host.replace(/^\//, "")} for a failure on `
+          : "No member has this partition. Check that a consumer reads it, and does not fail on ",
+        h("a", { href: record }, "the next record"),
+        ". ",
+        mayReset && button("Skip the record", skip, { kind: "small" }),
+      );
+    }),
+  );
+}
