@@ -477,7 +477,7 @@ def test_alerts_throughput_and_reports(site, console):
 
     console.open("group", id="billing")
     console.choose("Add an alert rule")
-    console.complete("Added", warns="tell nobody", name="behind", threshold="10", seconds="0")
+    console.complete("Added", warns="tell no one", name="behind", threshold="10", seconds="0")
     console.open("alerts")
     console.click("Silence")
     console.complete("Added", comment=MARKUP)
@@ -490,8 +490,8 @@ def test_alerts_throughput_and_reports(site, console):
     console.click("Delete behind")
     console.complete("Deleted")
     console.click("Add rule")
-    console.complete("Added", warns="tell nobody", name="stuck", group="billing", measure="stalled", stalled="2min")
-    console.sees("Stalled for 2 min", "Tells nobody")
+    console.complete("Added", warns="tell no one", name="stuck", group="billing", measure="stalled", stalled="2min")
+    console.sees("Stalled for 2 min", "Tells no one")
     assert [(rule["threshold"], rule["for_seconds"]) for rule in site.api("GET", "alerts/rules")["data"]] == [("120", 0)]
     assert site.api("DELETE", "alerts/rules", name="stuck") is None
 
@@ -613,7 +613,7 @@ def test_a_rule_says_that_it_watches_nothing_and_tells_nobody(site, console):
     console.open("alerts", tab="rules")
     console.click("Add rule")
     console.complete("Added", warns="will watch nothing", name="typo", group="biling", threshold="10")
-    expect(console.row("typo")).to_contain_text(re.compile("Watches nothing.*Tells nobody"))
+    expect(console.row("typo")).to_contain_text(re.compile("Watches nothing.*Tells no one"))
     expect(console.row("typo")).not_to_contain_text(re.compile("Quiet|default ones"))
     console.check_accessibility()
     assert site.api("DELETE", "alerts/rules", name="typo") is None

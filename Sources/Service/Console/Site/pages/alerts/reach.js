@@ -34,7 +34,7 @@ export async function idleReasons(rules) {
   return (/** @type {Scope} */ rule) => reasons.get(rule) ?? null;
 }
 
-/** Returns a function that says why a rule tells nobody, or null if it may tell somebody. */
+/** Returns a function that says why a rule tells no one, or null if it may tell somebody. */
 export async function muteReasons() {
   // Other users see only their own receivers.
   const known = may.onCluster("DESCRIBE") ? (await optional(get("alerts/receivers")))?.data : undefined;

@@ -30,7 +30,7 @@ async function warnings({ match, group, topic, receivers }) {
   const targets = { receivers: list(receivers), default_receivers: may.onCluster("ALTER_CONFIGS") };
   return [
     idle(scope) && `The rule will watch nothing for now. ${idle(scope)}`,
-    mute(targets) && `The rule will tell nobody. ${mute(targets)}`,
+    mute(targets) && `The rule will tell no one. ${mute(targets)}`,
   ].filter((text) => text !== null);
 }
 
@@ -127,7 +127,7 @@ function condition({ measure, threshold, for_seconds }) {
   return [text, for_seconds > 0 && muted(`, after ${duration(for_seconds)}`)];
 }
 
-/** @typedef {API.AlertRule & { idle: string | null, mute: string | null }} CheckedRule With why it watches nothing or tells nobody. */
+/** @typedef {API.AlertRule & { idle: string | null, mute: string | null }} CheckedRule With why it watches nothing or tells no one. */
 
 /** @param {API.AlertRule[]} rules @returns {Promise<CheckedRule[]>} */
 export async function checkRules(rules) {
@@ -142,7 +142,7 @@ function state({ firing, severity, idle, mute }) {
   return [
     firing > 0 && badge(`${firing} firing`, severity === "critical" ? "bad" : "warn"),
     firing === 0 && (idle ? fault("Watches nothing", idle) : status("Quiet", mute ? "plain" : "good")),
-    mute && fault("Tells nobody", mute),
+    mute && fault("Tells no one", mute),
   ];
 }
 
