@@ -13,7 +13,7 @@ import termios
 import uuid
 
 import pytest
-from cluster import PATIENCE, free_port, kafka_tool, paused, log, wait_until
+from cluster import PATIENCE, free_port, kafka_tool, log, paused, wait_until
 from command_line import Shell
 from confluent_kafka import Consumer, TopicPartition
 from secured import SecuredCluster

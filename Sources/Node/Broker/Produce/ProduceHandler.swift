@@ -50,7 +50,7 @@ struct ProduceHandler: Sendable {
 
     private func writer(of request: Request) -> ProduceCall.Writer {
         if request.caller.clientID == Self.administratorID { return .administrator }
-        return request.caller.identity.access.isFromInspection(request) ? .inspector : .client
+        return request.isFromInspection ? .inspector : .client
     }
 
     private func urgency(of request: Request, _ message: ProduceRequest) -> AppendUrgency {

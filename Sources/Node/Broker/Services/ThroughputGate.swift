@@ -33,7 +33,7 @@ package final class ThroughputGate: Sendable {
             guard request.connection.served?.isFirstAtCeiling(request.apiKey) == true else { return nil }
         }
         let wait = self.withBucket(direction) { $0.wait(of: request.caller.account, now: request.loop.now) }
-        return wait > .zero && !request.caller.identity.access.isFromInspection(request) ? wait : nil
+        return wait > .zero && !request.isFromInspection ? wait : nil
     }
 
     /// - Parameter leases: nil turns the gate off.

@@ -123,12 +123,11 @@ package final class AccessControl: Sendable {
             && self.operations(allowedTo: caller, on: .cluster, ResourceType.clusterName).allows(.clusterAction)
     }
 
-    /// Whether a request comes from the inspection of a broker. Its client id alone does not prove that.
-    package func isFromInspection(_ request: Request) -> Bool {
-        guard let clientID = request.caller.clientID, InspectionWriter.isClaimed(by: clientID) else { return false }
-        return request.envelope == nil && request.caller.listener == self.interBrokerListener
+    /// Whether `caller` claims to be the inspection of a broker, and knows what only brokers know.
+    func knowsInspection(_ caller: Caller) -> Bool {
+        guard let clientID = caller.clientID, InspectionWriter.isClaimed(by: clientID) else { return false }
+        return caller.listener == self.interBrokerListener
             && InspectionWriter.isProven(by: clientID, in: self.metadata.current.image)
-            && request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
     }
 
     /// Whether `caller` is allowed `operation` on any resource of `type`.

@@ -4,6 +4,12 @@ import ClusterMetadata
 import KafkaProtocol
 
 extension Request {
+    /// Whether it comes from the inspection of a broker. Its client id alone does not prove that.
+    package var isFromInspection: Bool {
+        self.envelope == nil && self.caller.identity.access.knowsInspection(self.caller)
+            && self.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
+    }
+
     /// The authorization error for a resource; nil if the caller is authorized.
     ///
     /// `AccessTable` must have an entry for the API and the resource type.

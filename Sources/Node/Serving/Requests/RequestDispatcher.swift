@@ -121,7 +121,7 @@ package final class RequestDispatcher: FrameHandler {
         }
         // A peer that has not authenticated itself must not use up the quota of others. Probes measure the broker, so they
         // must not wait for a client that has their principal.
-        if served != nil, let throttle = self.throttle?.whereNeeded, !self.access.isFromInspection(request) {
+        if served != nil, let throttle = self.throttle?.whereNeeded, !request.isFromInspection {
             request.throttle = throttle
         }
         if isVersionQuery {
