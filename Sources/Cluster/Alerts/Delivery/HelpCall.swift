@@ -22,7 +22,8 @@ package struct HelpCall: Sendable {
             self.reason = "broker \(broker) leads __apus_management, but runs Apache Kafka or has inspection off"
             self.remedy =
                 "Run Apus with apus.inspection.enable=true there, or move the topic to brokers that do: "
-                + "apus reassign execute --topic __apus_management --broker-list IDS"
+                + "apus reassign execute --topic __apus_management --broker-list IDS, "
+                + "with --replication-factor if they are fewer than its replicas"
         }
     }
 

@@ -90,7 +90,9 @@ package struct ManagementMachine: CoordinatorMachine {
     /// - Parameter isOperator: whether the limit for one account does not apply.
     package func add(_ rule: AlertRule, isOperator: Bool) -> Outcome<InspectorError?> {
         if let present = self.rules[rule.name] {
-            let conflict = InspectorError(.conflict, "a rule with this name exists; remove it first", field: "name")
+            let conflict = InspectorError(
+                .conflict, "a rule with this name exists; choose another name, or remove it if it is yours",
+                field: "name")
             return .answer(present == rule ? nil : conflict)
         }
         let limits = isOperator ? (Self.rulesMax / 4 * 5, .max) : (Self.rulesMax, Self.rulesPerAccountMax)

@@ -385,6 +385,9 @@ declare namespace API {
     duration_seconds: number;
     silenced: boolean;
     rule: string | null;
+    group: string | null;
+    /** Its problem has ended, and it is resolved if that lasts. */
+    recovering: boolean;
   }
 
   interface Findings {
@@ -395,6 +398,8 @@ declare namespace API {
     not_inspected: number[];
     /** The most urgent first. */
     data: Finding[];
+    /** Problems that have not lasted long enough to fire. */
+    pending: PendingProblem[];
   }
 
   interface GroupBacklog {
@@ -612,6 +617,14 @@ declare namespace API {
     total: number;
     offset: number;
     limit: number;
+  }
+
+  interface PendingProblem {
+    check: string;
+    subject: string;
+    /** What is wrong. */
+    value: string;
+    since: Time;
   }
 
   interface PlannedMove {

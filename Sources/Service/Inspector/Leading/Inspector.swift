@@ -280,7 +280,7 @@ final class Inspector: @unchecked Sendable {
     private func log(_ finding: Finding) {
         let seen = finding.observation
         let fields: LogFields = [
-            "check": LogValue(seen.rule ?? seen.check), "subject": LogValue(seen.subject),
+            "check": LogValue(seen.check), "rule": LogValue(seen.rule ?? "-"), "subject": LogValue(seen.subject),
             "severity": LogValue(finding.severity.rawValue), "value": LogValue(seen.value),
         ]
         if finding.resolvedAt == nil {

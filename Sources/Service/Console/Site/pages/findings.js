@@ -15,7 +15,7 @@ import { addSilence } from "./alerts/silences.js";
 /** A longer list would not be read. */
 const FINDINGS_SHOWN = 200;
 
-/** @param {API.Finding & { recovering?: boolean }} one */
+/** @param {API.Finding} one */
 function severity({ state, severity, recovering }) {
   if (state !== "firing") return badge("Resolved", "good");
   return recovering ? badge("Recovering", "info") : badge(words(severity), severity === "critical" ? "bad" : "warn");
@@ -27,8 +27,8 @@ function maySilence({ check, rule }) {
   return check !== "inspection" && (may.onCluster("ALTER_CONFIGS") || (rule !== null && ownsRule(rule)));
 }
 
-/** The problems that are seen, but have not lasted long enough to be findings. @param {API.Findings & { pending?: { check: string, subject: string, value: string }[] }} findings */
-export function pendingList({ pending = [] }) {
+/** The problems that are seen, but have not lasted long enough to be findings. @param {API.Findings} findings */
+export function pendingList({ pending }) {
   return pending.slice(0, FINDINGS_SHOWN).map(({ check, subject, value }) =>
     h("article.finding", h("div", badge("Pending"), h("b", subject), muted(`check ${check}`)), h("p", value))
   );
