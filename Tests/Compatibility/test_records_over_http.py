@@ -292,9 +292,9 @@ def test_markers_and_aborted_batches_are_neither_records_nor_lag(cluster):
     commit(cluster, "behind", name, 0)
     assert get(cluster, "group", id="finished")["lag"] == {"records": "0", "bytes": "0", "seconds": 0}
     behind, finished = get(cluster, "groups", topic=name, sort="lag_records", order="desc")["data"]
-    assert (behind["id"], behind["lag"]["records"], finished["lag"]["records"]) == ("behind", "4", "0")
+    assert (behind["id"], behind["lag"]["records"], finished["lag"]["records"]) == ("behind", "1", "0")
     log = cluster.folder / "0" / "data" / f"{name}-0" / f"{0:020}.log"
-    wait_until(lambda: int(behind["lag"]["bytes"]) == log.stat().st_size, 20, "the lag is the size of the log")
+    assert int(behind["lag"]["bytes"]) == 12 + int.from_bytes(log.read_bytes()[8:12], "big"), "the size of the first batch"
     first = get(cluster, "group", id="behind")["lag"]["seconds"]
     wait_until(lambda: get(cluster, "group", id="behind")["lag"]["seconds"] > first, 20, "the lag grows")
 
