@@ -42,7 +42,8 @@ package struct CopyPace: Sendable {
     /// The time until a turn; zero if it has come.
     package mutating func wait(for turn: Turn, now: Instant) -> Interval {
         self.pay(now: now)
-        return .waiting(seconds: (turn.bytes - self.paidBytes) / self.bytesPerSecond)
+        // A turn beyond the copied bytes is from the pace of an earlier limit, and would never come.
+        return .waiting(seconds: (min(turn.bytes, self.copiedBytes) - self.paidBytes) / self.bytesPerSecond)
     }
 
     private mutating func pay(now: Instant) {

@@ -22,6 +22,14 @@ struct CopyPaceTests {
         #expect(pace.wait(for: turn, now: now) == .milliseconds(750))
     }
 
+    @Test("a turn comes also if the limit was removed and set again")
+    func renewed() {
+        var earlier = CopyPace(bytesPerSecond: 1000, now: Self.start)
+        let turn = earlier.copied(1_000_000, now: Self.start)
+        var pace = CopyPace(bytesPerSecond: 1000, now: Self.start)
+        #expect(pace.wait(for: turn, now: Self.start) == .zero)
+    }
+
     @Test("a higher limit frees those that wait")
     func raised() {
         var pace = CopyPace(bytesPerSecond: 1, now: Self.start)
