@@ -219,15 +219,16 @@ struct ConnectionTests {
         let listener = try test.listen(handler) { $0.pipelineMax = 4 }
         let client = RawClient(port: listener.port)
         client.send((0..<10).flatMap { frame([0, 0, UInt8($0)]) })
-        var answered = 0
-        while answered < 10 {
+        // Reading resumes at half of the maximum. A third response would race with the reads that the second one allows.
+        for answered in stride(from: 0, to: 10, by: 2) {
             let arrived = min(10, answered + 4)
-            poll(until: "the bound was reached") { slots.withLock { $0.count } == arrived }
-            for index in answered..<arrived {
-                handler.opened[0].respond(slots.withLock { $0[index] }, writer(of: ByteSlice([UInt8(index)])))
+            poll(until: "the bound was reached") { slots.withLock { $0.count } >= arrived }
+            let begun = slots.withLock { $0 }
+            try #require(begun.count == arrived)
+            for index in answered..<answered + 2 {
+                handler.opened[0].respond(begun[index], writer(of: ByteSlice([UInt8(index)])))
+                #expect(client.receiveFrame() == [UInt8(index)])
             }
-            for index in answered..<arrived { #expect(client.receiveFrame() == [UInt8(index)]) }
-            answered = arrived
         }
         #expect(handler.journal.frames == (0..<10).map { [0, 0, UInt8($0)] })
     }
