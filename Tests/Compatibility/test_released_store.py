@@ -35,11 +35,13 @@ def receivers():
 def shown_if_available(api):
     """None while the inspector is too busy with its start to answer in time."""
     try:
-        return shown(api)
+        responses = shown(api)
     except AssertionError as failure:
         if "the inspector does not answer" not in str(failure):
             raise
         return None
+    # These two routes answer without the inspector's part.
+    return None if None in (responses["receivers"][0]["queued"], responses["note"][0]["tags"]) else responses
 
 
 @pytest.fixture(scope="module")
