@@ -567,7 +567,7 @@ let targets: [Target] =
                     "Replication", "SimulatedStorage", "Telemetry", "ClusterMetadata", "KafkaStoredMessages",
                     "TestSupport",
                 ]),
-            tests("ColdReads", ["KafkaPrimitives"]),
+            tests("ColdReads", ["ApusCore", "KafkaPrimitives"]),
             tests(
                 "Broker",
                 [

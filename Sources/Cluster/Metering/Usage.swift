@@ -33,6 +33,8 @@ package struct UsageKey: Hashable, Sendable {
 
     /// Of one broker in one hour. Beyond it, further topics of a user count together.
     package static let countMax = 10_000
+    /// So many of each account are kept apart also beyond `countMax`.
+    package static let assuredCount = 100
 
     package init(user: String?, topicID: TopicID) { (self.user, self.topicID) = (user.map(ExactText.init), topicID) }
 }
@@ -40,6 +42,7 @@ package struct UsageKey: Hashable, Sendable {
 /// Usage by user and topic, with a limit of keys.
 package struct UsageCounts: Equatable, Sendable {
     package private(set) var entries: [UsageKey: Entry] = [:]
+    private var countByAccount: [Account?: Int] = [:]
 
     package struct Entry: Equatable, Sendable {
         /// The name of the topic, which may be gone when the entry is read; nil for the topics beyond the limit.
@@ -52,10 +55,18 @@ package struct UsageCounts: Equatable, Sendable {
     /// Returns the key under which it was counted.
     @discardableResult
     package mutating func add(_ usage: Usage, to key: UsageKey, topic: String?) -> UsageKey {
-        guard self.entries.count < UsageKey.countMax || self.entries[key] != nil || topic == nil else {
+        guard topic == nil || self.entries.index(forKey: key) != nil || self.admit(key) else {
             return self.add(usage, to: UsageKey(user: key.user?.text, topicID: TopicID(.zero)), topic: nil)
         }
         self.entries[key, default: Entry(topic: topic, usage: Usage())].usage += usage
         return key
+    }
+
+    private mutating func admit(_ key: UsageKey) -> Bool {
+        let account = key.user.map { Account(of: $0.text) }
+        let count = self.countByAccount[account, default: 0]
+        guard self.entries.count < UsageKey.countMax || count < UsageKey.assuredCount else { return false }
+        self.countByAccount[account] = count + 1
+        return true
     }
 }

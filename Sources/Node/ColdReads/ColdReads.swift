@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 package import Configuration
 package import EventLoop
 import KafkaPrimitives
@@ -16,8 +16,10 @@ package struct ColdPass: Sendable {
     package fileprivate(set) var byteCount = 0
     /// One for each partition whose records are on their way.
     package fileprivate(set) var signals: [ColdSignal] = []
+    /// Whose share of the memory the replies take.
+    package let account: Account
 
-    package init() {}
+    package init(account: Account) { self.account = account }
 }
 
 /// Serves records that are only in the object store, from memory of its own. No call waits; any thread may use it.
@@ -86,7 +88,7 @@ package final class ColdReads: Sendable {
             var allowed = budget
             allowed.bytesMax = min(budget.bytesMax, Self.responseBytesMax - pass.byteCount)
             do throws(ColdDelay) {
-                switch try self.perform(read, of: partition, budget: allowed) {
+                switch try self.perform(read, of: partition, for: pass.account, budget: allowed) {
                 case .records(let region, let aborted):
                     reply.records = region.map { .file($0) } ?? .none
                     if reply.abortedTransactions != nil { reply.abortedTransactions = aborted }
@@ -104,7 +106,9 @@ package final class ColdReads: Sendable {
     }
 
     /// Whole batches from one slice, beginning with the first that has a record at or after the offset.
-    private func perform(_ read: ColdRead, of partition: Partition, budget: FetchBudget) throws(ColdDelay) -> Outcome {
+    private func perform(
+        _ read: ColdRead, of partition: Partition, for account: Account, budget: FetchBudget
+    ) throws(ColdDelay) -> Outcome {
         guard let manifest = read.manifest else { throw .waiting(self.cache.refreshing(partition)) }
         let place = self.readers.withLock { $0[partition.id, read.offset] }
         var (index, position) = (manifest.segmentIndex(endingAfter: read.offset), Int?.none)
@@ -136,10 +140,11 @@ package final class ColdReads: Sendable {
                 position = slice.range.upperBound
                 continue
             }
-            guard let last = self.last(of: batches, before: read.endOffset, budget: budget) else {
+            guard let last = self.last(of: batches, before: read.endOffset, for: account, budget: budget) else {
                 return .records(nil, aborted: [])
             }
-            let region = try self.responses.hold(slice.batches[first.range.lowerBound..<last.range.upperBound]).get()
+            let bytes = slice.batches[first.range.lowerBound..<last.range.upperBound]
+            let region = try self.responses.hold(bytes, for: account).get()
             precondition(
                 first.lastOffset >= read.offset && last.lastOffset < read.endOffset,
                 "a response has only batches that the consumer may see")
@@ -186,9 +191,10 @@ package final class ColdReads: Sendable {
 
     /// The last batch of a response that begins with the first of `batches`; nil if none fits.
     private func last(
-        of batches: some Sequence<ColdBatches.Batch>, before endOffset: Offset, budget: FetchBudget
+        of batches: some Sequence<ColdBatches.Batch>, before endOffset: Offset, for account: Account,
+        budget: FetchBudget
     ) -> ColdBatches.Batch? {
-        let bytesMax = min(budget.bytesMax, self.responses.share)
+        let bytesMax = min(budget.bytesMax, self.responses.share(of: account))
         var (last, bytes) = (ColdBatches.Batch?.none, 0)
         for batch in batches {
             bytes += batch.range.count

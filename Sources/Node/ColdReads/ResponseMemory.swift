@@ -1,12 +1,15 @@
+import ApusCore
 import KafkaPrimitives
 import Synchronization
 
-/// Limits the memory of responses with cold records, from their creation until their last byte is sent.
+/// Limits the memory of responses with cold records, from their creation until their last byte is sent. Each account has a
+/// share.
 ///
 /// While memory is plentiful, a response shares a slice with the cache and counts with all of it, which spares the loop a
 /// copy. Otherwise its records are copied, so that a consumer that stops reading holds only these.
 final class ResponseMemory: Sendable {
     private struct State {
+        var shares: SharedBudget
         var used = 0
         /// Fires when memory is released; nil if no read waits for that.
         var signal: ColdSignal?
@@ -15,14 +18,16 @@ final class ResponseMemory: Sendable {
     /// The records of one response. The network reads them as it reads a file, and releases them when they are sent.
     private final class Records: RegionFile {
         let bytes: ByteSlice
+        let account: Account
         let memory: ResponseMemory
 
-        init(_ bytes: ByteSlice, memory: ResponseMemory) {
+        init(_ bytes: ByteSlice, account: Account, memory: ResponseMemory) {
             self.bytes = bytes
+            self.account = account
             self.memory = memory
         }
 
-        deinit { self.memory.release(self.bytes.storage.capacity) }
+        deinit { self.memory.release(self.bytes.storage.capacity, of: self.account) }
 
         func readRegion(into room: UnsafeMutableRawBufferPointer, at offset: Int64) -> Int {
             let range = (Int(offset)..<Int(offset) + room.count).clamped(to: 0..<self.bytes.count)
@@ -33,38 +38,39 @@ final class ResponseMemory: Sendable {
         func isResident(at offset: Int64) -> Bool { true }
     }
 
-    private let capacity: Int
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
-    init(capacity: Int) { self.capacity = capacity }
+    init(capacity: Int) { self.state = Mutex(State(shares: SharedBudget(limit: capacity))) }
 
     var byteCount: Int { self.state.withLock { $0.used } }
 
     /// The most that the next response should have. It shrinks as memory fills, so stalled consumers hardly ever use it up.
-    var share: Int { max(0, self.capacity - self.byteCount) / 4 }
+    func share(of account: Account) -> Int { self.state.withLock { $0.shares.room(for: account) } / 2 }
 
-    /// The records of a response, or the signal to wait for. A batch that is larger than all memory is sent alone.
-    func hold(_ bytes: ByteSlice) -> Result<FileRegion, ColdDelay> {
-        let isShared = bytes.storage.capacity <= self.share
+    /// The records of a response, or the signal to wait for. An account without unsent responses never waits.
+    func hold(_ bytes: ByteSlice, for account: Account) -> Result<FileRegion, ColdDelay> {
+        let isShared = bytes.storage.capacity <= self.share(of: account)
         let cost = isShared ? bytes.storage.capacity : bytes.count
         let signal = self.state.withLock { state -> ColdSignal? in
-            guard state.used == 0 || state.used + cost <= self.capacity else {
+            guard state.shares.amount(of: account) == 0 || cost <= state.shares.room(for: account) else {
                 state.signal = state.signal ?? ColdSignal()
                 return state.signal
             }
+            state.shares.add(cost, for: account)
             state.used += cost
             return nil
         }
         if let signal { return .failure(.waiting(signal)) }
-        let records = Records(isShared ? bytes : bytes.withUnsafeBytes { ByteSlice(copying: $0) }, memory: self)
+        let records = Records(
+            isShared ? bytes : bytes.withUnsafeBytes { ByteSlice(copying: $0) }, account: account, memory: self)
         return .success(FileRegion(owner: records, descriptor: -1, offset: 0, count: bytes.count))
     }
 
     func abandon() { self.state.withLock { $0.signal.take() }?.abandon() }
 
-    private func release(_ count: Int) {
+    private func release(_ count: Int, of account: Account) {
         let signal = self.state.withLock { state in
-            precondition(count <= state.used, "a response releases what it has held")
+            state.shares.add(-count, for: account)
             state.used -= count
             return state.signal.take()
         }

@@ -36,7 +36,7 @@ package final class BrokerCoordinators: NodeComponent {
         self.groups = groups
         self.census = GroupCensus(
             shards: groups, ends: PartitionEnds(services: services, replicas: replicas, access: access),
-            clock: services.clock)
+            services: services)
         groupMetrics.register(metrics, self.census)
         self.transactions = TransactionService(
             services: services, replicas: replicas, producerIDs: producerIDs, access: access
@@ -50,6 +50,9 @@ package final class BrokerCoordinators: NodeComponent {
         self.threads = threads
         self.storage = storage
     }
+
+    /// Lets the metrics of lag leave out deleted and aborted records, and transaction markers.
+    package func measureLag(with query: @escaping LagQuery) { self.census.lagQuery.withLock { $0 = query } }
 
     /// The observers of the internal topics' leadership, by topic.
     package var observers: [String: any LeadershipObserver] {

@@ -2,6 +2,7 @@ import ApusCore
 import BrokerReports
 import ClusterMetadata
 import EventLoop
+import Groups
 import KafkaPrimitives
 import Lag
 import Networking
@@ -63,6 +64,17 @@ struct BrokerPolling: Sendable {
         return parts.reduce(into: [:]) { $0.merge($1) { $1 } }
     }
 
+    /// The lag in records at those positions whose leaders respond.
+    func unreadRecords(at positions: [GroupPosition], _ image: MetadataImage) async -> [GroupPosition: Int64] {
+        let places = positions.map { LogPlace($0.partition, offset: $0.offset, in: image) }
+        let logs = await self.logs(at: Set(places.compactMap(\.self)), image, among: Set(image.brokerIDs))
+        var records: [GroupPosition: Int64] = [:]
+        for case (let position, let place?) in zip(positions, places) {
+            records[position] = PartitionLag(committed: place.offset, log: logs[place], now: 0).records
+        }
+        return records
+    }
+
     private func logs(at places: [LogPlace], of leader: NodeID) async -> [LogPlace: UnreadLog] {
         var found: [LogPlace: UnreadLog] = [:]
         for start in stride(from: 0, to: places.count, by: Self.placesMax) {
@@ -72,6 +84,14 @@ struct BrokerPolling: Sendable {
             for (place, log) in zip(part, answer.logs) { found[place] = log }
         }
         return found
+    }
+}
+
+extension LogPlace {
+    /// Nil if the topic does not exist.
+    init?(_ name: TopicPartition, offset: Offset, in image: MetadataImage) {
+        guard let topic = image.topicIDs[name.topic] else { return nil }
+        self.init(partition: TopicIDPartition(topicID: topic, partition: name.partition), offset: offset)
     }
 }
 

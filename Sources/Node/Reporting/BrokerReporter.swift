@@ -45,6 +45,9 @@ package final class BrokerReporter: NodeComponent {
         self.coordinators = coordinators
         self.network = platform.dataNetwork
         self.computing = platform.computing
+        coordinators.measureLag { [metadata = services.metadata] positions in
+            await BrokerPolling(calls: calls).unreadRecords(at: positions, metadata.current.image)
+        }
         calls.serve(.totals) { _, reply in reply(.success(self.totals(listeners()).payload)) }
         calls.serve(.report) { _, reply in self.compute(reply) { self.report().payload } }
         calls.serve(.groups) { _, reply in self.groups(reply) }
@@ -117,6 +120,7 @@ package final class BrokerReporter: NodeComponent {
     /// Refuses while a partition is being loaded, because its groups would seem to be deleted.
     private func groups(_ reply: @escaping NodeCalls.Reply) {
         let shards = self.coordinators.groups
+        let image = self.services.metadata.current.image
         let partitions = shards.activePartitions
         let collected = CollectedParts<[GroupOutline]?>(count: partitions.count) { parts in
             guard !parts.contains(nil) else { return reply(.failure(.refused(.coordinatorLoadInProgress))) }
@@ -124,7 +128,8 @@ package final class BrokerReporter: NodeComponent {
         }
         for (index, partition) in partitions.enumerated() {
             shards.read(partition) {
-                collected.add($0?.outlines(commitCountMax: Self.commitCountMax / partitions.count), at: index)
+                collected.add(
+                    $0?.outlines(commitCountMax: Self.commitCountMax / partitions.count, in: image), at: index)
             }
         }
     }
@@ -134,9 +139,8 @@ package final class BrokerReporter: NodeComponent {
         let since = self.services.clock.wall - Self.rebalanceWindow
         return groups.filter { !InternalTopic.isProbeGroup($0.id.text) }.map { group in
             let commits = group.commits?.compactMap { commit in
-                image.topicIDs[commit.partition.topic].map { topic in
-                    let id = TopicIDPartition(topicID: topic, partition: commit.partition.partition)
-                    return ReportedCommit(position: LogPlace(partition: id, offset: commit.offset), time: commit.time)
+                LogPlace(commit.partition, offset: commit.offset, in: image).map {
+                    ReportedCommit(position: $0, time: commit.time)
                 }
             }
             let rebalances = history[group.id]
@@ -158,7 +162,10 @@ package final class BrokerReporter: NodeComponent {
         }
         self.network.visitAccepted { index, connections in
             let served = connections.filter { $0.isOpen }
-            let clients = served.prefix(Self.clientCountMax / loopCount).map(ConnectedClient.init)
+            let clients = served.fairlyLimited(
+                to: Self.clientCountMax / loopCount, owner: { Account(of: $0.principal.name) }
+            )
+            .map(ConnectedClient.init)
             collected.add(ClientsReport(clients: clients, omitted: served.count - clients.count), at: index)
         }
     }

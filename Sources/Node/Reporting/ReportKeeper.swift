@@ -79,11 +79,8 @@ package final class ReportKeeper: NodeComponent {
         let image = self.metadata.current.image
         var places: [TopicPartition: LogPlace] = [:]
         for (name, offset) in offsets {
-            guard let topic = image.topicIDs[name.topic] else { continue }
             // Without a committed offset, only the ends of the log are of interest.
-            places[name] = LogPlace(
-                partition: TopicIDPartition(topicID: topic, partition: name.partition),
-                offset: offset >= 0 ? offset : Offset(.max))
+            places[name] = LogPlace(name, offset: offset >= 0 ? offset : Offset(.max), in: image)
         }
         let logs = await self.polling.logs(at: Set(places.values), image, among: Set(await self.respondingBrokers()))
         let caughtUp = self.state.withLock { $0.last?.report }?.caughtUpTimes(of: group) ?? [:]

@@ -31,9 +31,6 @@ extension InspectorService? {
 }
 
 extension Call {
-    /// Operators define receivers, use all of them, and silence the cluster's own checks.
-    var isOperator: Bool { self.allows(.alterConfigs, on: .cluster) }
-
     var owner: AlertRule.Owner {
         AlertRule.Owner(principal: self.caller.principal.description, host: self.caller.address.bytes)
     }
@@ -72,14 +69,17 @@ extension Call {
 
     /// The findings that the caller may see, as they are at `now`.
     func shown(_ findings: [Finding], in state: InspectorState?, at now: Timestamp) -> [ShownFinding] {
+        let account = Account(of: self.owner.principal)
         let silences = state?.silences ?? []
         let recovering = Set(state?.recovering ?? [])
         return findings.compactMap { finding in
             let isOpen = finding.resolvedAt == nil
             let isSilenced = isOpen && silences.contains { $0.covers(finding.observation, at: now) }
             let isRecovering = isOpen && recovering.contains(finding.id)
+            let isForeign = finding.observation.tenant.map { Account(of: $0) != account } ?? false
             return self.redacted(finding).map {
-                ShownFinding(finding: $0, isSilenced: isSilenced, isRecovering: isRecovering, now: now)
+                ShownFinding(
+                    finding: $0, isSilenced: isSilenced, isRecovering: isRecovering, isForeign: isForeign, now: now)
             }
         }
     }

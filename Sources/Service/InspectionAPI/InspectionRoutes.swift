@@ -75,11 +75,11 @@ package struct InspectionRoutes: Sendable {
             if selection != .resolved { findings += known.findings }
             if selection != .open {
                 let since = service.now - Int64(days) * 86_400_000
-                let past = try await service.scan(.finding, from: since, to: Timestamp(.max)).suffix(Self.resolvedMax)
+                let past = try await service.scan(.finding, from: since, to: Timestamp(.max))
+                    .reversed().compactMap { Finding(json: $0.value) }
+                    .fairlyLimited(to: Self.resolvedMax, owner: { $0.observation.tenant.map(Account.init) })
                 var seen: Set<String> = []
-                findings += (past.compactMap { Finding(json: $0.value) } + known.resolved).filter {
-                    seen.insert($0.id).inserted
-                }
+                findings += (past + known.resolved).filter { seen.insert($0.id).inserted }
             }
         } catch {
             // A cluster that is too broken to answer has this one finding.

@@ -7,6 +7,9 @@ package struct RecordsRoutes {
 
     package init(reports: ReportKeeper) { self.reports = reports }
 
+    /// The route that lists the groups with their lag.
+    package var groupList: Route { GroupRoutes(reports: self.reports).list }
+
     package var all: [Route] {
         ProduceRoutes.all + [ReadRoute.route(threads: SearchThreads())]
             + GroupRoutes(reports: self.reports).all + OffsetRoutes(reports: self.reports).all

@@ -70,24 +70,23 @@ package struct ServiceAssembly {
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
         guard inspector != nil || self.host.configuration.management.isEnabled else { return }
+        let node = APINode(
+            id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
+            metadata: self.host.metadata)
+        let records = RecordsRoutes(reports: self.host.reports)
         // Commands reach these routes over their Kafka connection too.
         let commandRoutes =
-            InspectionRoutes(inspector).all + UsageRoutes(inspector).all + ThroughputRoutes(leases: leases).all
+            (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
+            + ThroughputRoutes(leases: leases).all
         if inspector != nil {
-            CommandExchange.serve(
-                on: self.host.calls, with: Router(node: self.node, routes: commandRoutes), clients: try self.clients())
+            let router = Router(node: node, routes: commandRoutes + [records.groupList])
+            CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
         }
         guard self.host.configuration.management.isEnabled else { return }
         var routes = AdministrationRoutes.all(reports: self.host.reports, notes: inspector)
         routes += SessionRoutes.all + commandRoutes
-        routes += RecordsRoutes(reports: self.host.reports).all
-        try self.addManagementServer(routes)
-    }
-
-    private var node: APINode {
-        APINode(
-            id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
-            metadata: self.host.metadata)
+        routes += records.all
+        try self.addManagementServer(Router(node: node, routes: routes))
     }
 
     private mutating func addInspector() throws(StartError) -> InspectorService {
@@ -123,10 +122,9 @@ package struct ServiceAssembly {
                 control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics))
     }
 
-    private mutating func addManagementServer(_ routes: [Route]) throws(StartError) {
+    private mutating func addManagementServer(_ router: Router) throws(StartError) {
         let host = self.host
-        let content = ManagementServer.Content(
-            router: Router(node: self.node, routes: routes), clients: try self.clients())
+        let content = ManagementServer.Content(router: router, clients: try self.clients())
         let loop = try self.addLoop("management")
         self.add(
             try ManagementServer(

@@ -1,3 +1,4 @@
+import ApusCore
 import KafkaPrimitives
 import Testing
 
@@ -15,14 +16,17 @@ struct ResponseMemoryTests {
         }
     }
 
-    @Test("consumers that stop reading hold whole slices only until half of the memory is used")
+    @Test("consumers that stop reading hold whole slices only at first, and only the share of their account")
     func stalledConsumers() throws {
         let records = self.slice[100..<110]
-        var held = try (0..<5).map { _ in try self.memory.hold(records).get() }
-        #expect(self.memory.byteCount == 5000)
-        held += try (0..<300).map { _ in try self.memory.hold(records).get() }
-        #expect(self.memory.byteCount == 8000)
-        #expect(throws: ColdDelay.self) { try self.memory.hold(records).get() }
+        func hold(as user: String) throws -> FileRegion { try self.memory.hold(records, for: Account(of: user)).get() }
+        var held = try (0..<3).map { _ in try hold(as: "acme") }
+        #expect(self.memory.byteCount == 3000)
+        held += try (0..<100).map { _ in try hold(as: "acme") }
+        #expect(self.memory.byteCount == 4000)
+        #expect(throws: ColdDelay.self) { try hold(as: "acme.reports") }
+        held += try (0..<2).map { _ in try hold(as: "bob") }
+        #expect(self.memory.byteCount == 5010)
         #expect(try held.allSatisfy { try self.bytes(of: $0) == records.array })
         held = []
         #expect(self.memory.byteCount == 0)

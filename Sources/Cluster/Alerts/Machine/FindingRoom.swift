@@ -17,7 +17,10 @@ struct FindingRoom {
 
     /// The state of the inspector is in memory, and goes to other brokers in one response.
     static let ruleFindingsMax = 10_000
-    private static let groupCheckMax = 1000
+    /// The most groups that the cluster's own check observes in one inspection.
+    static let restlessGroupsMax = 1000
+    /// The findings of earlier inspections are still recovering.
+    private static let groupCheckMax = (1 + FindingTracker.cleanInspections) * Self.restlessGroupsMax
 
     init(open: some Sequence<Finding>, rules: [String: AlertRule], operators: Set<AlertRule.Owner>) {
         self.sources = rules.mapValues { operators.contains($0.owner) ? .operators : .account($0.owner.account) }

@@ -42,7 +42,10 @@ package struct InspectorTerm: Sendable {
             return results
         }
         self.adviser.take(groups)
-        results.add(ClusterChecks.results(of: groups))
+        var restless = ClusterChecks.results(of: groups)
+        restless.observations = restless.observations.fairlyLimited(
+            to: FindingRoom.restlessGroupsMax, owner: { $0.group.map(view.image.owners(ofGroup:)) })
+        results.add(restless)
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
         return results
     }

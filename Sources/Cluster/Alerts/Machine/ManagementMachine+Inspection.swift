@@ -37,6 +37,11 @@ extension ManagementMachine {
         _ results: CheckResults, progress: InspectionProgress, receivers: [Receiver], operators: Set<AlertRule.Owner>,
         _ context: MachineContext
     ) -> Outcome<Step> {
+        var results = results
+        for (index, seen) in results.observations.enumerated() {
+            guard let owner = seen.rule.flatMap({ self.rules[$0]?.owner }), !operators.contains(owner) else { continue }
+            results.observations[index].tenant = owner.principal
+        }
         var changed = Dictionary(
             uniqueKeysWithValues: self.tracker.take(results, open: self.open, at: context.time).map { ($0.key, $0) })
         let observed = Dictionary(results.observations.map { ($0.key, $0.severity) }, uniquingKeysWith: max)

@@ -129,6 +129,20 @@ package struct AccessControlList: Sendable {
         return rules.contains { $0.operation == entry.operation && $0.permission == entry.permission }
     }
 
+    /// The accounts with an ACL that allows `operation` on a resource, from any host and whatever denies it.
+    package func accounts(granted operation: AccessOperation, on type: ResourceType, _ name: String) -> Set<Account> {
+        var accounts: Set<Account> = []
+        self.forEachPattern(covering: type, name) { principals in
+            for (principal, hosts) in principals {
+                let rules = hosts.flatMap(\.value)
+                if rules.contains(where: { $0.permission == .allow && $0.operations.allows(operation) }) {
+                    accounts.insert(Account(of: principal.text))
+                }
+            }
+        }
+        return accounts
+    }
+
     /// Calls `body` with the ACLs of every pattern that matches a resource: its name, `*`, and prefixes of its name.
     func forEachPattern(covering type: ResourceType, _ name: String, _ body: (ResourceEntries) -> Void) {
         guard !self.resources.isEmpty else { return }

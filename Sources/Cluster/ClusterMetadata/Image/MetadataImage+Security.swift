@@ -1,9 +1,14 @@
-import ApusCore
+package import ApusCore
 import Authorization
 import KafkaPrimitives
 import KafkaStoredMessages
 
 extension MetadataImage {
+    /// Kafka does not record who has created a group. Groups that the same accounts may read have one share of each limit.
+    package func owners(ofGroup id: String) -> Set<Account> {
+        self.accessControl.accounts(granted: .read, on: .group, id)
+    }
+
     mutating func apply(_ record: ClientQuotaRecord) {
         let entity = ClientQuotaEntity(record.entity.map { .init(type: $0.entityType, name: $0.entityName) })
         var quotas = self.clientQuotas[entity] ?? [:]

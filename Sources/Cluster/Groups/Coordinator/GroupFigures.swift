@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 
 /// The numbers of groups, members and offsets of a coordinator. Groups of unsupported types do not count.
 package struct GroupFigures: Equatable, Sendable {
@@ -61,12 +61,11 @@ extension GroupCoordinator {
         return figures
     }
 
-    /// The committed offsets of whole groups: as many groups as fit into `countMax` offsets, the oldest first.
-    package func positions(countMax: Int) -> [GroupPosition] {
+    /// The committed offsets of whole groups: as many groups as fit into `countMax` offsets.
+    package func positions(countMax: Int, in image: MetadataImage) -> [GroupPosition] {
         var positions: [GroupPosition] = []
-        for position in self.groups.positionRange {
-            guard let entry = self.groups[position: position], entry.offsets.count > 0,
-                entry.offsets.count <= countMax - positions.count, !InternalTopic.isProbeGroup(entry.id.text)
+        for position in self.positionsOfGroups(offsetCountMax: countMax, in: image) {
+            guard let entry = self.groups[position: position], !InternalTopic.isProbeGroup(entry.id.text)
             else { continue }
             for (topic, offsets) in entry.offsets.sortedTopics {
                 let name = self.topics[topic]

@@ -1,4 +1,5 @@
 package import ApusCore
+package import ClusterMetadata
 
 /// A group with its committed offsets, for the reports of a broker.
 package struct GroupOutline: Equatable, Sendable {
@@ -20,8 +21,8 @@ package struct GroupOutline: Equatable, Sendable {
 
 extension GroupCoordinator {
     /// All groups, and the committed offsets of as many groups as fit into `commitCountMax`.
-    package func outlines(commitCountMax: Int) -> [GroupOutline] {
-        var left = commitCountMax
+    package func outlines(commitCountMax: Int, in image: MetadataImage) -> [GroupOutline] {
+        let fitting = Set(self.positionsOfGroups(offsetCountMax: commitCountMax, in: image))
         return self.groups.positionRange.compactMap { position in
             guard let entry = self.groups[position: position] else { return nil }
             let memberCount =
@@ -31,12 +32,19 @@ extension GroupCoordinator {
                 case .consumer(let group): group.members.count
                 case .unserved(let group): group.members.count
                 }
-            let fits = entry.offsets.count <= left
-            if fits { left -= entry.offsets.count }
             return GroupOutline(
                 id: entry.id, type: entry.group.type, state: entry.group.stateName,
                 protocolType: entry.group.protocolType, memberCount: memberCount,
-                commits: fits ? self.commits(entry.offsets) : nil)
+                commits: fitting.contains(position) ? self.commits(entry.offsets) : nil)
+        }
+    }
+
+    /// The groups whose committed offsets fit into a limit, of which each owner has a share for its oldest groups.
+    func positionsOfGroups(offsetCountMax: Int, in image: MetadataImage) -> [Int] {
+        Array(self.groups.positionRange).fairlyLimited(to: offsetCountMax) {
+            self.groups[position: $0]?.offsets.count ?? 0
+        } owner: {
+            self.groups[position: $0].map { image.owners(ofGroup: $0.id.text) }
         }
     }
 

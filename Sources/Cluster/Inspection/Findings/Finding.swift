@@ -23,6 +23,9 @@ package struct Finding: Hashable, Sendable {
     }
 
     package var key: FindingKey { self.observation.key }
+    /// Whether it is from the rule of an account that is not an operator.
+    package var isOfTenant: Bool { self.observation.tenant != nil }
+
     package var severity: Severity { self.resolvedAt == nil ? self.observation.severity : self.peak }
     package var state: String { self.resolvedAt == nil ? "firing" : "resolved" }
 
@@ -37,9 +40,10 @@ package struct Finding: Hashable, Sendable {
 
     package func duration(at now: Timestamp) -> Int64 { max(0, (self.resolvedAt ?? now) - self.since) }
 
-    /// Firing before resolved, critical before warning, then the newest first.
+    /// Firing before resolved, the cluster's before those of tenants, critical before warning, then the newest first.
     package static func isMoreUrgent(_ first: Finding, than second: Finding) -> Bool {
         if (first.resolvedAt == nil) != (second.resolvedAt == nil) { return first.resolvedAt == nil }
+        if first.isOfTenant != second.isOfTenant { return second.isOfTenant }
         if first.resolvedAt == nil, first.severity != second.severity { return first.severity > second.severity }
         return first.since != second.since ? first.since > second.since : first.key < second.key
     }

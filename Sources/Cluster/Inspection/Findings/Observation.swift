@@ -41,6 +41,8 @@ package struct Observation: Hashable, Sendable {
     /// Other problems that this one causes, and that have no finding of their own.
     package var consequences: [String] = []
     package var rule: String?
+    /// The principal that owns the rule, unless it is an operator. Such a finding says nothing about the cluster.
+    package var tenant: String?
     /// The broker that measures the value. While it is silent, the finding keeps its state.
     package var witness: NodeID?
     /// The group that the finding is about. Only those who may describe it see the finding.
@@ -99,6 +101,7 @@ extension Observation: StoredValue {
             "after": .integer(self.after.milliseconds), "since": Stored.time(self.since),
             "consequences": Stored.texts(self.consequences), "rule": Stored.text(self.rule),
             "witness": Stored.node(self.witness), "group": Stored.text(self.group), "topics": Stored.texts(self.topics),
+            "tenant": Stored.text(self.tenant),
         ])
     }
 
@@ -113,6 +116,7 @@ extension Observation: StoredValue {
         (self.since, self.rule, self.witness) = (json.time("since"), json.text("rule"), json.node("witness"))
         (self.consequences, self.topics) = (json.texts("consequences"), json.texts("topics"))
         self.group = json.text("group")
+        self.tenant = json.text("tenant")
     }
 }
 

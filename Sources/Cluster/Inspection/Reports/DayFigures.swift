@@ -114,7 +114,7 @@ package struct DayFigures: Sendable {
         self.addTraffic(to: &report, since: origins.cluster ?? end)
         var seen: Set<String> = []
         let relevant = findings.filter {
-            $0.since < end && $0.resolvedAt ?? end >= report.start && seen.insert($0.id).inserted
+            !$0.isOfTenant && $0.since < end && $0.resolvedAt ?? end >= report.start && seen.insert($0.id).inserted
         }
         .map { finding in
             var atEnd = finding

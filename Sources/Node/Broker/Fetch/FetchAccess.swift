@@ -11,11 +11,13 @@ struct FetchAccess {
         case permittedTopics
     }
 
+    let account: Account
     private let scope: Scope
     /// The result for the last partition. Partitions of the same topic are usually adjacent in a request.
     private var last: (key: FetchPartitionKey, denial: ErrorCode?)?
 
     init(_ request: Request, isFollower: Bool) {
+        self.account = request.caller.account
         if !request.caller.identity.access.isEnabled {
             self.scope = .everything
         } else if isFollower {

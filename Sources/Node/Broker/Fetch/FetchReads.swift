@@ -21,7 +21,7 @@ struct FetchReads {
     var partitions: [FetchSessionPartition]
     private(set) var replicas: [ReplicaLookup] = []
     private(set) var replies: [FetchReply] = []
-    private(set) var cold = ColdPass()
+    private(set) var cold: ColdPass
     private var access: FetchAccess
     private var isFirstRead = true
 
@@ -34,6 +34,7 @@ struct FetchReads {
         self.reader = reader
         self.partitions = partitions
         self.access = access
+        self.cold = ColdPass(account: access.account)
         self.replicas.reserveCapacity(partitions.count)
         self.replies.reserveCapacity(partitions.count)
     }
@@ -99,7 +100,7 @@ struct FetchReads {
         var bytesLeft = self.reader.maxBytes
         var isEmpty = true
         var hasPending = false
-        var cold = ColdPass()
+        var cold = ColdPass(account: self.access.account)
         for (index, partition) in self.partitions.enumerated() {
             var reply = FetchReply()
             switch self.replicas[index] {
@@ -181,8 +182,8 @@ struct FetchReads {
         let reader = LegacyRecordsWriter.Reader(
             magic: magic, firstOffset: fetch.fetchOffset, bytesMax: budget.bytesMax,
             largeMessage: isHard ? .cut : budget.minOneBatch ? .whole : .leftOut)
-        let conversion = RecordConversion(fetch: fetch, reader: reader) { fetch, budget in
-            var pass = ColdPass()
+        let conversion = RecordConversion(fetch: fetch, reader: reader) { [account = cold.account] fetch, budget in
+            var pass = ColdPass(account: account)
             return services.fetch(fetch, from: replica, budget: budget, pass: &pass)
         }
         reply.records = .pending(.conversion(conversion, storedBytes: reply.byteCount))

@@ -1,14 +1,18 @@
 import ApusCore
+import ClusterMetadata
 import EventLoop
-import Groups
+package import Groups
 import Lag
 import Replicas
 import Serving
+import Synchronization
+
+/// Asks the leaders how many records are unread at some positions. A position is missing if its leader does not tell.
+package typealias LagQuery = @Sendable ([GroupPosition]) async -> [GroupPosition: Int64]
 
 /// The lag of a group in a partition.
 struct GroupLag: Equatable, Sendable {
     var position: GroupPosition
-    /// The high watermark minus the committed offset.
     var records: Int64
 }
 
@@ -24,7 +28,9 @@ final class GroupCensus: Sendable {
         var omittedLagCount: Int { self.figures.offsetCount - self.lags.count }
     }
 
+    let lagQuery = Mutex<LagQuery?>(nil)
     private let clock: NodeClock
+    private let metadata: PublishedMetadata
     private let shards: CoordinatorShards<GroupCoordinator>
     private let ends: PartitionEnds
     private let recent = RecentValue<Reading>(age: .seconds(5))
@@ -34,8 +40,9 @@ final class GroupCensus: Sendable {
     /// How long the reader waits for the event loops, and then for other brokers.
     private static let patience = Interval.seconds(1)
 
-    init(shards: CoordinatorShards<GroupCoordinator>, ends: PartitionEnds, clock: NodeClock) {
-        self.clock = clock
+    init(shards: CoordinatorShards<GroupCoordinator>, ends: PartitionEnds, services: CoordinatorServices) {
+        self.clock = services.clock
+        self.metadata = services.metadata
         self.shards = shards
         self.ends = ends
     }
@@ -48,25 +55,41 @@ final class GroupCensus: Sendable {
     func stop() { self.ends.stop() }
 
     private func read() -> Reading {
+        let image = self.metadata.current.image
         let partitions = self.shards.activePartitions
         let awaited = AwaitedValues<(figures: GroupFigures, positions: [GroupPosition])>(count: partitions.count)
         for partition in partitions {
             self.shards.read(partition) { coordinator in
-                let positions = coordinator?.positions(countMax: Self.lagCountMax) ?? []
+                let positions = coordinator?.positions(countMax: Self.lagCountMax, in: image) ?? []
                 awaited.add((coordinator?.figures ?? GroupFigures(), positions))
             }
         }
         var reading = Reading()
-        var positions: [GroupPosition] = []
+        var groups: [ExactText: [GroupPosition]] = [:]
         for value in awaited.wait(atMost: Self.patience) {
             reading.figures += value.figures
-            if positions.count + value.positions.count <= Self.lagCountMax { positions += value.positions }
+            for position in value.positions { groups[ExactText(position.group), default: []].append(position) }
         }
-        let ends = self.ends.highWatermarks(of: Set(positions.map(\.partition)), patience: Self.patience)
-        reading.lags = positions.compactMap { position in
-            guard let end = ends[position.partition] else { return nil }
-            return GroupLag(position: position, records: PartitionLag.records(from: position.offset, to: end))
+        let shown = groups.sorted { $0.key < $1.key }.fairlyLimited(to: Self.lagCountMax, size: \.value.count) {
+            image.owners(ofGroup: $0.key.text)
         }
+        reading.lags = self.lags(at: shown.flatMap(\.value))
         return reading
+    }
+
+    /// Every leader tells its high watermarks. Those of Apus also tell which of the offsets before them have no record.
+    private func lags(at positions: [GroupPosition]) -> [GroupLag] {
+        let ends = self.ends.highWatermarks(of: Set(positions.map(\.partition)), patience: Self.patience)
+        let distances = positions.compactMap { position in
+            ends[position.partition].map {
+                GroupLag(position: position, records: PartitionLag.records(from: position.offset, to: $0))
+            }
+        }
+        let behind = distances.filter { $0.records > 0 }.map(\.position)
+        guard !behind.isEmpty, let query = self.lagQuery.withLock({ $0 }) else { return distances }
+        let awaited = AwaitedValues<[GroupPosition: Int64]>(count: 1)
+        Task { awaited.add(await query(behind)) }
+        let unread = awaited.wait(atMost: Self.patience).first ?? [:]
+        return distances.map { GroupLag(position: $0.position, records: unread[$0.position] ?? $0.records) }
     }
 }

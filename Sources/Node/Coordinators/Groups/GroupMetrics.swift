@@ -49,8 +49,7 @@ final class GroupMetrics: Sendable {
         registry.gauge("apus_group_offsets", "Partitions with a committed offset.") {
             Double(census.current.figures.offsetCount)
         }
-        registry.gauges("apus_group_lag_records", "Records between a group's committed offset and the high watermark.")
-        {
+        registry.gauges("apus_group_lag_records", "Records that a group has yet to read after its committed offset.") {
             census.current.lags.map { lag in
                 let partition = lag.position.partition
                 return (

@@ -2,7 +2,6 @@ import ApusCore
 import Authorization
 import EventLoop
 import KafkaProtocol
-import Synchronization
 import Telemetry
 
 /// Logs changes of the cluster and authorization decisions for audits: changes and denied operations at INFO, allowed
@@ -13,13 +12,10 @@ import Telemetry
 final class AccessAudit: Sendable {
     private let log: Logger
     private let clock: NodeClock
-    private let denials = LineLimit()
-    /// An account must not hide the changes of another. Those beyond `accountsMax` share the limit of nil.
-    private let changes = Mutex<[Account?: LineLimit]>([:])
+    private let denials = AccountLineLimits()
+    private let changes = AccountLineLimits()
     /// Failures need no permission, so they must not use up the lines of successful changes.
-    private let failedChanges = LineLimit()
-
-    private static let accountsMax = 1000
+    private let failedChanges = AccountLineLimits()
 
     init(log: Logger, clock: NodeClock) {
         self.log = log
@@ -52,7 +48,7 @@ final class AccessAudit: Sendable {
         guard self.log.isEnabled(level) else { return }
         var suppressed = 0
         if level == .info {
-            guard let count = self.denials.admit(now: self.clock.monotonic) else { return }
+            guard let count = self.denials.admit(caller.account, now: self.clock.monotonic) else { return }
             suppressed = count
         }
         var fields: LogFields = [
@@ -95,13 +91,6 @@ final class AccessAudit: Sendable {
     /// The number of lines omitted before this one; nil if it is omitted too.
     private func admitChange(by caller: CallerIdentity, hasSuccess: Bool) -> Int? {
         guard self.log.isEnabled(.info) else { return nil }
-        guard hasSuccess else { return self.failedChanges.admit(now: self.clock.monotonic) }
-        let limit = self.changes.withLock { limits in
-            let key = limits[caller.account] != nil || limits.count < Self.accountsMax ? caller.account : nil
-            let limit = limits[key] ?? LineLimit()
-            limits[key] = limit
-            return limit
-        }
-        return limit.admit(now: self.clock.monotonic)
+        return (hasSuccess ? self.changes : self.failedChanges).admit(caller.account, now: self.clock.monotonic)
     }
 }

@@ -36,6 +36,27 @@ package final class LineLimit: Sendable {
     }
 }
 
+/// A `LineLimit` for each account, so that no account hides the lines of another.
+package final class AccountLineLimits: Sendable {
+    /// The accounts beyond `accountsMax` share the limit of nil.
+    private let limits = Mutex<[Account?: LineLimit]>([:])
+
+    private static let accountsMax = 1000
+
+    package init() {}
+
+    /// Like `LineLimit.admit`.
+    package func admit(_ account: Account, now: Instant) -> Int? {
+        let limit = self.limits.withLock { limits in
+            let key = limits[account] != nil || limits.count < Self.accountsMax ? account : nil
+            let limit = limits[key] ?? LineLimit()
+            limits[key] = limit
+            return limit
+        }
+        return limit.admit(now: now)
+    }
+}
+
 extension LogFields {
     /// Adds the number of omitted lines, if there are any.
     package mutating func add(omitted count: Int, as name: String) {

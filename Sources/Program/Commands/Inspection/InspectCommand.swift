@@ -27,7 +27,7 @@ enum InspectCommand {
         let result = try RouteCall.run(parsed) {
             try await $0.json("GET", "/findings", query: ["state": isAll ? "all" : nil, "days": days.map(String.init)])
         }
-        let open = result.rows.filter { $0.text("state") == "firing" }
+        let open = result.rows.filter { $0.text("state") == "firing" && !$0.flag("foreign") }
         let critical = open.count { $0.text("severity") == "critical" && !$0.flag("recovering") }
         APIView(result).print(or: self.text(of: result, open: open.count, critical: critical), parsed, terminal)
         return critical > 0 ? 1 : 0
@@ -38,11 +38,15 @@ enum InspectCommand {
         let time = result.text("inspected_at").map {
             " Broker \(result.shown("inspector")) inspected the cluster at \(self.time($0))."
         }
-        var lines = result.rows.map { self.text(of: $0) }
+        var lines = result.rows.filter { !$0.flag("foreign") }.map { self.text(of: $0) }
         lines += (result["pending"]?.array ?? []).map {
             "pending  \($0.shown("subject")): \($0.shown("value")) [check \($0.shown("check"))]"
         }
         lines.append(counts + (time ?? (open == 0 ? " The first inspection has not ended yet." : "")))
+        let foreign = result.rows.count { $0.flag("foreign") && $0.text("state") == "firing" }
+        if foreign > 0 {
+            lines.append("The rules of other accounts have \(Wording.count(foreign, "finding")); see apus alerts list.")
+        }
         let others = (result["not_inspected"]?.array ?? []).map(\.text)
         if !others.isEmpty { lines.append("These brokers are not inspected: \(others.joined(separator: ", ")).") }
         return lines.map { $0 + "\n" }.joined()

@@ -36,7 +36,7 @@ enum TopCommand {
         defer { session.close() }
         let admin = session.impatientAdmin(patience)
         defer { admin.cluster.close() }
-        let watch = ActivityWatch(admin, interval: interval)
+        let watch = TopWatch(admin, interval: interval)
         if isLive { return try self.show(watch, terminal) }
         return try OneShot.run {
             try await self.print(watch, count: iterations ?? 1, isJSON: parsed.has("--json"), terminal)
@@ -45,14 +45,14 @@ enum TopCommand {
 
     /// Prints reports. A failed sample counts as one, unless it is the first. Returns the exit status.
     private static func print(
-        _ watch: ActivityWatch, count: Int, isJSON: Bool, _ terminal: Terminal
+        _ watch: TopWatch, count: Int, isJSON: Bool, _ terminal: Terminal
     ) async throws -> Int32 {
         var watch = watch
         _ = try await watch.next()
         var (printed, failed) = (0, 0)
         while count == 0 || printed + failed < count {
             do throws(ClientError) {
-                let page = TopPage(try await watch.next(), at: WallClock.now())
+                let page = try await watch.next()
                 terminal.write(isJSON ? page.json.text + "\n" : (printed > 0 ? "\n" : "") + page.text)
                 printed += 1
             } catch {
@@ -68,13 +68,13 @@ enum TopCommand {
         let state = Mutex<(page: TopPage?, error: ClientError?, version: Int)>((nil, nil, 0))
     }
 
-    private static func show(_ watch: ActivityWatch, _ terminal: Terminal) throws -> Int32 {
+    private static func show(_ watch: TopWatch, _ terminal: Terminal) throws -> Int32 {
         let latest = Latest()
         let sampling = Task.detached {
             var watch = watch
             while !Task.isCancelled {
                 do throws(ClientError) {
-                    let page = TopPage(try await watch.next(), at: WallClock.now())
+                    let page = try await watch.next()
                     latest.state.withLock { $0 = (page, nil, $0.version + 1) }
                 } catch {
                     latest.state.withLock { $0 = ($0.page, error, $0.version + 1) }

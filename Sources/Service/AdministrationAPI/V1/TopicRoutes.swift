@@ -145,7 +145,8 @@ struct TopicRoutes: Sendable {
                 }
                 guard let notes = self.notes else { throw APIError.notFound("notes need apus.inspection.enable=true") }
                 try await call.audit("topic:\(topic.name)") {
-                    try await notes.setNote(TopicNote(remark: call[remark], tags: call[tags]), of: topic.id)
+                    let note = TopicNote(remark: call[remark], tags: call[tags])
+                    try await call.inTurn { try await notes.setNote(note, of: topic.id) }
                 }
             }
         }
@@ -173,7 +174,7 @@ struct TopicRoutes: Sendable {
         // A task group would wait for the inspector also after the timer.
         let question = Task {
             defer { continuation.finish() }
-            continuation.yield(try await notes.notes(of: ids))
+            continuation.yield(try await call.inTurn { try await notes.notes(of: ids) })
         }
         let timer = Task {
             try await call.admin.cluster.sleep(for: Self.patience)

@@ -15,6 +15,7 @@ final class InspectorMetrics: Sendable {
     private let inspections: Counter
     private let seconds: Histogram
     private let queued: Gauge
+    private let ofTenants: Gauge
     private let bySeverity: [Severity: Gauge]
     private let shown = Shown()
 
@@ -25,6 +26,8 @@ final class InspectorMetrics: Sendable {
         self.seconds = registry.histogram(
             "apus_inspection_seconds", "Time from the start of an inspection to its commit.", unit: .seconds)
         self.queued = registry.gauge("apus_notifications_queued", "Notifications that waited at the last inspection.")
+        self.ofTenants = registry.gauge(
+            "apus_tenant_findings", "Open findings of rules whose owners are not operators. apus_findings omits them.")
         self.bySeverity = Dictionary(
             uniqueKeysWithValues: Severity.allCases.map {
                 ($0, registry.gauge("apus_findings", "Open findings.", ["severity": $0.rawValue]))
@@ -41,7 +44,9 @@ final class InspectorMetrics: Sendable {
 
     /// - Parameter machine: nil if this broker is not the inspector.
     func show(_ machine: ManagementMachine?) {
-        let findings = machine?.findings ?? []
+        let all = machine?.findings ?? []
+        let findings = all.filter { !$0.isOfTenant }
+        self.ofTenants.set(Int64(all.count - findings.count))
         self.isActive.set(machine == nil ? 0 : 1)
         self.queued.set(Int64(machine?.queues.values.reduce(0) { $0 + $1.count } ?? 0))
         for (severity, gauge) in self.bySeverity { gauge.set(Int64(findings.count { $0.severity == severity })) }

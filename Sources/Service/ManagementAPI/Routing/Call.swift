@@ -42,6 +42,7 @@ package struct APINode: Sendable {
     /// Nil if everything is allowed.
     package let authorizer: Authorizer?
     package let metadata: PublishedMetadata
+    let turns = AccountTurns()
 
     package init(id: NodeID, clusterID: String, authorizer: Authorizer?, metadata: PublishedMetadata) {
         self.id = id
@@ -121,6 +122,9 @@ package final class Call: Sendable {
             }
         throw APIError(code, "\(self.caller.principal) needs \(operation) on \(type) '\(name.excerpt)'")
     }
+
+    /// Operators define receivers, use all of them, and silence the cluster's own checks.
+    package var isOperator: Bool { self.allows(.alterConfigs, on: .cluster) }
 
     /// Runs a change that is not a Kafka request, and writes its line of the audit log.
     package func audit(_ resource: String, _ change: () async throws -> Void) async throws {

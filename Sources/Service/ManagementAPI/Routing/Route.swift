@@ -10,7 +10,7 @@ package struct Route: Sendable {
     let tag: String
     let summary: String
     let declaration: RouteDeclaration
-    let handler: Handler
+    var handler: Handler
 
     package enum Method: String, Sendable {
         case get = "GET"

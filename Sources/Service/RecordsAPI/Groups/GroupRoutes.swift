@@ -38,7 +38,7 @@ struct GroupRoutes: Sendable {
         var member: String?
     }
 
-    private var list: Route {
+    var list: Route {
         Route(.get, "/apus/v1/groups", id: "listGroupSummaries", tag: "Groups", "List groups with their lag.") { r in
             let search = r.query("search", .text(0...255), default: "", "Only ids that contain this text, in any case.")
             let topic = r.query("topic", optional: .topic, "Only groups with offsets in this topic, and only that lag.")

@@ -1,6 +1,8 @@
 import ApusCore
+import ClusterMetadata
 import Groups
 import KafkaProtocol
+import KafkaStoredMessages
 import Testing
 
 struct GroupFiguresTests {
@@ -25,18 +27,35 @@ struct GroupFiguresTests {
         #expect(harness.coordinator.figures == expected)
     }
 
-    @Test("Positions have whole groups up to a limit")
+    @Test("Positions have whole groups up to a limit, of which each owner has a share")
     func positionLimit() throws {
         let harness = Harness()
         _ = try harness.commit("a", [0: 5, 1: 7])
         _ = try harness.commit("b", [0: 1, 1: 2])
         _ = try harness.commit("c", [0: 3])
+        var image = MetadataImage()
         func positions(_ countMax: Int) -> [String] {
-            harness.coordinator.positions(countMax: countMax).map { "\($0.group) \($0.partition) \($0.offset)" }
+            harness.coordinator.positions(countMax: countMax, in: image).map {
+                "\($0.group) \($0.partition) \($0.offset)"
+            }
         }
         #expect(positions(5).count == 5)
         #expect(positions(3) == ["a t-0 5", "a t-1 7", "c t-0 3"])
         #expect(positions(0) == [])
+        #expect(positions(4) == ["a t-0 5", "a t-1 7", "b t-0 1", "b t-1 2"])
+
+        // An ACL that allows Read on the group `c` gives it another owner.
+        var acl = AccessControlEntryRecord()
+        acl.resourceType = 3
+        acl.resourceName = "c"
+        acl.patternType = 3
+        acl.principal = "User:neighbour"
+        acl.host = "*"
+        acl.operation = 3
+        acl.permissionType = 3
+        try image.apply(.accessControlEntry(acl), at: 0, epoch: 0)
+        #expect(positions(4) == ["a t-0 5", "a t-1 7", "c t-0 3"])
+        #expect(harness.coordinator.outlines(commitCountMax: 4, in: image).map(\.commits?.count) == [2, nil, 1])
     }
 
     @Test("Each rebalance has its cause")

@@ -38,6 +38,10 @@ package struct ClusterActivity: Hashable, Sendable {
         package var recordsPerSecond = 0.0
         /// How fast the lag grows; negative if it shrinks.
         package var lagPerSecond = 0.0
+
+        fileprivate static func lagsMore(_ first: Group, than second: Group) -> Bool {
+            (second.lag, ExactText(first.id)) < (first.lag, ExactText(second.id))
+        }
     }
 
     package let sample: ClusterSample
@@ -88,6 +92,14 @@ package struct ClusterActivity: Hashable, Sendable {
         self.groups = self.groups(since: earlier, before: before, now: now)
     }
 
+    /// Lowers the lags to what the leaders have counted, who leave out deleted and aborted records and transaction markers.
+    package mutating func limitLags(to counted: [ExactText: Int64]) {
+        for (index, group) in self.groups.enumerated() {
+            self.groups[index].lag = min(group.lag, max(0, counted[ExactText(group.id)] ?? .max))
+        }
+        self.groups.sort(by: Group.lagsMore)
+    }
+
     private func groups(
         since earlier: ClusterSample, before: [TopicPartition: Offset], now: [TopicPartition: Offset]
     ) -> [Group] {
@@ -103,7 +115,7 @@ package struct ClusterActivity: Hashable, Sendable {
                 group.lagPerSecond += self.rate(from: before[partition]?.rawValue, to: end.rawValue) - read
             }
             return group
-        }.sorted { ($1.lag, ExactText($0.id)) < ($0.lag, ExactText($1.id)) }
+        }.sorted(by: Group.lagsMore)
     }
 
     /// The growth per second; 0 if a value is unknown or there is no growth.

@@ -90,7 +90,8 @@ export function findingsPage(view) {
   /** @param {API.Findings} findings */
   function list(findings) {
     const pending = pendingList(findings);
-    return findings.data.length + pending.length > 0 ? [findingList(findings.data), pending] : noFindings(findings);
+    const own = findings.data.filter((one) => !one.foreign);
+    return own.length + pending.length > 0 ? [findingList(own), pending] : noFindings(findings);
   }
   /** @param {API.Findings} findings */
   function render(findings) {

@@ -80,7 +80,7 @@ function largestLag({ data }) {
 
 /** @param {API.Findings} findings */
 function openFindings(findings) {
-  const { data } = findings;
+  const data = findings.data.filter((one) => !one.foreign);
   const all = h("a", { href: href("findings") }, data.length > ROWS ? `All ${data.length} findings` : "All findings");
   const rows = [...data.slice(0, ROWS).map(finding), ...pendingList(findings)].slice(0, ROWS);
   return rows.length > 0 && card("Open findings", all, rows);

@@ -1,0 +1,72 @@
+package import ApusCore
+import Serving
+import Synchronization
+
+/// Runs two requests of each account at a time, and the others in the order of their arrival. Thread-safe.
+///
+/// A broker has one queue of calls to the inspector and one of reads from the history. With turns, no account fills these.
+package final class AccountTurns: Sendable {
+    private struct Line {
+        var runningCount = 0
+        var waiting: [CheckedContinuation<Bool, Never>] = []
+    }
+
+    private let lines = Mutex<[Account: Line]>([:])
+
+    private static let runningMax = 2
+    /// As many as an account can have in progress on a listener.
+    package static let waitingMax = 256
+
+    package init() {}
+
+    /// - Throws: 429 if too many wait. `work` does not run if the task was cancelled while it waited.
+    package func run<Value>(for account: Account, _ work: () async throws -> Value) async throws -> Value {
+        guard await withCheckedContinuation({ self.enter($0, for: account) }) else {
+            throw APIError(status: 429, "too many requests of your account wait for inspection; send fewer at a time")
+        }
+        defer { self.leave(account) }
+        try Task.checkCancellation()
+        return try await work()
+    }
+
+    private func enter(_ request: CheckedContinuation<Bool, Never>, for account: Account) {
+        let isAdmitted = self.lines.withLock { lines -> Bool? in
+            var line = lines.removeValue(forKey: account) ?? Line()
+            defer { lines[account] = line }
+            if line.runningCount < Self.runningMax {
+                line.runningCount += 1
+                return true
+            }
+            guard line.waiting.count < Self.waitingMax else { return false }
+            line.waiting.append(request)
+            return nil
+        }
+        if let isAdmitted { request.resume(returning: isAdmitted) }
+    }
+
+    private func leave(_ account: Account) {
+        let next = self.lines.withLock { lines -> CheckedContinuation<Bool, Never>? in
+            if lines[account]?.waiting.isEmpty == false { return lines[account]?.waiting.removeFirst() }
+            lines[account]?.runningCount -= 1
+            if lines[account]?.runningCount == 0 { lines[account] = nil }
+            return nil
+        }
+        next?.resume(returning: true)
+    }
+}
+
+extension Call {
+    /// Runs work that asks the inspector or reads the history. Operators need no turn.
+    package func inTurn<Value>(_ work: () async throws -> Value) async throws -> Value {
+        self.isOperator ? try await work() : try await self.node.turns.run(for: self.caller.account, work)
+    }
+}
+
+extension Route {
+    /// The route with all of its handler in a turn.
+    package var inTurns: Route {
+        var route = self
+        route.handler = Handler { [handler] call in try await call.inTurn { try await handler.run(call) } }
+        return route
+    }
+}

@@ -1,0 +1,37 @@
+import ApusCore
+import ManagementAPI
+import Synchronization
+import Testing
+
+struct AccountTurnsTests {
+    @Test("an account waits only for itself, and is refused when its line is full", .timeLimit(.minutes(5)))
+    func fullLine() async throws {
+        let turns = AccountTurns()
+        let begun = Atomic(0)
+        let (signals, release) = AsyncStream.makeStream(of: Void.self)
+        let inspector = Task { for await _ in signals {} }
+        @Sendable func status(of user: String) async -> Int {
+            do {
+                return try await turns.run(for: Account(of: user)) {
+                    begun.add(1, ordering: .relaxed)
+                    if user != "bob" { await inspector.value }
+                    return 200
+                }
+            } catch {
+                return APIError(error).status
+            }
+        }
+        await withTaskGroup(of: Int.self) { requests in
+            for index in 0..<AccountTurns.waitingMax + 3 {
+                requests.addTask { @Sendable in await status(of: "acme.\(index)") }
+            }
+            #expect(await requests.next() == 429)
+            let begunCount = begun.load(ordering: .relaxed)
+            #expect(begunCount <= 2)
+            #expect(await status(of: "bob") == 200)
+            release.finish()
+            for await status in requests { #expect(status == 200) }
+        }
+        #expect(await status(of: "acme") == 200)
+    }
+}
