@@ -134,7 +134,9 @@ def run_step(name: str, command: str) -> bool:
     started = time.monotonic()
     # As in CI, a test whose tool is missing fails. A part would otherwise count as passed without it.
     variables = {name: value for name, value in os.environ.items() if not name.startswith(NARROWING)} | {"CI": "true"}
-    with log.open("wb") as output, subprocess.Popen(command, shell=True, cwd=ROOT, env=variables, start_new_session=True,
+    # With the trap, an interrupted shell waits until its command has cleaned up.
+    script = f"trap : INT; {command}"
+    with log.open("wb") as output, subprocess.Popen(script, shell=True, cwd=ROOT, env=variables, start_new_session=True,
                                                     close_fds=False, stdin=subprocess.DEVNULL, stdout=output,
                                                     stderr=subprocess.STDOUT) as step:
         try:
@@ -143,12 +145,12 @@ def run_step(name: str, command: str) -> bool:
             # The next run repeats this step, and needs its ports and files.
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(step.pid, signal.SIGINT)
-            try:
-                step.wait()
-            except KeyboardInterrupt:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(step.pid, signal.SIGKILL)
+            step.wait()
             raise
+        finally:
+            # What a step leaves running would keep the lock.
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(step.pid, signal.SIGKILL)
     seconds = f"{time.monotonic() - started:.0f} s"
     print(f"passed in {seconds}" if status == 0 else f"FAILED after {seconds}; see {log.relative_to(ROOT)}\n    {command}",
           flush=True)

@@ -120,3 +120,9 @@ def test_a_run_waits_for_the_step_of_a_killed_one(repository):
         (repository.path / ".build/a").unlink()
         second.communicate()
     assert (first_line.split(";")[0], second.returncode) == ("verify: waiting for another run or its step", 0)
+
+
+def test_a_step_leaves_nothing_running(repository):
+    repository.write(".build/a", "sleep 600 & exit 1")
+    assert verify(repository, "chaos") == (1, "abc")
+    assert repository.run("flock", "--wait", "60", ".local/verify/lock", "true")[0] == 0
