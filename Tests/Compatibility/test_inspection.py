@@ -212,6 +212,7 @@ def test_a_rule_that_would_alert_nobody_is_added_with_a_warning(cluster, api, re
     api("POST", "alerts/receivers", {"name": "duty", "format": "slack", "url": f"{receivers.url}/duty", "default": True})
     wait_until(lambda: warnings("--group", "watcher") == "", 20, "all brokers know the receiver")
     assert warnings("--group", "watch*") == "warning: there is no group 'watch*' yet; for several groups, use --group-prefix\n"
+    assert warnings("--group", "watcher", "--topic", "typo") == "warning: the group has no committed offsets in 'typo' yet\n"
     assert warnings("--group-prefix", "wotch") == "warning: no group begins with 'wotch' yet\n"
     api("DELETE", "alerts/receivers", name="duty")
 

@@ -53,7 +53,9 @@ package struct UnreadScan: Sendable {
                 self.log.bytes = self.log.bytes.map { max(0, $0 - Int64(header.sizeInBytes)) }
             } else {
                 self.log.skipped += max(0, header.baseOffset - offset)
-                let hasFirstTime = header.timestampType == .createTime && !header.hasDeleteHorizon
+                // The first record of a batch that is partly read says nothing about the age of the others.
+                let isWhole = offset <= header.baseOffset
+                let hasFirstTime = isWhole && header.timestampType == .createTime && !header.hasDeleteHorizon
                 self.found(hasFirstTime ? header.baseTimestamp : header.maxTimestamp)
             }
             hasTransactions = hasTransactions || header.isTransactional

@@ -11,7 +11,7 @@ package struct RecordsRoutes {
     package var groupList: Route { GroupRoutes(reports: self.reports).list }
 
     package var all: [Route] {
-        ProduceRoutes.all + [ReadRoute.route(threads: SearchThreads())]
+        ProduceRoutes().all + [ReadRoute.route(threads: SearchThreads())]
             + GroupRoutes(reports: self.reports).all + OffsetRoutes(reports: self.reports).all
             + [ClientsRoute.route(reports: self.reports)]
     }

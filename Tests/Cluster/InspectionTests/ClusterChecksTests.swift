@@ -115,6 +115,10 @@ struct ClusterChecksTests {
         #expect(check(try view()) == [])
         #expect(check(try view(zones: "aaa")) == [])
         #expect(check(try view(zones: "aab")) == ["partitions zones warning 5"])
+        #expect(check(try view(zones: "aab", fenced: [2], isr: [0, 1])).contains("partitions zones warning 5"))
+        var needingAll = try view()
+        needingAll.minInsyncReplicas = 3
+        #expect(check(needingAll) == [])
         #expect(check(try view(isr: [0, 1])) == ["partitions broker 2 warning 5"])
         #expect(
             check(try view(fenced: [2], isr: [0])) == ["broker broker 2 critical 0", "partitions broker 1 critical 0"])

@@ -89,6 +89,19 @@ struct PartitionLagTests {
         #expect(Self.scanned(reads, end: 502, aborted: aborted).records == 1)
     }
 
+    @Test("the time of a record that was read does not count")
+    func partlyReadBatch() throws {
+        var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+        for time: Timestamp in [100, 900] { builder.append(timestamp: time, key: nil, value: nil) }
+        let batch = try builder.finish(scratch: CompressionScratch()) ?? .empty
+        let firsts = [Offset(0), 1].map { committed in
+            var scan = UnreadScan(UnreadLog(end: 2), from: committed)
+            scan.take(batch, aborted: [])
+            return scan.log.first
+        }
+        #expect(firsts == [.data(100), .data(900)])
+    }
+
     /// The lag of offset 0 after those reads that the scan asks for.
     private static func scanned(_ reads: [[UInt8]], end: Offset, aborted: [UnreadScan.Aborted]) -> PartitionLag {
         var scan = UnreadScan(UnreadLog(end: end), from: 0)

@@ -93,4 +93,25 @@ struct ThroughputRouteTests {
             #expect((10...13).contains(count))
         }
     }
+
+    @Test(
+        "a producer that hangs up before its response keeps to the limit",
+        arguments: [
+            #"throughput {"produce_ceiling":2000}"#, #"quotas {"user":"acme","values":{"producer_byte_rate":500}}"#,
+        ])
+    func impatientProducer(limit: String) throws {
+        try APICluster.run { api in
+            try api.createTopic("t")
+            try api.allow("acme", "WRITE TOPIC t")
+            try api.play("PATCH \(limit) -> 204")
+            api.pass(.seconds(3))
+            let record = #"{"value":{"type":"STRING","data":"\#(String(repeating: "x", count: 12_000))"}}"#
+            for _ in 0..<6 {
+                let request = api.open("POST v3/topics/t/records \(record)", APICluster.login("acme"))
+                api.pass(.milliseconds(500))
+                request.close()
+            }
+            try api.play("GET v3/topics/t/partitions/0/offset -> 200 latest_offset=1")
+        }
+    }
 }

@@ -53,7 +53,7 @@ struct PartitionTally {
     }
 
     private(set) var damage: [NodeID: Damage] = [:]
-    /// Partitions with all replicas in sync that the loss of one zone would take below their minimum.
+    /// Partitions whose replicas are so placed that the loss of one zone takes them below their minimum.
     private(set) var atZoneRisk = Affected()
     private(set) var replicaHolders: Set<NodeID> = []
 
@@ -70,8 +70,10 @@ struct PartitionTally {
                 let name = TopicPartition(topic: topic.name, partition: index)
                 if !state.hasLeader || state.isr.count < state.replicas.count {
                     self.add(name, state, minimum: minimum)
-                } else if hasZones, state.replicas.count > 1, !state.isReassigning,
-                    ZoneRisk.isAtRisk(isr: state.isr, minInsyncReplicas: minimum, zone: { zones[$0] })
+                }
+                // No placement helps a topic that needs all its replicas. That is the choice of its creator.
+                if hasZones, state.replicas.count > minimum, !state.isReassigning,
+                    ZoneRisk.isAtRisk(isr: state.replicas, minInsyncReplicas: minimum, zone: { zones[$0] })
                 {
                     self.atZoneRisk.add(name)
                 }

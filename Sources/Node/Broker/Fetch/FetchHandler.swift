@@ -31,10 +31,7 @@ struct FetchHandler: Sendable {
         {
             throw RequestError(.invalidField, "replica \(replicaID) must fetch on the inter-broker listener")
         }
-        // The management API holds back its own response for the throttle time, which its clients cannot escape.
-        if replicaID < 0, request.envelope == nil,
-            let delay = self.services.throughput.whereNeeded?.delay(of: request, .fetch)
-        {
+        if replicaID < 0, let delay = self.services.throughput.whereNeeded?.delay(of: request, .fetch) {
             _ = request.loop.schedule(after: delay) { [request = request.withoutBytes()] in
                 guard request.largeRequestLoop != nil || !request.connection.isClosed else { return }
                 self.serve(message, of: replicaID, request)

@@ -29,6 +29,8 @@ package final class ThroughputGate: Sendable {
     /// A throttled connection is not read, which a client escapes by reconnecting. So the first Produce or Fetch of a connection
     /// waits for the debt of its account. So does each large request, whose loop cannot see the state of the connection.
     func delay(of request: Request, _ direction: Direction) -> Interval? {
+        // The management API makes its clients wait for the throttle time, so it must learn that at once.
+        guard request.envelope == nil else { return nil }
         if request.largeRequestLoop == nil {
             guard request.connection.served?.isFirstAtCeiling(request.apiKey) == true else { return nil }
         }

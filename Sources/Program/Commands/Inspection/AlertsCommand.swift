@@ -140,6 +140,12 @@ enum AlertsCommand {
                 !ids.contains(where: { $0.utf8.starts(with: prefix.utf8) })
             {
                 warnings.append("no group begins with '\(prefix)' yet")
+            } else if let group = rule.text("group") {
+                let topic = rule.text("topic")
+                if try await !admin.committedOffsets(of: group).keys.contains(where: { $0.topic == topic ?? $0.topic })
+                {
+                    warnings.append("the group has no committed offsets\(topic.map { " in '\($0)'" } ?? "") yet")
+                }
             }
         } catch {
             // The rule is saved, so a broker that does not answer must not fail the command.

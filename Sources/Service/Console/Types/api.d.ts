@@ -445,6 +445,8 @@ declare namespace API {
     committed: Int64 | null;
     start: Int64 | null;
     end: Int64 | null;
+    /** Where the oldest open transaction begins, or else the end. */
+    stable_end: Int64 | null;
     lag: GroupLag;
     /** The id of the member that reads the partition. */
     member: string | null;

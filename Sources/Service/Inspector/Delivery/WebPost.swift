@@ -54,7 +54,8 @@ package struct WebPost: Sendable {
             return PostOutcome(
                 format, status: response.status, body: response.body.array, retryAfter: response.retryAfterSeconds)
         } catch {
-            return .failed(reason: error.reason)
+            let remedy = "; the receiver's certificate must name its host, and the system must trust its authority"
+            return .failed(reason: error.reason + (error.concernsAuthorities ? remedy : ""))
         }
     }
 }

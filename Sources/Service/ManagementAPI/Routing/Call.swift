@@ -225,7 +225,8 @@ package struct StreamedValues<Value: Sendable>: Sendable {
             if let result = self.nextReceived() { return result }
             guard let piece = try await self.exchange.readPiece() else {
                 self.isOver = true
-                return self.splitter.pendingCount > 0 ? .failure(.invalid("the body ends inside an object")) : nil
+                guard self.splitter.pendingCount > 0 else { return nil }
+                return .failure(.invalid("the body ends inside an object; nothing from its start on was stored"))
             }
             self.splitter.append(piece)
         }

@@ -145,6 +145,9 @@ extension GroupRoutes {
         o.field("committed", .offset.orNull) { $0.committed }
         o.field("start", .offset.orNull) { $0.measured?.log?.start }
         o.field("end", .offset.orNull) { $0.measured?.log?.end }
+        o.field("stable_end", .offset.orNull, "Where the oldest open transaction begins, or else the end.") {
+            $0.measured?.log?.stableEnd
+        }
         o.field("lag", Self.lag) { $0.measured?.lag ?? .unknown }
         o.field("member", .string.orNull, "The id of the member that reads the partition.") { $0.member }
     }

@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import ClusterMetadata
 import EventLoop
 import KafkaClient
@@ -15,8 +16,11 @@ struct TopicLeaders: Sendable {
     let id: TopicID
     /// The account of the caller.
     let account: Account
+    private let user: String
     private let node: APINode
     private let cluster: ClusterClient
+    /// Nil for reads, which gain nothing without their response.
+    private let pauses: WritePauses?
 
     /// Why a request has no response.
     struct Failure: Error {
@@ -30,12 +34,14 @@ struct TopicLeaders: Sendable {
     /// A throttled caller gets its response after at most this time.
     private static let throttleMax = Interval.seconds(30)
 
-    init(_ topic: TopicImage, _ call: Call) {
+    init(_ topic: TopicImage, _ call: Call, pauses: WritePauses? = nil) {
         self.name = topic.name
         self.id = topic.id
         self.account = call.caller.account
+        self.user = call.caller.principal.name
         self.node = call.node
         self.cluster = call.admin.cluster
+        self.pauses = pauses
     }
 
     var now: Instant { self.cluster.now }
@@ -62,7 +68,15 @@ struct TopicLeaders: Sendable {
 
     /// Waits for the throttle time of a response, during which the broker reads no further request.
     func obey(throttleMs: Int32) async throws {
-        if throttleMs > 0 { try await self.pause(min(.milliseconds(Int64(throttleMs)), Self.throttleMax)) }
+        guard throttleMs > 0 else { return }
+        let pause = min(.milliseconds(Int64(throttleMs)), Self.throttleMax)
+        self.pauses?.begin(pause, for: self.user, now: self.now)
+        try await self.pause(pause)
+    }
+
+    /// Waits for what is left of the throttle times of the user's earlier writes.
+    func obeyEarlierThrottles() async throws {
+        if let rest = self.pauses?.rest(for: self.user, now: self.now) { try await self.pause(rest) }
     }
 
     /// - Throws: `CancellationError` if the client has left.

@@ -2,15 +2,17 @@ import ApusCore
 import ManagementAPI
 
 /// Produce of REST v3: a stream of records, and a batch.
-enum ProduceRoutes {
-    static var all: [Route] { [self.stream, self.batch] }
+struct ProduceRoutes: Sendable {
+    private let pauses = WritePauses()
+
+    var all: [Route] { [self.stream, self.batch] }
 
     private static let path = "/v3/clusters/{cluster_id}/topics/{topic_name}/records"
     /// The most records of a batch, and of a stream's records that are in flight.
     static let recordsMax = 10_000
 
-    private static var stream: Route {
-        Route(.post, self.path, id: "produceRecord", tag: "Records", "Produce one record or a stream of them.") { r in
+    private var stream: Route {
+        Route(.post, Self.path, id: "produceRecord", tag: "Records", "Produce one record or a stream of them.") { r in
             r.cluster()
             r.discussion = """
                 The body has one or more objects, one after another. The response has a line for each, in the same \
@@ -20,19 +22,19 @@ enum ProduceRoutes {
             let body = r.streamedBody(NewRecord.input)
             let reply = r.response(Receipt.output)
             return r.handles { call in
-                let leaders = TopicLeaders(try call.topic(named: call[name]), call)
+                let leaders = TopicLeaders(try call.topic(named: call[name]), call, pauses: self.pauses)
                 try await ProduceStream(to: leaders, call, reply).run(call.values(body))
             }
         }
     }
 
-    private static var batch: Route {
-        Route(.post, self.path + ":batch", id: "produceRecords", tag: "Records", "Produce a batch of records.") { r in
+    private var batch: Route {
+        Route(.post, Self.path + ":batch", id: "produceRecords", tag: "Records", "Produce a batch of records.") { r in
             r.cluster()
             let name = r.path("topic_name", .topic)
-            let entries = r.field("entries", NewRecord.entry.list(1...self.recordsMax))
+            let entries = r.field("entries", NewRecord.entry.list(1...Self.recordsMax))
             return r.returns(Receipt.batchOutput, status: 207) { call in
-                let leaders = TopicLeaders(try call.topic(named: call[name]), call)
+                let leaders = TopicLeaders(try call.topic(named: call[name]), call, pauses: self.pauses)
                 let records = call[entries]
                 var ids = Set<ExactText>(minimumCapacity: records.count)
                 if let index = records.firstIndex(where: { !ids.insert(ExactText($0.id)).inserted }) {

@@ -22,6 +22,7 @@ struct TopicWrite {
     ///
     /// - Throws: if the topic was deleted or the client has left.
     static func write(_ records: [NewRecord], to leaders: TopicLeaders) async throws -> [ProduceQueue.Outcome] {
+        try await leaders.obeyEarlierThrottles()
         var write = TopicWrite(records, leaders, try leaders.topic())
         var progressAt = leaders.now
         while !write.queues.isEmpty {
