@@ -16,6 +16,7 @@ from browser import Console, call, chromium, expect
 from cluster import ROOT, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+from records import produce
 from secured import SECRETS, SecuredCluster
 
 MARKUP = '<img src=x onerror="alert(1)"><script>alert(2)</script>'
@@ -575,7 +576,8 @@ def test_configs_take_units_and_a_change_that_deletes_records_asks(site, console
     console.sees("259200000 · 3 d")
 
     console.click("Edit retention.ms")
-    for value, warning in [("3", "kept for only 3 ms.kept will delete up to 3 of its 3 records"), ("1d", "up to 2 of its 3 records")]:
+    for value, warning in [("3", "kept for only 3 ms.kept will delete up to 3 of its 3 records"),
+                           ("-0", "up to 3 of its 3 records"), ("1d", "up to 2 of its 3 records")]:
         console.fill({"value": value})
         console.submit()
         expect(console.dialog.get_by_role("alert")).to_contain_text(warning)
@@ -645,6 +647,28 @@ def test_a_group_shows_its_alerts_its_lag_over_time_and_a_stuck_partition(site, 
     assert [one["committed"] for one in site.api("GET", "group", id="workers")["offsets"]] == ["5", "2"]
     assert site.api("DELETE", "alerts/rules", name="backlog") is None
 
+    # Offset 5 gets an aborted record, 6 its marker, and 7 the record of a transaction that stays open.
+    producer = Producer(site.settings("admin") | {"transactional.id": "jobs", "transaction.timeout.ms": 600_000})
+    producer.init_transactions(60)
+    for value in ("aborted", "poison"):
+        producer.begin_transaction()
+        producer.produce("jobs", value, partition=0)
+        assert producer.flush(60) == 0
+        if value == "aborted":
+            producer.abort_transaction(60)
+    wait_until(lambda: site.api("GET", "group", id="workers")["offsets"][0]["stable_end"] == "7", 20, "the abort is complete")
+    commit(1, 0)
+    console.sees("Lag over timeRecords6")
+    commit(1, 5)
+    console.sees("Lag over timeRecords1")
+    console.page.clock.set_system_time(time.time() + 120)
+    console.sees("jobs-0 has an open transaction")
+    expect(console.main).not_to_contain_text("Skip the record")
+    producer.commit_transaction(60)
+    console.click("Skip the record")
+    console.complete("Reset", preview="jobs-0")
+    assert [one["committed"] for one in site.api("GET", "group", id="workers")["offsets"]] == ["8", "5"]
+
 
 def test_times_name_their_zone_and_a_link_means_the_same_instant_everywhere(site, new_tab):
     noon = int(time.time()) // 86400 * 86400 - 43200
@@ -667,6 +691,15 @@ def test_times_name_their_zone_and_a_link_means_the_same_instant_everywhere(site
     expect(peru.main.get_by_label("Time (UTC)")).to_have_value(re.compile(f"{day}T12:00"))
 
 
+def test_a_link_into_an_hour_that_occurs_twice_keeps_its_instant(site, new_tab):
+    berlin = new_tab(site.url, timezone_id="Europe/Berlin")
+    berlin.log_in("admin", SECRETS["admin"])
+    berlin.open("topic", name="orders", since="2025-10-26T01:30:00.000Z", **{"from": "time"})
+    berlin.fill({"search": "order"}, berlin.main)
+    berlin.click("Search")
+    expect(berlin.page).to_have_url(re.compile("(?=.*search=order).*T01(:|%3A)30"))
+
+
 def test_a_decommission_says_that_the_broker_is_a_voter(console):
     console.open("broker", id=2)
     console.choose("Decommission")
@@ -677,7 +710,7 @@ def test_a_decommission_says_that_the_broker_is_a_voter(console):
 def test_one_dialog_gives_a_user_a_prefix_and_the_user_is_offered_only_that(site, console, new_tab):
     console.open("access")
     console.click("Add user")
-    console.complete("granted access", name="shop", password="secret", role="producer consumer", topic="shop.")
+    console.complete("granted access", name="shop", password="secret", role="producer consumer", topic="shop.*")
     acls = site.api("GET", "acls", principal="User:shop")["data"]
     assert sorted((acl["resource_type"], acl["operation"]) for acl in acls) == [
         ("GROUP", "READ"), ("TOPIC", "CREATE"), ("TOPIC", "DESCRIBE"), ("TOPIC", "READ"), ("TOPIC", "WRITE")]
@@ -702,7 +735,7 @@ def test_one_dialog_gives_a_user_a_prefix_and_the_user_is_offered_only_that(site
             expect(shop.main).not_to_contain_text(RAW_NAME)
             offered |= set(shop.main.locator("button:is(.button, .icon-button), .menu button").evaluate_all(
                 "all => all.map(one => one.title || one.textContent)"))
-    reads = {"Search", "Read again", "Show the curl command", "Download these records", "Follow live", "Load more", "Explain", "CSV"}
+    reads = {"Search", "Read again", "Show the curl command", "Download these records", "Follow live", "Load more", "CSV"}
     assert offered - reads == {"Create topic", "Reset offsets", "Add an alert rule", "Add rule", "Add silence", "Create token"}
     shop.forgive("403")
 
@@ -747,6 +780,18 @@ def test_a_tail_holds_no_connection_and_shows_the_end_of_a_burst(site, console):
         expect(console.main.locator("tbody td.wide")).to_have_text([str(n) for n in range(last, last - 200, -1)])
     console.page.remove_listener("request", note)
     assert [url for url in asked if "wait_ms" in url] == []
+
+
+def test_a_tail_shows_the_end_of_a_burst_with_older_timestamps(site, console):
+    site.topic("replayed", [{"value": "recent", "partition": 0}] * 300, partitions=2)
+    console.open("topic", name="replayed", **{"from": "tail"})
+    console.sees("Waiting for records")
+    earlier = int(time.time() - 3600) * 1000
+    for first, last in [(0, 249), (250, 1249)]:
+        console.click("Pause")
+        produce(site.settings("admin"), "replayed", [{"value": str(n), "partition": 1, "timestamp": earlier} for n in range(first, last + 1)])
+        console.click("Resume")
+        expect(console.main.locator("tbody td.wide")).to_have_text([str(n) for n in range(last, last - 200, -1)])
 
 
 def test_findings_that_are_pending_or_recovering_are_shown_as_such(console):

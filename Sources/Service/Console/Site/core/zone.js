@@ -29,8 +29,12 @@ export function wallTime(date) {
   return Number.isNaN(shifted.getTime()) ? "" : shifted.toISOString().slice(0, -".000Z".length);
 }
 
-/** The instant at which a clock in the zone shows `text`, in ISO 8601. Other texts remain. @param {string} text */
-export function fromWallTime(text) {
+/**
+ * The instant at which a clock in the zone shows `text`, in ISO 8601. Other texts remain.
+ * @param {string} text @param {string} known An instant to prefer, because clocks that go back show an hour twice.
+ */
+export function fromWallTime(text, known = "") {
   const date = new Date(isUtc() ? `${text}Z` : text);
-  return Number.isNaN(date.getTime()) ? text : date.toISOString();
+  if (Number.isNaN(date.getTime())) return text;
+  return (wallTime(new Date(known)) === wallTime(date) ? new Date(known) : date).toISOString();
 }

@@ -26,9 +26,10 @@ function localEntries(search) {
   const brokers = search === "" ? [] : cluster.overview?.brokers ?? [];
   return [
     ...openDestinations().map((page) => entry(page.title, "Page", page.icon, () => go(page.path))),
-    entry("Users", "Page", "access", () => go("access")),
-    entry("ACLs", "Page", "access", () => go("access", { tab: "acls" })),
-    entry("Quotas", "Page", "access", () => go("access", { tab: "quotas" })),
+    may.onCluster("DESCRIBE") && entry("Users", "Page", "access", () => go("access")),
+    may.onCluster("DESCRIBE") && entry("ACLs", "Page", "access", () => go("access", { tab: "acls" })),
+    may.onCluster("DESCRIBE_CONFIGS") && entry("Quotas", "Page", "access", () => go("access", { tab: "quotas" })),
+    may.onCluster("DESCRIBE") &&
     entry("Why was this denied?", "Page", "access", () => go("access", { tab: "explain" })),
     mayCreateTopics() && entry("Create a topic", "Action", "plus", createTopic),
     may.onCluster("ALTER") && entry("Add a user", "Action", "plus", () => setPassword()),

@@ -60,7 +60,7 @@ export function fields(all) {
     }
     for (const { field, input, note } of rows) {
       const text = values[field.name];
-      if (field.type === "datetime-local" && text) values[field.name] = fromWallTime(text);
+      if (field.type === "datetime-local" && text) values[field.name] = fromWallTime(text, field.value);
       if (!field.unit || !note) continue;
       const unit = typeof field.unit === "string" ? field.unit : field.unit(values);
       const number = inUnit(text, unit);

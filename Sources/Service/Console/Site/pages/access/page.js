@@ -1,5 +1,6 @@
 // Who may connect, what they may do, and how much.
 
+import { may } from "../../core/rights.js";
 import { heading, tabs } from "../../ui/widgets.js";
 import { aclsTab } from "./acls.js";
 import { addressesTab } from "./addresses.js";
@@ -10,15 +11,21 @@ import { usersTab } from "./users.js";
 
 /** @param {View} view */
 export function accessPage(view) {
+  /** @typedef {[string, string, () => Child]} Tab */
+  const needing = (/** @type {import("../../core/rights.js").Right} */ right, /** @type {Tab[]} */ ...all) =>
+    may.onCluster(right) ? all : [];
   return [
     heading("Access"),
     tabs(view, "access", {}, [
-      ["users", "Users", () => usersTab(view)],
-      ["acls", "ACLs", () => aclsTab(view)],
-      ["explain", "Why was this denied?", () => explainTab(view)],
-      ["quotas", "Quotas", () => quotasTab(view)],
+      ...needing(
+        "DESCRIBE",
+        ["users", "Users", () => usersTab(view)],
+        ["acls", "ACLs", () => aclsTab(view)],
+        ["explain", "Why was this denied?", () => explainTab(view)],
+      ),
+      ...needing("DESCRIBE_CONFIGS", ["quotas", "Quotas", () => quotasTab(view)]),
       ["tokens", "Tokens", () => tokensTab(view)],
-      ["addresses", "Address lists", () => addressesTab(view)],
+      ...needing("DESCRIBE_CONFIGS", ["addresses", "Address lists", () => addressesTab(view)]),
     ]),
   ];
 }

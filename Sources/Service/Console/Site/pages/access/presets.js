@@ -41,8 +41,9 @@ export function presetFields(isOptional) {
 /** Adds what `--producer` and `--consumer` of kafka-acls add. @param {string} principal @param {Values} values @returns {Call} */
 export function presetCall(principal, { role, pattern, topic, group, transaction }) {
   const [produces, consumes] = [role.includes("producer"), role.includes("consumer")];
-  /** @param {string} resource_type @param {string} resource_name @param {string[]} operations */
-  const allow = (resource_type, resource_name, ...operations) => {
+  /** @param {string} resource_type @param {string} typed A prefix may end with a star. @param {string[]} operations */
+  const allow = (resource_type, typed, ...operations) => {
+    const resource_name = pattern === "PREFIXED" ? typed.replace(/(?<=.)\*$/, "") : typed;
     const pattern_type = resource_name === "*" ? "LITERAL" : pattern;
     return operations.map((operation) => ({ principal, operation, resource_type, resource_name, pattern_type }));
   };

@@ -1,7 +1,7 @@
 // Delegation tokens.
 
 import { get } from "../../core/api.js";
-import { h } from "../../core/dom.js";
+import { h, patch } from "../../core/dom.js";
 import { integer } from "../../core/input.js";
 import { session } from "../../core/session.js";
 import { change } from "../../ui/change.js";
@@ -92,12 +92,12 @@ const columns = [
 
 /** @param {View} view */
 export function tokensTab(view) {
+  const actions = h("div.actions");
   return [
-    toolbar(
-      searchField(view, "Filter tokens"),
-      h("div.actions", button("Create token", createToken, { icon: "plus", kind: "primary" })),
-    ),
+    toolbar(searchField(view, "Filter tokens"), actions),
     live(view, () => get("tokens"), ({ data }) => {
+      // The list fails while tokens are off.
+      patch(actions, button("Create token", createToken, { icon: "plus", kind: "primary" }));
       const none = empty("No tokens", "A delegation token lets a program act for a user without the user's password.");
       return pagedTable(view, "tokens", localPage(view, data, ({ id, owner }) => `${id} ${owner}`), columns, none);
     }),

@@ -27,9 +27,11 @@ export async function idleReasons(rules) {
     if (!page || !isComplete(page)) continue;
     const groups = page.data.filter(({ id }) => covers(rule, id));
     const mayRead = (/** @type {API.GroupSummary} */ { topics, topic_count }) =>
-      rule.topic === null || topics.includes(rule.topic) || topic_count > topics.length;
+      rule.topic === null ? topic_count > 0 : topics.includes(rule.topic) || topic_count > topics.length;
     if (groups.length === 0) reasons.set(rule, `No group has this ${rule.group === null ? "prefix" : "name"}.`);
-    else if (!groups.some(mayRead)) reasons.set(rule, `No such group has offsets in ${rule.topic}.`);
+    else if (!groups.some(mayRead)) {
+      reasons.set(rule, `No such group has offsets${rule.topic ? ` in ${rule.topic}` : ""}.`);
+    }
   }
   return (/** @type {Scope} */ rule) => reasons.get(rule) ?? null;
 }

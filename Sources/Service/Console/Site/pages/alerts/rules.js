@@ -1,7 +1,7 @@
 // The rules that watch groups.
 
 import { h } from "../../core/dom.js";
-import { bytes, count, duration } from "../../core/format.js";
+import { bytes, duration, plural } from "../../core/format.js";
 import { integer, list } from "../../core/input.js";
 import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
@@ -118,7 +118,7 @@ function deleteRule(rule) {
 /** @param {API.AlertRule} rule */
 function condition({ measure, threshold, for_seconds }) {
   const text = {
-    records: `Lag above ${count(threshold)} records`,
+    records: `Lag above ${plural(Number(threshold), "record")}`,
     bytes: `Lag above ${bytes(threshold)}`,
     seconds: `Lag above ${duration(threshold)}`,
     stalled: `Stalled for ${duration(threshold ?? 300)}`,

@@ -129,9 +129,7 @@ function content(view, group, allows) {
 /** The firing alerts of a group, and the rules that watch it. @param {string} id */
 async function loadAlerts(id) {
   const [{ data }, rules] = await Promise.all([get("alerts"), loadRules()]);
-  const isOwn = (/** @type {API.Finding & { group?: string | null }} */ alert) =>
-    alert.group === id || alert.subject === `group ${id}`;
-  const firing = data.filter(isOwn);
+  const firing = data.filter((alert) => alert.group === id);
   // A rule with a prefix may fire for other groups.
   const own = rules.filter((rule) => covers(rule, id))
     .map((rule) => ({ ...rule, firing: firing.filter((alert) => alert.rule === rule.name).length }));

@@ -1,5 +1,6 @@
 // What the browser has seen of a group: its lag over time, and the partitions that do not move.
 
+import { get, optional } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { compact, count, duration } from "../../core/format.js";
 import { href } from "../../core/router.js";
@@ -21,7 +22,7 @@ const STUCK_SHOWN = 3;
 /**
  * Only the group that was opened last is remembered.
  * @type {{ id: string, samples: { time: number, lag: API.GroupLag | null }[],
- *   positions: Map<string, { committed: string | null, waitsSince: number, movedAt: number }> } | null}
+ *   positions: Map<string, API.GroupOffset & { waitsSince: number, movedAt: number, openSince: number }> } | null}
  */
 let seen = null;
 
@@ -41,7 +42,10 @@ export function observe({ id, lag, offsets }) {
     const old = before?.positions.get(key(offset));
     const hasMoved = old !== undefined && old.committed !== offset.committed;
     const waitsSince = !lags(offset) ? Infinity : old && !hasMoved ? Math.min(old.waitsSince, time) : time;
-    return [key(offset), { committed: offset.committed, waitsSince, movedAt: hasMoved ? time : old?.movedAt ?? 0 }];
+    // Since when one transaction has been the oldest open one.
+    const earlier = old?.stable_end === offset.stable_end ? old.openSince : time;
+    const openSince = offset.stable_end === offset.end ? Infinity : Math.min(earlier, time);
+    return [key(offset), { ...offset, waitsSince, openSince, movedAt: hasMoved ? time : old?.movedAt ?? 0 }];
   }));
   seen = { id, samples: [...samples, { time, lag }], positions };
 }
@@ -63,6 +67,24 @@ export function lagCharts() {
   );
 }
 
+/** Markers and aborted records may lie before the record on which a consumer fails. @param {API.GroupDetails} group @param {API.GroupOffset} offset */
+async function skipRecord(group, { topic, partition, committed }) {
+  const page = await optional(get("records", { topic, partition, offset: committed, limit: 1, truncate: 0 }));
+  const offset = String(BigInt(page?.records[0]?.offset ?? committed ?? 0) + 1n);
+  resetOffsets(group, { to: "offset", offset, topic, partitions: String(partition) });
+}
+
+/** @param {API.GroupOffset} offset */
+function heldBack(offset) {
+  return h(
+    "p",
+    h("strong", `${key(offset)} has an open transaction. `),
+    `Consumers with read_committed wait at offset ${count(offset.stable_end)} until it ends. See `,
+    h("a", { href: href("transactions") }, "the transactions"),
+    ".",
+  );
+}
+
 /** Names each partition that waits while the group reads the others, with a remedy. @param {API.GroupDetails} group @param {boolean} mayReset */
 export function stuckPartitions(group, mayReset) {
   const now = seen?.samples.at(-1)?.time ?? 0;
@@ -76,10 +98,10 @@ export function stuckPartitions(group, mayReset) {
   return notice(
     "warn",
     stuck.map((offset) => {
+      if (now - (seen?.positions.get(key(offset))?.openSince ?? Infinity) >= STUCK_MS) return heldBack(offset);
       const { topic, partition, committed, member } = offset;
       const client = group.members.find(({ id }) => id === member);
       const record = href("topic", { name: topic, partitions: partition, from: "offset", at: committed });
-      const skip = () => resetOffsets(group, { to: "shift", shift: "1", topic, partitions: String(partition) });
       return h(
         "p",
         h("strong", `${key(offset)} is stuck. `),
@@ -90,7 +112,7 @@ export function stuckPartitions(group, mayReset) {
           : "No member has this partition. Check that a consumer reads it, and does not fail on ",
         h("a", { href: record }, "the next record"),
         ". ",
-        mayReset && button("Skip the record", skip, { kind: "small" }),
+        mayReset && button("Skip the record", () => skipRecord(group, offset), { kind: "small" }),
       );
     }),
   );

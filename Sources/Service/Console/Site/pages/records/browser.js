@@ -105,7 +105,8 @@ function results(view, topic, reader) {
     const isAll = Object.entries(query).every(([name, value]) =>
       ["topic", "order"].includes(name) || value === undefined
     );
-    return isAll ? empty("This topic has no records", "Follow it live to see new ones.") : empty("No records match");
+    const hint = "Follow it live to see new ones. An open transaction holds back all records from its start on.";
+    return isAll ? empty("This topic has no records to read", hint) : empty("No records match");
   };
   const more = button(records.length > 0 ? "Load more" : "Continue", () => reader.read(), { kind: "small" });
   return [

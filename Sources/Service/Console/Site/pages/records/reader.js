@@ -6,8 +6,11 @@ import { instant, list } from "../../core/input.js";
 
 const PAGE_SIZE = 50;
 
-/** The tail keeps this many records. If more arrive between two requests, it skips to the newest. */
+/** The tail keeps this many records. */
 const TAIL_SIZE = 200;
+
+/** A tail that is further behind skips to the newest records. Those are chosen by time, so they are only a sample. */
+const TAIL_BACKLOG_MAX = 500n;
 
 /**
  * The pauses of the tail after records, and after none or a failure. It does not wait at the node, because all tabs of
@@ -141,20 +144,25 @@ export class RecordReader {
     this.records = [...records, ...this.records].slice(0, TAIL_SIZE);
   }
 
-  /** Moves to the end of the topic, and adds the newest of the records in between. @param {API.RecordPage} last @param {AbortSignal} signal */
+  /** Moves to the end of the topic if that is far, and adds the newest of the records in between. @param {API.RecordPage} last @param {AbortSignal} signal */
   async #skipToNewest(last, signal) {
     const query = { ...this.query, truncate: PREVIEW_BYTES };
     const end = await get("records", { ...query, limit: 1 }, { signal });
-    const newest = await get("records", { ...query, from: undefined, order: "newest", limit: TAIL_SIZE }, { signal });
     // A partition without a position would lose its place, so the tail reads on in order.
     if (end.partitions.some(({ position }) => position === null)) return;
-    const [isAfterLast, isAfterEnd] = [last, end].map(({ partitions }) => {
+    const [from, to] = [last, end].map(({ partitions }) => {
       const positions = new Map(partitions.map(({ partition, position }) => [partition, BigInt(position ?? 0)]));
-      return (/** @type {API.Record} */ { partition, offset }) => BigInt(offset) >= (positions.get(partition) ?? 0n);
+      return (/** @type {number} */ partition) => positions.get(partition) ?? 0n;
     });
-    this.#prepend(newest.records.filter((record) => isAfterLast(record) && !isAfterEnd(record)));
+    const behind = end.partitions.map(({ partition }) => partition).filter((one) => to(one) > from(one));
+    if (behind.reduce((sum, one) => sum + to(one) - from(one), 0n) <= TAIL_BACKLOG_MAX) return;
+    const wanted = { partition: behind.slice(0, TAIL_SIZE).map(String), order: "newest", limit: TAIL_SIZE };
+    const { records } = await get("records", { ...query, from: undefined, ...wanted }, { signal });
+    this.#prepend(
+      records.filter((one) => BigInt(one.offset) >= from(one.partition) && BigInt(one.offset) < to(one.partition)),
+    );
     this.#cursor = end.cursor;
-    this.hasSkipped ||= !newest.done && newest.records.every(isAfterLast);
+    this.hasSkipped = true;
   }
 
   /** @param {Query} limits @param {AbortSignal} signal */

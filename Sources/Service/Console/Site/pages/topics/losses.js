@@ -23,7 +23,9 @@ const settingsOf = (configs) => Object.fromEntries(configs.map(({ name, value })
 function policy(settings) {
   const kinds = list(settings["cleanup.policy"] ?? "delete");
   const limit = (/** @type {string} */ name) =>
-    kinds.includes("delete") && /^\s*\+?\d+\s*$/.test(settings[name] ?? "") ? Number(settings[name]) : Infinity;
+    kinds.includes("delete") && /^\s*(\+?\d+|-0+)\s*$/.test(settings[name] ?? "")
+      ? Math.abs(Number(settings[name]))
+      : Infinity;
   return { kinds, ms: limit("retention.ms"), bytes: limit("retention.bytes") };
 }
 
