@@ -82,6 +82,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case trueLedger = "true-ledger"
     /// No broker serves more than the ceiling of its cluster.
     case keptCeiling = "kept-ceiling"
+    /// An account at its limits leaves others room for their rules and silences.
+    case keptShares = "kept-shares"
     /// A node can start again after any fault.
     case startsAgain = "starts-again"
     /// A node never touches foreign files, keeps records that it cannot explain, and refuses to start with two copies.
