@@ -408,7 +408,7 @@ let targets: [Target] =
                     "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient", "Authorization",
                     "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly", "ObjectStore",
                     "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones", "Metering", "Throughput",
-                    "Balancing", "Scaling", "RemoteTier",
+                    "Balancing", "Scaling", "RemoteTier", "SASL",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -615,7 +615,7 @@ let targets: [Target] =
                 name: "ServiceAssemblyTests",
                 dependencies: [
                     "ApusCore", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "Networking", "SASL",
-                    "Simulation",
+                    "KafkaRecords", "Simulation",
                 ], swiftSettings: settings),
             tests(
                 "StoreAdministration",

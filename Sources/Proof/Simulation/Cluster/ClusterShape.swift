@@ -75,7 +75,7 @@ package struct ClusterShape: Hashable, Sendable {
 
     package static let clientPort: UInt16 = 9092
     package static let controllerPort: UInt16 = 9093
-    private static let internalPort: UInt16 = 9094
+    static let internalPort: UInt16 = 9094
     /// A cluster with this config has a simulated object store.
     static let storeKey = "apus.cloud.store"
     static let logDirectory = "/logs"
@@ -131,6 +131,6 @@ package struct ClusterShape: Hashable, Sendable {
 
     private static let login = """
         org.apache.kafka.common.security.plain.PlainLoginModule required \
-        username="node" password="simulated" user_node="simulated";
+        username="node" password="simulated" user_node="simulated" user_greedy="simulated" user_neighbour="simulated";
         """
 }

@@ -13,6 +13,8 @@ final class SimulatedEnvironment: @unchecked Sendable {
     var troubled: Set<NodeID> = []
     /// Takes an attempt to deliver, and returns how it ends.
     var receive: (Notification) -> PostOutcome = { _ in .delivered }
+    /// The groups that inspections see.
+    var groups = GroupsView([], isComplete: true)
     /// What each broker keeps across restarts.
     private var savedStates: [NodeID: [UInt8]] = [:]
     private var random: SeededRandom
@@ -37,7 +39,7 @@ final class SimulatedEnvironment: @unchecked Sendable {
             sample.directories = [directory]
             completion(sample)
         } collect: { completion in
-            completion(ReportedFigures(groups: GroupsView([], isComplete: true)))
+            completion(ReportedFigures(groups: self.groups))
         }
         environment.savedState = InspectorParts.SavedState(contents: self.savedStates[broker] ?? []) {
             self.savedStates[broker] = $0

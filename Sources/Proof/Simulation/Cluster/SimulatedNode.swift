@@ -3,6 +3,7 @@ package import Configuration
 import EventLoop
 package import FileSystem
 import Glibc
+import Inspector
 import KafkaPrimitives
 import Networking
 package import NodeAssembly
@@ -37,6 +38,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     /// The production node; nil while the process is stopped.
     package private(set) var node: Node?
     package private(set) var host: SimulatedHost?
+    /// Nil while the process is stopped, and without inspection.
+    private(set) var inspection: InspectorService?
     /// The error of the last start; nil if it succeeded.
     package private(set) var startFailure: StartError?
     /// Configs for the next start, which override those of the cluster.
@@ -138,10 +141,12 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         do {
             let node = try Node(
                 configuration: try self.configuration(), logs: self.logs(host), platform: self.platform(host),
-                services: { [environment = self.cluster.environment] node throws(StartError) in
-                    try ServiceAssembly.components(for: node, makeLoop: host.makeLoop) {
+                services: { [weak self, environment = self.cluster.environment] node throws(StartError) in
+                    let components = try ServiceAssembly.components(for: node, makeLoop: host.makeLoop) {
                         environment.environment(of: node.configuration.nodeID, on: host)
                     }
+                    self?.inspection = components.compactMap { $0 as? InspectorService }.first
+                    return components
                 }
             ) { [weak self, weak host] _ in
                 guard let self, let host else { return }
@@ -406,6 +411,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         self.objectStore?.stop()
         self.host?.end(losingPower: losingPower)
         self.host = nil
+        self.inspection = nil
         self.state = .stopped
     }
 

@@ -8,6 +8,25 @@ extension SeedPlan {
         guard Int.random(in: 0..<12, using: &random) == 0, !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil
         else { return }
         self.inspects = true
+        self.turnOnInspection()
+        self.hasCeilings = Bool.random(using: &random)
+        if self.hasCeilings { self.shape = self.shape.withCeilings }
+    }
+
+    /// One in twelve of the other seeds that could inspect themselves has a greedy tenant.
+    mutating func drawTenants(_ tree: RandomTree) {
+        var random = tree.generator
+        guard Int.random(in: 0..<12, using: &random) == 0, !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil,
+            !self.inspects, !self.rolls, self.obstaclePause == nil
+        else { return }
+        self.hasTenants = true
+        self.turnOnInspection()
+        self.shape = self.shape.withTenants
+        // That workload expects no ACLs but its own.
+        self.accessPause = nil
+    }
+
+    private mutating func turnOnInspection() {
         self.takeTime()
         self.dead = []
         self.plan.steps.removeAll { !$0.fault.keepsCommittedRecords }
@@ -15,8 +34,6 @@ extension SeedPlan {
         self.shape.properties["unclean.leader.election.enable"] = nil
         // The brokers create this topic before a workload can.
         self.compactedTopics.removeAll { $0.name == "__consumer_offsets" }
-        self.hasCeilings = Bool.random(using: &random)
-        if self.hasCeilings { self.shape = self.shape.withCeilings }
     }
 }
 

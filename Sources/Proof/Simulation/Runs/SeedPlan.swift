@@ -53,6 +53,8 @@ package struct SeedPlan: Sendable {
     package var inspects = false
     /// Whether the cluster has ceilings, and clients that want more.
     package var hasCeilings = false
+    /// Whether an account uses up what it can of the service.
+    package var hasTenants = false
     /// Whether an operator stops one node after the other. It takes the place of the one who changes voters at random.
     package var rolls = false
     /// The faults while the clients run.
@@ -121,6 +123,7 @@ package struct SeedPlan: Sendable {
         self.drawInspection(RandomTree(seed: seed).branch("inspection"))
         self.drawObstacles(RandomTree(seed: seed).branch("obstacles"))
         self.drawRolling(RandomTree(seed: seed).branch("rolling"))
+        self.drawTenants(RandomTree(seed: seed).branch("tenants"))
     }
 
     // MARK: - The cluster

@@ -86,6 +86,9 @@ package final class SimulationRun {
         if let pause = scenario.switchPause {
             self.workloads.append(TieringWorkload(self.context, topics: scenario.switchableTopics, pause: pause))
         }
+        if scenario.hasTenants {
+            self.workloads += [TenantAlertWorkload(self.context, groupCount: 1), TenantTrafficWorkload(self.context)]
+        }
         // These two wait for the traffic of others to end, which some stop only when they are asked whether they are quiet.
         if scenario.hasCeilings { self.workloads.append(ThroughputWorkload(self.context)) }
         if scenario.inspects { self.workloads.append(InspectionWorkload(self.context)) }

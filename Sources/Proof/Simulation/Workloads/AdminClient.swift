@@ -112,6 +112,19 @@ struct AdminClient {
         self.ask(CreateAclsRequest([entry]), completion) { $0.results.first?.errorCode }
     }
 
+    /// Allows a principal everything on the cluster, which takes that from all others but the super users.
+    func makeOperator(_ principal: String, _ completion: @escaping Completion) {
+        let entry = AccessControlEntry(
+            resourceType: .cluster, resourceName: ResourceType.clusterName, patternType: .literal,
+            principal: principal, host: AccessControlEntry.wildcard, operation: .all, permission: .allow)
+        self.ask(CreateAclsRequest([entry]), completion) { $0.results.first?.errorCode }
+    }
+
+    func limitProducers(of user: String, to rate: Int, _ completion: @escaping Completion) {
+        let request = AlterClientQuotasRequest(["producer_byte_rate"], to: rate, of: "user", user)
+        self.ask(request, completion) { $0.entries.first?.errorCode }
+    }
+
     /// Deletes the ACLs of a topic.
     func permit(_ topic: String, _ completion: @escaping Completion) {
         let filter = AccessControlFilter(resourceType: .topic, resourceName: topic)
@@ -144,5 +157,22 @@ extension IncrementalAlterConfigsRequest {
         }
         self.init()
         self.resources = [resource]
+    }
+}
+
+extension AlterClientQuotasRequest {
+    /// Sets these quotas of one entity to the same rate.
+    init(_ keys: [String], to rate: Int, of type: String, _ name: String) {
+        var entity = EntityData()
+        (entity.entityType, entity.entityName) = (type, name)
+        var entry = EntryData()
+        entry.entity = [entity]
+        entry.ops = keys.map { key in
+            var change = OpData()
+            (change.key, change.value) = (key, Double(rate))
+            return change
+        }
+        self.init()
+        self.entries = [entry]
     }
 }

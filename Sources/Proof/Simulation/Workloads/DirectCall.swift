@@ -5,6 +5,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import Networking
 import RequestChannels
+import SASL
 
 /// One request to one node, on a connection of its own. It is never repeated, and waits for no other request.
 final class DirectCall<Message: KafkaRequest>: RequestChannelObserver, @unchecked Sendable {
@@ -66,9 +67,13 @@ extension SimulatedClient {
     func makeChannel(
         to node: NodeID, port: UInt16 = ClusterShape.clientPort, observer: any RequestChannelObserver
     ) -> RequestChannel {
-        RequestChannel(
-            to: node, OutgoingConfiguration(host: self.context.cluster.node(node).machine.address, port: port),
-            network: self.runtime.network, loop: self.loop, clientID: self.machine.name,
+        var outgoing = OutgoingConfiguration(host: self.context.cluster.node(node).machine.address, port: port)
+        if let user = self.user {
+            outgoing.port = ClusterShape.internalPort
+            outgoing.login = ClientLogin(.plain, user: user, password: "simulated")
+        }
+        return RequestChannel(
+            to: node, outgoing, network: self.runtime.network, loop: self.loop, clientID: self.machine.name,
             backoff: ReconnectBackoff(maximum: .milliseconds(500)), seed: self.host.nextSeed(), observer: observer)
     }
 }

@@ -9,6 +9,8 @@ package final class SimulatedClient {
     package private(set) var host: SimulatedHost
     package private(set) var loop: EventLoop
     package private(set) var runtime: ClientRuntime
+    /// The user of its channels, which then lead to the listener with logins. Nil for an anonymous client.
+    var user: String?
 
     init(context: WorkloadContext, machine: SimulatedMachine) {
         self.context = context

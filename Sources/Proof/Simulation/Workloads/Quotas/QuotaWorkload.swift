@@ -52,17 +52,8 @@ package final class QuotaWorkload: Workload {
         guard !self.isWinding, let broker = self.context.cluster.shape.brokers.randomElement(using: &self.random) else {
             return
         }
-        var entity = AlterClientQuotasRequest.EntityData()
-        (entity.entityType, entity.entityName) = ("client-id", self.clientID)
-        var entry = AlterClientQuotasRequest.EntryData()
-        entry.entity = [entity]
-        entry.ops = GreedyClient.Direction.allCases.map { direction in
-            var change = AlterClientQuotasRequest.OpData()
-            (change.key, change.value) = (direction.rawValue, Double(GreedyClient.rate))
-            return change
-        }
-        var request = AlterClientQuotasRequest()
-        request.entries = [entry]
+        let request = AlterClientQuotasRequest(
+            GreedyClient.Direction.allCases.map(\.rawValue), to: GreedyClient.rate, of: "client-id", self.clientID)
         let call = DirectCall(request, from: self.warden) { [weak self] response in
             guard response?.entries.first?.errorCode != .noError else { return }
             self?.context.world.schedule(after: .milliseconds(200), .client, label: "quotas are set again") {

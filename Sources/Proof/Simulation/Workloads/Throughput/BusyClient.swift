@@ -33,6 +33,8 @@ final class BusyClient: RequestChannelObserver, @unchecked Sendable {
     let partition: TopicPartition
     /// An idle client only repeats its last batch, if that is not acknowledged.
     var isBusy = true
+    /// Whether it opens a new connection for each batch, which escapes a broker that only stops reading.
+    var reconnects = false
     /// The fetches without a response. A broker may have sent a batch for each.
     private(set) var unansweredFetches = 0
     private let client: SimulatedClient
@@ -41,6 +43,7 @@ final class BusyClient: RequestChannelObserver, @unchecked Sendable {
     private var channels: [NodeID: RequestChannel] = [:]
     private var sequence: Int32 = 0
     private var unacknowledged: ProduceRequest?
+    private var pause: TimerID?
     private var isAwaiting = false
     private var isEnded = false
 
@@ -66,7 +69,11 @@ final class BusyClient: RequestChannelObserver, @unchecked Sendable {
     /// Ends when it is settled.
     func end() { (self.isBusy, self.isEnded) = (false, true) }
 
-    func channelOpened(_ channel: RequestChannel) {}
+    func channelOpened(_ channel: RequestChannel) {
+        guard self.reconnects, let pause = self.pause.take() else { return }
+        self.client.loop.cancel(pause)
+        self.transfer()
+    }
 
     func channelClosed(_ channel: RequestChannel, reason: CloseReason) {}
 
@@ -109,7 +116,11 @@ final class BusyClient: RequestChannelObserver, @unchecked Sendable {
     private func finish(_ transfer: Transfer?) {
         self.isAwaiting = false
         if let transfer { self.transferred(transfer) }
-        _ = self.client.loop.schedule(after: .milliseconds(transfer == nil ? 200 : 10)) { [weak self] in
+        self.pause = self.client.loop.schedule(after: .milliseconds(transfer == nil ? 200 : 10)) { [weak self] in
+            self?.pause = nil
+            if let transfer, self?.reconnects == true {
+                self?.channels.removeValue(forKey: transfer.process.broker)?.close()
+            }
             self?.transfer()
         }
     }

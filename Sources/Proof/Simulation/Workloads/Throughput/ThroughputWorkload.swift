@@ -19,19 +19,11 @@ package final class ThroughputWorkload: Workload {
     private var random: SeededRandom
     private var isMoving = true
     private var windingSince: Instant?
-    /// The transfers that began in the last `window`.
-    private var recent: [BusyClient.Transfer] = []
-    /// The processes that have throttled. A broker that has just started may not have its lease yet.
-    private var limited = ByDirection<Set<BusyClient.Process>>(produce: [], fetch: [])
+    private var rates: CeilingCheck
     /// What each process must have counted.
     private var served: [BusyClient.Process: Usage] = [:]
     /// The directions that have not been near the ceiling since the end of the faults.
     private var unsteady = Set(Direction.allCases)
-
-    /// In bytes per second, for each direction: ten batches.
-    fileprivate static let ceiling = 10 * BusyClient.batchBytes
-    private static let windowSeconds = 4
-    private static let window = Interval.seconds(Int64(windowSeconds))
 
     package convenience init(_ context: WorkloadContext) {
         self.init(context, replicationFactor: min(3, context.cluster.shape.brokers.count))
@@ -48,6 +40,7 @@ package final class ThroughputWorkload: Workload {
             Direction.allCases.map { BusyClient(client, $0, of: partition) }
         }
         self.check = context.cluster.shape.inspects ? LedgerCheck(context, topic: self.topic.name) : nil
+        self.rates = CeilingCheck(context)
         self.random = context.random("throughput")
     }
 
@@ -71,7 +64,7 @@ package final class ThroughputWorkload: Workload {
 
     package var unfinished: String {
         if let direction = Direction.allCases.first(where: self.unsteady.contains) {
-            return "clients \(direction) \(self.percent(direction)) % of the ceiling"
+            return "clients \(direction) \(self.rates.percent(direction)) % of the ceiling"
         }
         return self.unbilled ?? "a batch for \(self.topic.name) is not acknowledged"
     }
@@ -90,7 +83,7 @@ package final class ThroughputWorkload: Workload {
     }
 
     /// The rates of the producers and of the consumers in the last four seconds, in percent of the ceiling.
-    package var percents: [Int] { Direction.allCases.map(self.percent) }
+    package var percents: [Int] { Direction.allCases.map(self.rates.percent) }
 
     /// Whether the clients are idle, and the ledger has exactly the committed and the received bytes.
     package var isBilledExactly: Bool {
@@ -121,36 +114,12 @@ package final class ThroughputWorkload: Workload {
             self.served[process, default: Usage()] +=
                 direction == .produce ? Usage(bytesIn: bytes) : Usage(bytesOut: bytes)
         }
-        if transfer.isThrottled, self.limited[direction].insert(process).inserted {
-            self.recent.removeAll { $0.direction == direction && $0.process == process }
-        }
-        self.recent.append(transfer)
-        self.recent.removeAll { $0.began < now - Self.window }
-        if self.limited[direction].contains(process) { self.checkCeiling(direction, of: process) }
-        guard let since = self.windingSince, now - since >= Self.window, (85...115).contains(self.percent(direction))
+        self.rates.take(transfer)
+        guard let since = self.windingSince, now - since >= CeilingCheck.window,
+            (85...115).contains(self.rates.percent(direction))
         else { return }
         self.unsteady.remove(direction)
         if self.unsteady.isEmpty { for client in self.clients { client.end() } }
-    }
-
-    // MARK: - The ceiling
-
-    private func percent(_ direction: Direction) -> Int {
-        let start = self.context.world.now - Self.window
-        let count = self.recent.count { $0.direction == direction && $0.began >= start }
-        return 100 * count * BusyClient.batchBytes / (Self.ceiling * Self.windowSeconds)
-    }
-
-    /// Brokers that cannot reach each other may exceed the ceiling together, but none does alone. A bucket holds one second,
-    /// and another second covers the batches that are served on credit.
-    private func checkCeiling(_ direction: Direction, of process: BusyClient.Process) {
-        let bytes = self.recent.count { $0.direction == direction && $0.process == process } * BusyClient.batchBytes
-        guard bytes > (Self.windowSeconds + 2) * Self.ceiling else { return }
-        self.context.watch.report(
-            Violation(
-                .keptCeiling,
-                "broker \(process.broker) let clients \(direction) \(bytes) bytes in \(Self.windowSeconds) s "
-                    + "with a ceiling of \(Self.ceiling) bytes per second"))
     }
 
     // MARK: - The ledger
@@ -179,8 +148,8 @@ package final class ThroughputWorkload: Workload {
 extension ClusterShape {
     /// The same cluster with the ceilings of `ThroughputWorkload`. It meters only `withInspection`.
     package var withCeilings: ClusterShape {
-        self.with(ThroughputConfiguration.produceCeilingKey, "\(ThroughputWorkload.ceiling)")
-            .with(ThroughputConfiguration.fetchCeilingKey, "\(ThroughputWorkload.ceiling)")
+        self.with(ThroughputConfiguration.produceCeilingKey, "\(CeilingCheck.ceiling)")
+            .with(ThroughputConfiguration.fetchCeilingKey, "\(CeilingCheck.ceiling)")
             .with(Self.inspectionKey, "\(self.inspects)")
     }
 }
