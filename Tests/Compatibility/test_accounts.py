@@ -104,6 +104,10 @@ def test_the_documented_commands_make_an_account_with_sub_accounts(documented):
     assert producer.flush(30) == 0
     wait_until(lambda: topics(token, hmac) == {"acme.orders"}, 20, "the sub-account sees the topic of the customer")
 
+    # Renewing needs the same right as ending the token.
+    renewal = f"apus tokens renew {token} --bootstrap-server localhost:9101 --command-config acme.properties"
+    subprocess.run(["bash", "-c", renewal], check=True, cwd=folder, env=environment, capture_output=True)
+
     # Without the address of this test, neither the customer nor its sub-account can log in.
     change = next(line for line in printed if "apus.account.acme.allow.addresses" in line).replace("127.0.0.0/8,", "")
     subprocess.run(["bash", "-c", f"{printed[0]}\n{change}"], check=True, cwd=folder, env=environment, capture_output=True)
