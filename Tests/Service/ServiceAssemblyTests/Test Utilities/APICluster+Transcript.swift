@@ -69,10 +69,10 @@ extension APICluster {
     // MARK: Preparations
 
     /// Adds ACLs for a user, each given as `OPERATION TYPE NAME`.
-    func allow(_ user: String, _ rights: String...) throws {
+    func allow(_ user: String, _ rights: String..., pattern: String = "LITERAL") throws {
         let acls = rights.map { $0.split(separator: " ") }.map { words in
             #"{"principal":"User:\#(user)","operation":"\#(words[0])","resource_type":"\#(words[1])","#
-                + #""resource_name":"\#(words[2])"}"#
+                + #""resource_name":"\#(words[2])","pattern_type":"\#(pattern)"}"#
         }
         try self.play(#"POST acls {"acls":[\#(acls.joined(separator: ","))]} -> 204"#)
     }

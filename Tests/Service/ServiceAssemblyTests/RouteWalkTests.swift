@@ -1,0 +1,230 @@
+import ApusCore
+import Foundation
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import Testing
+
+/// Calls every route of the OpenAPI description on the resources of `acme`, and expects what docs/routes.md says.
+struct RouteWalkTests {
+    /// Each may call the routes of those before it.
+    private enum Caller: String, CaseIterable {
+        case stranger = "anyone"
+        case neighbour = "user"
+        case owner, `operator`
+
+        var login: [String: String] {
+            switch self {
+            case .stranger: [:]
+            case .neighbour: APICluster.login("bob")
+            case .owner: APICluster.login("acme")
+            case .operator: APICluster.login("admin")
+            }
+        }
+
+        func mayCall(routesOf least: Caller) -> Bool { Self.allCases.drop { $0 != least }.contains(self) }
+    }
+
+    private struct Step {
+        let id: String
+        /// The method and the path, as in the description.
+        let route: String
+        let request: String
+    }
+
+    /// The values of required parameters, by their name. A part of the path before the name is for a special case.
+    private static let parameters: KeyValuePairs = [
+        "silences id": "<silence>", "voters id": "1", "alerts name": "acme", "configs name": "compression.type",
+        "name": "acme.x", "topic": "acme.t", "topic_name": "acme.v3",
+        "consumer_group_id": "acme.live", "id": "acme.g", "partition": "0", "partition_id": "0", "broker": "1",
+        "broker_id": "1", "type": "topic&name=acme.t", "date": "today", "principal": "User:acme", "operation": "READ",
+        "resource_type": "CLUSTER", "consumer_id": "m", "pattern_type": "ANY", "permission": "ANY",
+    ]
+
+    private static let partition = #"{"topic":"acme.t","partition":0"#
+    private static let acl = #"""
+        {"principal":"User:other","operation":"ALL","resource_type":"TOPIC","resource_name":"*","host":"*",\#
+        "pattern_type":"LITERAL","permission":"ALLOW"}
+        """#
+
+    /// Valid bodies, by the end of the path. A change that has none here needs none.
+    private static let bodies: KeyValuePairs = [
+        "v1/topics": #"{"name":"acme.a"}"#, "/topics": #"{"topic_name":"acme.b"}"#, "{topic}": #"{"partitions":2}"#,
+        "{topic_name}": #"{"partitions_count":2}"#, "/delete-records": #"{"all":true}"#, "/records": "{}",
+        ":batch": #"{"entries":[{"id":"a"}]}"#, "/abort-transaction": #"{"start_offset":1}"#,
+        "v1/configs": #"{"set":{"compression.type":"lz4"}}"#, "{name}": #"{"value":"lz4"}"#,
+        ":alter": #"{"data":[{"name":"compression.type","value":"lz4"}]}"#, "/users": #"{"password":"a"}"#,
+        "/tokens": #"{"owner":"User:acme.sub"}"#, "v1/acls": #"{"acls":[\#(Self.acl)]}"#, "/acls": Self.acl,
+        "/acls:batch": #"{"data":[\#(Self.acl)]}"#, "/quotas": #"{"user":"a","values":{"producer_byte_rate":1}}"#,
+        "/balancer": #"{"mode":"off"}"#, "/decommission": #"{"brokers":[1]}"#, "/drain": #"{"zone":"zone-1"}"#,
+        "/restore": #"{"zone":"zone-1"}"#, "/plan": #"{"topics":["acme.t"],"brokers":[1]}"#,
+        "/reassignments": #"{"partitions":[\#(Self.partition),"replicas":[1]}]}"#, "/cancel": #"{"all":true}"#,
+        "/elections": #"{"all":true}"#, "/voters": #"{"id":2}"#,
+        "/features": #"{"levels":{"group.version":0},"direction":"downgrade"}"#,
+        "cordon": #"{"path":"/logs"}"#, "/empty": #"{"path":"/logs"}"#,
+        "/move": #"{"to":"/logs","partitions":[\#(Self.partition)}]}"#,
+        "/offsets": #"{"offsets":[\#(Self.partition),"offset":0}]}"#, "/reset": #"{"to":"latest"}"#,
+        "/rules": #"{"name":"a","group":"acme.g","measure":"stalled"}"#, "/test": #"{"receiver":"acme"}"#,
+        "/silences": #"{"rule":"acme","duration_seconds":1}"#, "/throughput": #"{"edition":"basic"}"#,
+        "/receivers": #"{"name":"a","format":"slack","url":"https://hooks.example"}"#,
+        "/schedules": #"{"name":"acme.x","on":"daily","at":"00:00","minutes":1,"produce":1}"#,
+        "/-/configs:alter":
+            #"{"data":[{"topic_name":"acme.v3","configs":[{"name":"compression.type","value":"lz4"}]}]}"#,
+        "/renew": #"{"id":"<token>"}"#, "/expire": #"{"id":"<token>"}"#,
+    ]
+
+    /// The routes that cannot succeed on a single node, with the status for a caller who has the right.
+    private static let obstacles = [
+        "getDecommission": 404, "getKafkaReassignment": 404, "drainZone": 400, "addVoter": 400, "removeVoter": 400,
+        "emptyLogDir": 400, "decommissionBrokers": 400, "unregisterBroker": 400,
+    ]
+
+    /// These come last and in this order, because they take away what others need.
+    private static let destructive = [
+        "expireToken", "deleteSilence", "deleteAlertRule", "deleteRecords", "deleteOffsets", "deleteGroup",
+        "emptyLogDir",
+        "cordonLogDir",
+        "decommissionBrokers", "recommissionBroker", "deleteTopic", "deleteKafkaTopic", "unregisterBroker",
+    ]
+
+    /// The least caller of each route in the tables of the page. A heading has the beginning of its table's paths.
+    private func documented() throws -> [(route: String, least: Caller)] {
+        let root = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
+        var routes: [(route: String, least: Caller)] = []
+        var prefix: String?
+        for line in try String(contentsOf: root.appending(path: "docs/routes.md"), encoding: .utf8).split(
+            separator: "\n")
+        {
+            if line.hasPrefix("## ") { prefix = line.hasPrefix("## /") ? String(line.dropFirst(3)) : nil }
+            let cells = line.split(separator: "|").map { $0.split(whereSeparator: " ,`".contains) }
+            guard let prefix, cells.count == 3, let least = Caller(rawValue: cells[0].joined()) else { continue }
+            for method in cells[1] {
+                routes += cells[2].map { ("\(method) \(prefix)" + ($0 == "." ? "" : "/\($0)"), least) }
+            }
+        }
+        return routes
+    }
+
+    /// A valid request for each route: the reads, the changes, and then the deletions.
+    private func steps(_ api: APICluster) throws -> [Step] {
+        guard case .object(let paths) = JSONValue(try api.send("GET openapi.json").body)?["paths"] else { return [] }
+        var steps: [Step] = []
+        for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
+            for path in paths {
+                guard let operation = path.value[method.lowercased()] else { continue }
+                let request = api.captures.reduce("\(method) \(self.request(operation, at: path.name))") {
+                    $0.replacing("<\($1.key)>", with: $1.value)
+                }
+                steps.append(
+                    Step(id: operation["operationId"]?.string ?? "", route: "\(method) \(path.name)", request: request))
+            }
+        }
+        return steps.filter { !Self.destructive.contains($0.id) }
+            + Self.destructive.flatMap { id in steps.filter { $0.id == id } }
+    }
+
+    /// The target and the body.
+    private func request(_ operation: JSONValue, at path: String) -> String {
+        var target = path.replacing("{cluster_id}", with: "<cluster>") + "?"
+        for parameter in operation["parameters"]?.array ?? [] where parameter["required"] == .boolean(true) {
+            let name = parameter["name"]?.string ?? ""
+            let keys = [name] + path.split(whereSeparator: "/-".contains).map { "\($0) \(name)" }
+            let value = Self.parameters.first { keys.contains($0.key) }?.value ?? ""
+            target.replace("{\(name)}", with: value)
+            if parameter["in"] == .string("query") { target += "\(name)=\(value)&" }
+        }
+        let bodies = Self.bodies.filter { path.hasSuffix($0.key) && operation["requestBody"] != nil }
+        return "\(target) \(bodies.max { $0.key.count < $1.key.count }?.value ?? "")"
+    }
+
+    /// Sets up two accounts as docs/security.md does, and gives `acme` one of each resource.
+    private func prepare(_ api: APICluster) throws {
+        for user in ["acme", "bob"] {
+            try api.allow(
+                user, "ALL TOPIC \(user).", "ALL GROUP \(user).", "ALL TRANSACTIONAL_ID \(user).",
+                "CREATE_TOKENS USER User:\(user).", "DESCRIBE_TOKENS USER User:\(user).", pattern: "PREFIXED")
+        }
+        for topic in ["acme.t", "acme.v3", "bob.t"] { try api.createTopic(topic) }
+        try api.play(
+            #"""
+            GET overview -> 200 cluster_id>cluster
+            acme: POST v3/topics/acme.t/records {} -> 200 error_code=200
+            POST group/offsets?id=acme.g {"offsets":[{"topic":"acme.t","partition":0,"offset":0}]} -> 204
+            POST group/offsets?id=acme.live {"offsets":[{"topic":"acme.v3","partition":0,"offset":0}]} -> 204
+            PATCH configs?type=broker_defaults {"set":{"compression.type":"producer"}} -> 204
+            PATCH quotas {"user":"acme","values":{"producer_byte_rate":1000000}} -> 204
+            acme: POST tokens {"owner":"User:acme.sub","renewers":["User:acme","User:admin"]} -> 201 id>token
+            POST alerts/receivers {"name":"acme","format":"slack","url":"https://hooks.example"} -> 201
+            until acme: POST alerts/rules {"name":"acme","group":"acme.g","measure":"stalled"} -> 201
+            acme: POST alerts/silences {"rule":"acme","duration_seconds":600} -> 201 id>silence
+            """#)
+        try api.withKafka { kafka in
+            var join = ConsumerGroupHeartbeatRequest()
+            (join.groupId, join.memberId, join.rebalanceTimeoutMs) = ("acme.live", "m", 60_000)
+            (join.subscribedTopicNames, join.topicPartitions) = (["acme.v3"], [])
+            _ = try await kafka.request(join)
+            try await Self.openTransaction(kafka)
+        }
+        try api.play("until GET reports/today -> 200\nuntil GET usage -> 200 data.topic~acme.t")
+    }
+
+    private static func openTransaction(_ kafka: ClusterClient) async throws {
+        var find = FindCoordinatorRequest()
+        (find.keyType, find.coordinatorKeys) = (1, ["acme.g"])
+        _ = try await kafka.request(find)
+        var begin = InitProducerIdRequest()
+        (begin.transactionalId, begin.transactionTimeoutMs) = ("acme.g", 600_000)
+        var producer: InitProducerIdResponse
+        repeat { producer = try await kafka.request(begin) } while producer.errorCode != .noError
+        var options = RecordBatchBuilder.Options()
+        (options.producerID, options.producerEpoch) = (producer.producerId, producer.producerEpoch)
+        (options.baseSequence, options.isTransactional) = (SequenceNumber(0), true)
+        var batch = RecordBatchBuilder(options)
+        batch.append(timestamp: 0, key: ByteSlice?.none, value: nil)
+        var topic = ProduceRequest.TopicProduceData()
+        (topic.name, topic.partitionData) = ("acme.t", [ProduceRequest.PartitionProduceData()])
+        topic.partitionData[0].records = .bytes(try batch.finish(scratch: CompressionScratch()) ?? .empty)
+        var produce = ProduceRequest()
+        (produce.transactionalId, produce.acks, produce.timeoutMs, produce.topicData) = ("acme.g", -1, 5000, [topic])
+        _ = try await kafka.request(produce, newest: 12)
+    }
+
+    private func isRight(_ response: SimulatedRequest, to step: Step, of caller: Caller, least: Caller) -> Bool {
+        // A response may repeat a name of its request.
+        let names = response.text.matches(of: /acme(?:\.\w+)?/).map { String($0.output) }
+        let isRevealing = step.id != "getDescription" && !names.allSatisfy { step.request.contains($0) }
+        if isRevealing, !caller.mayCall(routesOf: .owner) { return false }
+        // A change of several subjects has the refusal in its body.
+        let isDenied = response.status == 403 || response.text.contains(#""error_code":403"#)
+        guard caller.mayCall(routesOf: least) else {
+            if caller == .stranger { return response.status == 401 }
+            return isDenied || (response.status == 404 && step.route.contains(/\/(alerts|tokens)\//))
+        }
+        return Self.obstacles[step.id].map { response.status == $0 } ?? (response.status / 100 == 2 && !isDenied)
+    }
+
+    @Test("each route serves the callers that docs/routes.md names, refuses the others, and tells a neighbour no name")
+    func walk() throws {
+        let documented = try self.documented()
+        // The owner deletes what the operator would need.
+        for callers in [[Caller.stranger, .neighbour, .owner], [.operator]] {
+            try APICluster.run(APICluster.inspection) { api in
+                try self.prepare(api)
+                let steps = try self.steps(api)
+                let changes = steps.map(\.route).sorted().difference(from: documented.map(\.route).sorted())
+                #expect(Array(changes) == [], "docs/routes.md needs these changes")
+                for step in steps {
+                    guard let least = documented.first(where: { $0.route == step.route })?.least else { continue }
+                    for caller in callers {
+                        let response = try api.send(step.request, caller.login)
+                        if self.isRight(response, to: step, of: caller, least: least) { continue }
+                        Issue.record(
+                            "\(step.route) is for '\(least.rawValue)', but \(caller) gets \(response.text.prefix(400))"
+                        )
+                    }
+                }
+            }
+        }
+    }
+}
