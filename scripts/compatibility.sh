@@ -4,6 +4,7 @@
 #
 #   --gate          only the tests of `make test`, which Tests/Compatibility/features.txt lists
 #   --rest          only the other tests
+#   --proxy         only the tests of the API and the console, through nginx with TLS and a path prefix
 #   --order ORDER   `reversed`, or a number as the seed of a shuffled order
 #
 # A test that needs a missing tool is skipped, or fails if CI=true. The last lines name each such tool, and are also

@@ -82,6 +82,7 @@ def parts(sources: str) -> dict[str, Part]:
         "clients": Part({"gate": f"{clients} --gate"} | {
             f"from-{Path(group[0]).stem}": f"{clients} --rest -k '{' or '.join(group)}'" for group in groups},
             needs=("setup-verify", "release")),
+        "proxy": Part({"all": f"{clients} --proxy"}, needs=("setup-verify", "release")),
         "chaos": chaos(scenarios, ""),
         "chaos-secured": chaos(scenarios, "--secured"),
         "chaos-tiered": chaos(with_store, "--storage tiered"),

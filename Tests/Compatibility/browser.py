@@ -58,7 +58,7 @@ class Console:
         """`beside` is a tab with which this one shares its window."""
         self.url, self._problems, self._forgiven = url, [], []
         # Without a graphics card, animations would take most of the browser's time.
-        defaults = {"viewport": {"width": 1280, "height": 800}, "reduced_motion": "reduce"}
+        defaults = {"viewport": {"width": 1280, "height": 800}, "reduced_motion": "reduce", "ignore_https_errors": True}
         self.context = beside.context if beside else browser.new_context(**defaults | options)
         self.context.set_default_timeout(TIMEOUT_MS)
         self.page = self.context.new_page()
@@ -91,6 +91,14 @@ class Console:
         self.page.get_by_label("User", exact=True).fill(user)
         self.page.get_by_label("Password", exact=True).fill(password)
         self.page.keyboard.press("Enter")
+
+    @property
+    def token(self):
+        """The token of the tab's session. Each path prefix has its own."""
+        expect(self.page.locator(".frame")).to_be_visible()
+        token = self.page.evaluate("sessionStorage['apus.token' + location.pathname.slice(0, -1)]")
+        assert token
+        return token
 
     def open(self, path, **query):
         """Goes to a view, and waits until its regions have loaded."""

@@ -16,7 +16,7 @@ from side_by_side import Side
 # Debian's package of the Python clients' Kerberos library. From PyPI, it would have to be compiled.
 sys.path.append("/usr/lib/python3/dist-packages")
 
-pytest_plugins = ["selection", "outcomes"]
+pytest_plugins = ["selection", "outcomes", "proxy"]
 
 
 @pytest.fixture(scope="session")

@@ -2,7 +2,6 @@
 
 import base64
 import contextlib
-import http.client
 import json
 import pathlib
 import shutil
@@ -10,6 +9,7 @@ import tempfile
 import urllib.parse
 
 from cluster import PATIENCE, free_port
+from proxy import connection_to, url_of
 from secured import SECRETS, SecuredCluster
 
 MANAGEMENT = 150
@@ -41,7 +41,7 @@ class Client:
 
     def __init__(self, cluster, user="admin", node=0, password=None):
         self.port = cluster.port + MANAGEMENT + node
-        self.url = f"http://127.0.0.1:{self.port}"
+        self.url = url_of(self.port)
         self.credentials = base64.b64encode(f"{user}:{password or SECRETS[user]}".encode()).decode()
 
     def request(self, method, path, body=None, **query):
@@ -49,7 +49,7 @@ class Client:
         target = (path if path.startswith("/") else f"/apus/v1/{path}")
         target += f"?{urllib.parse.urlencode(query, doseq=True)}" if query else ""
         headers = {"Authorization": f"Basic {self.credentials}", "Content-Type": "application/json"}
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=15 * PATIENCE)) as connection:
+        with connection_to(self.port, timeout=15 * PATIENCE) as connection:
             connection.request(method, target, body if isinstance(body, bytes | None) else json.dumps(body), headers)
             response = connection.getresponse()
             content = response.read()

@@ -15,7 +15,10 @@ import pytest
 from cluster import PATIENCE, ROOT, paused, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from managed import Client, managed_cluster
+from proxy import is_proxied
 from secured import SECRETS
+
+pytestmark = pytest.mark.http
 
 TOOLS = pathlib.Path(sys.executable).parent
 
@@ -417,7 +420,9 @@ def fuzz(api, folder, *options):
     api("POST", "topics", {"name": "fuzzed", "partitions": 1})
     api.produce("fuzzed", [RECORD] * 3)
     commit(api, "fuzzed", "fuzzed", 1)
-    checks = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,unsupported_method"
+    checks = "not_a_server_error,status_code_conformance,response_schema_conformance,unsupported_method"
+    # nginx refuses a URL that is too long with a page of its own.
+    checks += "" if is_proxied() else ",content_type_conformance"
     environment = os.environ | {"SCHEMATHESIS_HOOKS": "api_fuzzing", "PYTHONPATH": str(pathlib.Path(__file__).parent),
                                 "CLUSTER_ID": api.v3.split("/")[-1]}
     done = subprocess.run(
@@ -434,6 +439,7 @@ def test_responses_to_generated_queries_match_the_description(api, tmp_path):
 
 @pytest.mark.long
 @pytest.mark.timeout(3600)
+@pytest.mark.direct("nginx answers odd methods and malformed requests itself")
 def test_no_generated_request_fails_the_server(apus, request, tmp_path):
     with managed_cluster(apus, request) as cluster:
         # The excluded operations could lock the fuzzer out, or give the cluster an address to connect to.

@@ -7,6 +7,8 @@ from managed import MANAGEMENT, Client, managed_cluster
 from messages import Connection
 from single_node import Node, serving
 
+pytestmark = pytest.mark.http
+
 
 @pytest.fixture(scope="module")
 def api(apus, request):

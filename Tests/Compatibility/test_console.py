@@ -16,8 +16,11 @@ from browser import Console, call, chromium, expect
 from cluster import ROOT, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+from proxy import browser_configs, url_of
 from records import produce
 from secured import SECRETS, SecuredCluster
+
+pytestmark = pytest.mark.http
 
 MARKUP = '<img src=x onerror="alert(1)"><script>alert(2)</script>'
 ODD_GROUPS = ["a/b", "..", "%2F", "-", "订单", "a&b=c#d+e ?'", MARKUP]
@@ -70,13 +73,13 @@ class ConsoleCluster(SecuredCluster):
 
     def __init__(self, program, folder):
         port = free_port()
-        self.url, self.receiver_port = f"http://127.0.0.1:{port + 99}", port + 98
+        self.url, self.receiver_port = url_of(port + 99), port + 98
         shared = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
                   "delegation.token.secret.key=console", "offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0",
                   "transaction.state.log.num.partitions=1", "auto.create.topics.enable=false", "apus.inspection.enable=true",
                   "apus.inspection.interval.ms=1000", f"apus.alert.allowed.urls=http://127.0.0.1:{self.receiver_port}"]
         listener = f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + 99}"
-        super().__init__(program, folder, port, extra=lambda node: shared + [listener] * (node == 0))
+        super().__init__(program, folder, port, extra=lambda node: shared + [listener, *browser_configs()] * (node == 0))
 
     def api(self, method, path, body=None, **query):
         return call(self.url, method, path, body, ("admin", SECRETS["admin"]), **query)
@@ -397,7 +400,7 @@ def test_a_user_gets_access_and_sees_only_that(site, console, new_tab):
     expect(erin.dialog.locator("h1")).to_have_text("Log in to Apus")
     erin.log_in("erin", "another")
     expect(erin.dialog).to_have_count(0)
-    token = erin.page.locator(".frame").evaluate("() => sessionStorage['apus.token']")
+    token = erin.token
     erin.page.get_by_label("Log out").click()
     expect(erin.page.locator("h1")).to_have_text("Log in to Apus")
     assert erin.context.request.get(f"{site.url}/apus/v1/session", headers={"Authorization": f"Bearer {token}"}).status == 401
@@ -749,7 +752,7 @@ def test_tabs_share_a_login_and_an_ended_session_keeps_the_open_form(site, new_t
 
     first.click("Create topic")
     first.fill({"name": "half-typed"})
-    token = first.page.evaluate("sessionStorage['apus.token']")
+    token = first.token
     assert first.context.request.delete(f"{site.url}/apus/v1/session", headers={"Authorization": f"Bearer {token}"}).ok
     for tab in (first, second):
         expect(tab.page.locator("dialog.cover")).to_contain_text("Your session has ended")

@@ -8,6 +8,9 @@ import pytest
 from browser import Console, call, chromium, expect
 from cluster import free_port, is_listening, wait_until
 from command_line import Shell
+from proxy import browser_configs, is_proxied, url_of
+
+pytestmark = pytest.mark.http
 
 
 @pytest.fixture
@@ -18,11 +21,16 @@ def local(apus, tmp_path):
 
 
 @pytest.fixture
-def console(local):
-    port = free_port()
-    assert f"console: http://127.0.0.1:{port + 99} " in local.run(f"cluster up --port {port}").stdout
+def port():
+    return free_port()
+
+
+@pytest.fixture
+def console(local, port):
+    configs = "".join(f" --config {line}" for line in browser_configs())
+    assert f"console: http://127.0.0.1:{port + 99} " in local.run(f"cluster up --port {port}{configs}").stdout
     with chromium() as browser:
-        console = Console(browser, f"http://127.0.0.1:{port + 99}")
+        console = Console(browser, url_of(port + 99))
         expect(console.page.locator(".condition")).to_have_text("Healthy")
         yield console
         console.check_log()
@@ -42,25 +50,29 @@ def test_a_killed_node_is_shown_and_so_is_the_loss_of_the_own_one(local, console
     console.open("topics")
     os.kill(own, signal.SIGKILL)
     console.sees("does not answer", "This is the state of")
-    console.forgive("net::ERR|503")
+    console.forgive("net::ERR|502|503")
 
 
-def test_a_tail_resumes_on_another_broker_and_on_its_own_when_that_returns(local, console):
-    other = console.url.replace(str(port := int(console.url.rsplit(":", 1)[1])), str(port + 100))
+def test_a_tail_resumes_on_another_broker_and_on_its_own_when_that_returns(local, port, console):
+    other = url_of(port + 199)
     assert call(other, "POST", "topics", {"name": "events", "partitions": 1})["name"] == "events"
     records = f"/v3/clusters/{call(other, 'GET', 'overview')['cluster_id']}/topics/events/records"
     console.open("topic", name="events", **{"from": "tail"})
     console.sees("Waiting for records")
     local.run("cluster kill 0")
     console.sees("Reconnecting")
-    link = console.main.get_by_role("link", name="broker 1").get_attribute("href")
-    assert link.startswith(f"{other}/#/topic?name=events")
     record = {"value": {"type": "STRING", "data": "meanwhile"}}
     wait_until(lambda: call(other, "POST", records, record)["error_code"] == 200, 60, "another broker leads")
-    Console(None, link, beside=console).sees("meanwhile")
+    link = console.main.get_by_role("link", name="broker 1")
+    if is_proxied():
+        # Only the proxy knows the way to other brokers.
+        expect(link).to_have_count(0)
+    else:
+        assert link.get_attribute("href").startswith(f"{other}/#/topic?name=events")
+        Console(None, link.get_attribute("href"), beside=console).sees("meanwhile")
     local.run("cluster restart 0")
     console.sees("meanwhile")
-    console.forgive("net::ERR|503")
+    console.forgive("net::ERR|502|503")
 
 
 @pytest.mark.long

@@ -15,6 +15,8 @@ from receivers import QUICK, SECRET, running_receivers
 from records import produce
 from standardwebhooks import Webhook
 
+pytestmark = pytest.mark.http
+
 OWN = ["__apus_history", "__apus_management", "__apus_probe"]
 MARKUP = "<script>alert(1)</script> <!channel> & \x1b[31m"
 

@@ -46,6 +46,10 @@ def test_links_lead_through_the_proxy(site):
     assert site.lines(f"{site.url}/apus/v1/openapi.json")[0]["servers"] == [{"url": PREFIX}]
 
 
+def test_a_url_may_be_as_long_as_without_the_proxy(site):
+    assert site.lines(f"{site.v3}?ignored={'x' * 15_000}") == site.lines(site.v3)
+
+
 @pytest.mark.parametrize(("given", "taken"), [("/a/", "/a"), ("//other.example", "/other.example"), ('/a"b', ""), ("/a?b", "")])
 def test_a_prefix_changes_only_the_path_of_links(site, given, taken):
     [listing] = site.lines(f"{site.direct}/v3/clusters", **{"X-Forwarded-Prefix": given})
@@ -69,7 +73,7 @@ def test_a_stream_with_too_many_receipts_says_where_it_has_ended(site):
 
 def test_the_console_reads_and_changes(site):
     with chromium() as browser:
-        console = Console(browser, f"{site.url}/", ignore_https_errors=True)
+        console = Console(browser, f"{site.url}/")
         console.open("topics")
         console.click("Create topic")
         console.complete("orders", name="orders")

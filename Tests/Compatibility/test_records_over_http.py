@@ -2,7 +2,6 @@
 
 import base64
 import contextlib
-import http.client
 import itertools
 import json
 import pathlib
@@ -26,8 +25,11 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 from kafka.partitioner.default import murmur2
+from proxy import connection_to
 from records import produce
 from secured import PLAIN, SECRETS, SecuredCluster, jaas
+
+pytestmark = pytest.mark.http
 
 MANAGEMENT = 150
 NAMES = itertools.count()
@@ -75,7 +77,7 @@ def headers(cluster, user="admin"):
 
 
 def connect(cluster, node=0):
-    return contextlib.closing(http.client.HTTPConnection("127.0.0.1", cluster.port + MANAGEMENT + node, timeout=120))
+    return connection_to(cluster.port + MANAGEMENT + node, timeout=120)
 
 
 def call(cluster, method, path, body=None, user="admin", **query):
@@ -190,6 +192,7 @@ def test_a_refused_record_fails_alone_and_keys_reach_the_partitions_of_java(clus
     assert len(values(cluster, name)) == 30
 
 
+@pytest.mark.direct("nginx reads a whole request before it passes it on")
 def test_a_stream_answers_each_record_before_the_next_is_sent(cluster):
     name = topic(cluster)
     with connect(cluster) as connection:

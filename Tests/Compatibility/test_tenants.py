@@ -10,6 +10,8 @@ from cluster import wait_until
 from confluent_kafka import Producer
 from managed import Client, managed_cluster
 
+pytestmark = pytest.mark.http
+
 
 @pytest.fixture(scope="module")
 def shared(apus, request):
