@@ -3,11 +3,21 @@ import Inspection
 
 /// What successive inspections have shown about a group in one partition.
 struct OffsetTrail {
+    enum Progress {
+        case moving
+        /// No commit was seen in the last interval.
+        case standing
+        /// The group has had unread records and no commit for much longer than consumers wait between commits.
+        case stuck
+    }
+
     private var committed: Offset
     /// Since when the group has stood here with unread records; nil if it has none.
     private(set) var stuckSince: Timestamp?
     /// Whether it was already stuck when this inspector first saw it, so that it may have been for longer.
     private(set) var wasFoundStuck = true
+    /// Whether the group has committed another offset since the inspection before.
+    private var hasMoved = false
     /// Of the unread bytes since the last inspection, per millisecond.
     private(set) var growth = 0.0
     private var unreadBytes: (count: Int64, at: Timestamp)?
@@ -28,7 +38,8 @@ struct OffsetTrail {
     /// Takes an inspection. Clears the lag in `position` if it is known to have no records: a leader cannot tell that
     /// for offsets which are only in the object store.
     mutating func follow(_ position: inout GroupsView.Position, at now: Timestamp) {
-        if self.committed != position.committed {
+        self.hasMoved = self.committed != position.committed
+        if self.hasMoved {
             (self.committed, self.stuckSince, self.wasFoundStuck) = (position.committed, nil, false)
             (self.emptyUpTo, self.isRecordNext) = (position.committed, false)
         }
@@ -55,8 +66,10 @@ struct OffsetTrail {
         self.note(end: unread.end, at: now)
     }
 
-    /// Whether the group has had unread records and no commit for much longer than consumers wait between commits.
-    func isStuck(at now: Timestamp) -> Bool { self.stuckSince.map { now - $0 >= 30_000 } ?? false }
+    func progress(at now: Timestamp) -> Progress {
+        if let since = self.stuckSince, now - since >= 30_000 { return .stuck }
+        return self.hasMoved ? .moving : .standing
+    }
 
     /// The offsets that were deleted before the group read them.
     func lostCount(_ unread: GroupsView.Unread) -> Int64 {

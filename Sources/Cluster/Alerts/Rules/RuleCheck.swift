@@ -82,11 +82,13 @@ package struct RuleCheck: Sendable {
         return results
     }
 
-    /// - Parameter isStuck: whether the group makes no progress at `position`.
+    /// - Parameter progress: of the group at `position`.
     private static func met(
-        _ rule: AlertRule, _ group: GroupsView.Group, _ position: GroupsView.Position, isStuck: Bool, value: String,
+        _ rule: AlertRule, _ group: GroupsView.Group, _ position: GroupsView.Position, progress: OffsetTrail.Progress,
+        value: String,
         cause: String
     ) -> Observation {
+        let ifLeft = " If the group no longer reads the topic, run apus groups delete-offsets."
         let (reason, remedy) =
             if group.members == 0 {
                 ("The group has no members.", "Start its consumers.")
@@ -96,14 +98,16 @@ package struct RuleCheck: Sendable {
                     "An open transaction holds back consumers with read_committed.",
                     "Find it with apus transactions list."
                 )
-            } else if isStuck {
+            } else if progress == .stuck {
                 (
                     "The member that has this partition does not commit, or no member has it.",
-                    "Check or restart that member; apus groups describe names it. If the group no longer reads the "
-                        + "topic, run apus groups delete-offsets."
+                    "Check or restart that member; apus groups describe names it." + ifLeft
                 )
             } else {
-                ("The group has \(Wording.count(group.members, "member")).", "Make the consumers faster, or add some.")
+                (
+                    "The group has \(Wording.count(group.members, "member")).",
+                    "Make the consumers faster, or add some." + (progress == .moving ? "" : ifLeft)
+                )
             }
         var seen = Observation(
             check: AlertRule.check, subject: "group \(group.id)", severity: rule.severity, value: value,
@@ -138,7 +142,7 @@ package struct RuleCheck: Sendable {
         let position = group.positions[worst]
         return .met(
             Self.met(
-                rule, group, position, isStuck: trails[worst].isStuck(at: now),
+                rule, group, position, progress: trails[worst].progress(at: now),
                 value: "its lag is \(text(total)), above \(text(threshold))",
                 cause: "The largest lag is \(text(lags[worst] ?? 0)) in \(Wording.partition(position.partition))."))
     }
@@ -172,7 +176,7 @@ package struct RuleCheck: Sendable {
         }
         return .met(
             Self.met(
-                rule, group, position, isStuck: true,
+                rule, group, position, progress: .stuck,
                 value:
                     "no progress for \(isLonger ? "at least " : "")\(Wording.duration(milliseconds: now - since)) in \(Wording.count(stalled.count, "partition"))",
                 cause: "It stands at offset \(position.committed) of \(Wording.partition(position.partition)), with "
@@ -184,13 +188,13 @@ package struct RuleCheck: Sendable {
         at now: Timestamp
     ) -> Verdict {
         let horizon = Interval.seconds(rule.threshold ?? 3600).milliseconds
-        var soonest: (position: GroupsView.Position, isStuck: Bool, left: Int64)?
+        var soonest: (position: GroupsView.Position, progress: OffsetTrail.Progress, left: Int64)?
         for (position, trail) in zip(group.positions, trails) {
             guard let unread = position.unread else { continue }
             let lost = trail.lostCount(unread)
             if lost > 0 {
                 var seen = Self.met(
-                    rule, group, position, isStuck: trail.isStuck(at: now),
+                    rule, group, position, progress: trail.progress(at: now),
                     value: "\(Wording.count(lost, "record")) \(lost == 1 ? "was" : "were") deleted unread",
                     cause:
                         "\(Wording.partition(position.partition)) begins at offset \(unread.logStart), and the group stands at \(position.committed)."
@@ -200,13 +204,13 @@ package struct RuleCheck: Sendable {
             }
             let left = Self.timeLeft(
                 unread, growth: trail.growth, context.retention(of: position.partition.topic), at: now)
-            if let left, left <= soonest?.left ?? horizon { soonest = (position, trail.isStuck(at: now), left) }
+            if let left, left <= soonest?.left ?? horizon { soonest = (position, trail.progress(at: now), left) }
         }
-        guard let (position, isStuck, left) = soonest else {
+        guard let (position, progress, left) = soonest else {
             return group.positions.contains { $0.unread == nil } ? .unknown : .clear
         }
         var seen = Self.met(
-            rule, group, position, isStuck: isStuck,
+            rule, group, position, progress: progress,
             value: left > 0
                 ? "unread records expire in \(Wording.duration(milliseconds: left))"
                 : "unread records can be deleted at any moment",

@@ -20,6 +20,7 @@ package struct ClusterChecks {
     private static let voterBehindMilliseconds: Int64 = 3000
     /// The default interval of probes and two of their timeouts.
     private static let probeRecoveryMilliseconds: Int64 = 20_000
+    private static let skewMilliseconds: UInt64 = 2000
     private static let consequencesMax = 10
     private static let shrinksMax = 5
     private static let rebalancesMax = 5
@@ -231,16 +232,23 @@ package struct ClusterChecks {
         let sorted = offsets.map(\.offset).sorted()
         let middle = [sorted[(sorted.count - 1) / 2], sorted[sorted.count / 2]]
         let median = middle[0].magnitude <= middle[1].magnitude ? middle[0] : middle[1]
+        func name(_ id: NodeID) -> String { "\(self.view.answers[id] == nil ? "controller" : "broker") \(id)" }
+        let agreeing = offsets.filter { $0.offset.subtractingClamped(median).magnitude < Self.skewMilliseconds }
+        // Without a majority, the median may be the wrong time.
+        let suspects = 2 * agreeing.count > offsets.count ? [] : agreeing.map { name($0.id) }
         return offsets.compactMap { id, offset in
             let difference = offset.subtractingClamped(median)
-            guard difference.magnitude >= 2000 else { return nil }
+            guard difference.magnitude >= Self.skewMilliseconds else { return nil }
             var seen = Observation(
-                check: "clock", subject: "\(self.view.answers[id] == nil ? "controller" : "broker") \(id)",
+                check: "clock", subject: name(id),
                 severity: difference.magnitude >= 30_000 ? .critical : .warning,
                 value: "its clock is \(Wording.duration(milliseconds: Int64(clamping: difference.magnitude))) "
                     + (difference > 0 ? "ahead of the others" : "behind the others"),
                 cause: "Retention, timestamps and the expiry of tokens depend on the wall clock.",
                 remedy: "Synchronize the clock of its host, for example with NTP.")
+            if !suspects.isEmpty {
+                seen.remedy += " No majority of the clocks agrees, so also check \(Wording.list(suspects))."
+            }
             seen.witness = id
             return seen
         }

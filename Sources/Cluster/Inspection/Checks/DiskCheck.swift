@@ -71,10 +71,12 @@ struct DiskCheck: Sendable {
                 remedy: "Free space on the volume or enlarge it, then restart \(node).")
         }
         if directory.hasFailed {
+            // A volume with free bytes may have been full a moment ago, or lack inodes or quota.
             return Observation(
                 check: "disk", subject: subject, severity: .critical, value: "the log directory has failed",
                 cause: "A read or write failed, so its replicas are offline. The broker's log has the error.",
-                remedy: "Repair or replace the disk, then restart \(node).")
+                remedy: "If the error is a lack of space or quota, free some; otherwise repair or replace the disk. "
+                    + "Then restart \(node).")
         }
         if directory.silence >= min(Self.silenceMax, pace.minutes(5)) {
             return Observation(
