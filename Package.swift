@@ -399,11 +399,13 @@ let targets: [Target] =
                 "KafkaClientTestSupport",
                 ["ApusCore", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "Networking"]),
             target("History", ["ApusCore"]),
+            target("FaultTruth", ["ApusCore", "Inspection"]),
             target("SimulatedStorage", ["ApusCore", "FileSystem", "ByteSlices", "ObjectStore"]),
             target(
                 "Simulation",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration", "EventLoop",
+                    "BrokerReports", "FaultTruth", "Lag",
                     "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft", "ClusterMetadata",
                     "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient", "Authorization",
                     "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly", "ObjectStore",
@@ -430,7 +432,7 @@ let targets: [Target] =
                 [
                     "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History",
                     "KafkaProtocol", "KafkaRecords", "KafkaClient", "LocalCluster", "Authorization", "Networking",
-                    "SASL", "Inspection", "Serving",
+                    "SASL", "Inspection", "Serving", "FaultTruth",
                 ]),
         ])
     + room(
@@ -633,6 +635,7 @@ let targets: [Target] =
             .testTarget(
                 name: "CFaultDiskTests", dependencies: ["FaultDiskProbe", "TestSupport"], swiftSettings: settings),
             tests("History", ["ApusCore"]),
+            tests("FaultTruth", ["ApusCore", "Inspection"]),
             .testTarget(
                 name: "StoreScenarioTests",
                 dependencies: [
@@ -649,7 +652,7 @@ let targets: [Target] =
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives"], resources: [.copy("Corpus")]),
-            tests("Chaos", ["ApusCore", "TestSupport"]),
+            tests("Chaos", ["ApusCore", "FaultTruth", "Inspection", "TestSupport"]),
         ])
     + room(
         "Program",

@@ -1,4 +1,6 @@
-import Inspection
+package import ApusCore
+package import FaultTruth
+package import Inspection
 
 /// The findings that a cluster has shown during a run, compared with `expect.findings`.
 ///
@@ -8,21 +10,26 @@ package struct FindingsRecord: Sendable {
     /// One finding of an answer.
     package struct Entry: Equatable, Sendable {
         package var id: String
-        package var check: String
+        package var seen: Observation
         package var isOpen: Bool
-        /// Its subject, and what is wrong.
-        package var text: String
+        /// When the answer arrived.
+        package var time: Instant
 
-        package init(id: String, check: String, isOpen: Bool, text: String) {
+        package init(id: String, _ seen: Observation, isOpen: Bool, at time: Instant) {
             self.id = id
-            self.check = check
+            self.seen = seen
             self.isOpen = isOpen
-            self.text = text
+            self.time = time
         }
+
+        var check: String { self.seen.check }
     }
 
     private let expected: [String]
     private var ids: Set<String> = []
+    private var idsAtStart: Set<String> = []
+    /// Each later finding as it was first shown, and again whenever its severity or remedy was new.
+    private var versions: [Entry] = []
     private var firedAtStart: Set<String> = []
     private var fired: Set<String> = []
     /// The checks that are open in the last answer about the healed cluster; nil before the first one.
@@ -50,7 +57,10 @@ package struct FindingsRecord: Sendable {
         let new = entries.filter { self.ids.insert($0.id).inserted }
         if self.hasInspected {
             self.fired.formUnion(new.map(\.check))
+            // A resolved finding has its highest severity, but its last texts.
+            self.versions += entries.filter { $0.isOpen && !self.idsAtStart.contains($0.id) && self.isNewVersion($0) }
         } else {
+            self.idsAtStart = self.ids
             self.firedAtStart.formUnion(new.map(\.check))
         }
         guard isComplete else { return new }
@@ -68,5 +78,18 @@ package struct FindingsRecord: Sendable {
         outcome.actual = text(fired.sorted()) + (open.isEmpty ? "" : "; still open: \(text(open.sorted()))")
         outcome.holds = open.isEmpty && (self.expected.isEmpty ? fired.isEmpty : fired.isSuperset(of: self.expected))
         return outcome
+    }
+
+    /// Why findings are false. Those of the start are not judged.
+    package func objections(of judge: FindingJudge, after log: DisturbanceLog) -> [(time: Instant, text: String)] {
+        self.versions.compactMap { entry in
+            judge.objection(to: entry.seen, at: entry.time, after: log).map { (entry.time, $0) }
+        }
+    }
+
+    private func isNewVersion(_ entry: Entry) -> Bool {
+        !self.versions.contains {
+            $0.id == entry.id && $0.seen.severity == entry.seen.severity && $0.seen.remedy == entry.seen.remedy
+        }
     }
 }

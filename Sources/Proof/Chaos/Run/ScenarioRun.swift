@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 import FoundationEssentials
 import History
+import Inspection
 import KafkaClient
 
 /// Runs a scenario once: starts a cluster, runs the workload and the faults, reads all records, and always stops the
@@ -156,6 +157,7 @@ package struct ScenarioRun {
         let end = cluster.start + plan.duration
         var reported: Set<Int> = []
         var nextTick = began
+        var truth = RunTruth()
         _ = try self.interruption.wait(seconds: (plan.warmUp + plan.duration).seconds + Self.overtimeMax) {
             () throws(ChaosError) in
             let now = MonotonicClock.now()
@@ -167,6 +169,7 @@ package struct ScenarioRun {
                 cluster.note("node \(node) ended by itself")
                 cluster.proxy.nodeEnded(node)
             }
+            truth.observe(cluster, now: now)
             self.note(findings, in: cluster)
             self.progress(self.state(cluster, clients))
             return now >= end && !agenda.isBusy
@@ -183,7 +186,9 @@ package struct ScenarioRun {
             finalReader: finalReader)
         assembly.complete(&result)
         if !self.scenario.faults.isEmpty { result.expectations.append(agenda.outcome) }
-        if let findings { result.expectations.append(findings.record.outcome) }
+        guard let record = findings?.record else { return }
+        truth.judge(record, of: self.scenario, start: cluster.start, &result)
+        result.expectations.append(record.outcome)
     }
 
     private func awaitResolution(_ findings: FindingsWatch, _ cluster: RunningCluster) throws(ChaosError) {
@@ -195,7 +200,9 @@ package struct ScenarioRun {
     }
 
     private func note(_ findings: FindingsWatch?, in cluster: RunningCluster) {
-        for finding in findings?.takeNew() ?? [] { cluster.note("the check \(finding.check) finds \(finding.text)") }
+        for finding in findings?.takeNew() ?? [] {
+            cluster.note("the check \(finding.check) finds \(finding.seen.subject): \(finding.seen.value)")
+        }
     }
 
     private func state(_ cluster: RunningCluster, _ clients: WorkloadClients) -> String {

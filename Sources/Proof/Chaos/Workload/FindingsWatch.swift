@@ -1,5 +1,6 @@
 import ApusCore
 import EventLoop
+import Inspection
 import KafkaClient
 import KafkaPrimitives
 import Serving
@@ -56,9 +57,12 @@ final class FindingsWatch: Sendable {
         guard let findings = answer?["data"]?.array else { return }
         let entries = findings.map { finding in
             func field(_ name: String) -> String { finding[name]?.string ?? "" }
+            let seen = Observation(
+                check: field("check"), subject: field("subject"),
+                severity: Severity(rawValue: field("severity")) ?? .critical,
+                value: field("value"), cause: field("cause"), remedy: field("remedy"))
             return FindingsRecord.Entry(
-                id: field("id"), check: field("check"), isOpen: field("state") == "firing",
-                text: "\(field("subject")): \(field("value"))")
+                id: field("id"), seen, isOpen: field("state") == "firing", at: MonotonicClock.now())
         }
         let isComplete = answer?["inspected_at"]?.string != nil
         self.state.withLock { $0.unreported += $0.record.take(entries, isComplete: isComplete, wasHealed: wasHealed) }

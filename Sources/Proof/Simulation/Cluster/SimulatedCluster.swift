@@ -1,5 +1,6 @@
 package import ApusCore
 import Configuration
+import FaultTruth
 import NodeAssembly
 package import Telemetry
 
@@ -15,6 +16,8 @@ package final class SimulatedCluster {
     let store: StoreConditions?
     /// For nodes with `apus.inspection.enable`.
     let environment: SimulatedEnvironment
+    /// What findings are compared with.
+    var disturbances = DisturbanceLog()
     /// The log levels of the nodes' logs in the trace.
     let logLevels: LogLevels
 

@@ -1,19 +1,24 @@
 import Alerts
 import ApusCore
+import ClusterMetadata
+import Configuration
 import EventLoop
 import Inspection
 import Inspector
+import NodeAssembly
 import TimeZones
 
 /// What inspection measures on the brokers of a simulation, and the receiver of its notifications.
 final class SimulatedEnvironment: @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
+    /// If it is set, inspections see the real groups, and it is called with them and the inspector's metadata.
+    var collected: ((GroupsView, MetadataImage) -> Void)?
     /// The brokers that measure a log which cannot be compacted.
     var troubled: Set<NodeID> = []
     /// Takes an attempt to deliver, and returns how it ends.
     var receive: (Notification) -> PostOutcome = { _ in .delivered }
-    /// The groups that inspections see.
+    /// The groups that inspections see without `collected`.
     var groups = GroupsView([], isComplete: true)
     /// What each broker keeps across restarts.
     private var savedStates: [NodeID: [UInt8]] = [:]
@@ -24,8 +29,10 @@ final class SimulatedEnvironment: @unchecked Sendable {
     }
 
     /// For one process of a broker. The request and the response each take a while, in which the process may die.
-    func environment(of broker: NodeID, on host: SimulatedHost) -> InspectorParts.Environment {
+    func environment(of node: ServiceHost, on host: SimulatedHost) -> InspectorParts.Environment {
         let loop = host.makeLoop("alert")
+        let broker = node.configuration.nodeID
+        let reports = SimulatedReports(calls: node.calls, metadata: node.metadata, loop: loop)
         var environment = InspectorParts.Environment(calendar: ReportCalendar(name: "UTC", rules: .utc)) {
             notification, _, completion in
             self.soon(on: loop) {
@@ -39,7 +46,11 @@ final class SimulatedEnvironment: @unchecked Sendable {
             sample.directories = [directory]
             completion(sample)
         } collect: { completion in
-            completion(ReportedFigures(groups: self.groups))
+            guard self.collected != nil else { return completion(ReportedFigures(groups: self.groups)) }
+            reports.collect { groups, image in
+                self.collected?(groups, image)
+                completion(ReportedFigures(groups: groups))
+            }
         }
         environment.savedState = InspectorParts.SavedState(contents: self.savedStates[broker] ?? []) {
             self.savedStates[broker] = $0

@@ -1,6 +1,7 @@
 package import ApusCore
 package import Configuration
 import EventLoop
+import FaultTruth
 package import FileSystem
 import Glibc
 import Inspector
@@ -143,7 +144,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
                 configuration: try self.configuration(), logs: self.logs(host), platform: self.platform(host),
                 services: { [weak self, environment = self.cluster.environment] node throws(StartError) in
                     let components = try ServiceAssembly.components(for: node, makeLoop: host.makeLoop) {
-                        environment.environment(of: node.configuration.nodeID, on: host)
+                        environment.environment(of: node, on: host)
                     }
                     self?.inspection = components.compactMap { $0 as? InspectorService }.first
                     return components
@@ -397,6 +398,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
 
     private func end(losingPower: Bool) {
         guard let host = self.host else { return }
+        self.cluster.disturbances.begin(.stopped, on: [self.id], at: self.world.now, until: self.world.now)
         let node = self.node
         self.node = nil
         self.state = .stopped

@@ -1,4 +1,5 @@
 package import ApusCore
+import FaultTruth
 import SimulatedStorage
 
 /// Executes a fault plan. Each fault occurs at its time if the fault model allows it, and is undone after its duration.
@@ -80,7 +81,15 @@ package final class FaultInjector {
         self.counts[fault.name, default: 0] += 1
         self.nextNumber += 1
         let number = self.nextNumber
-        self.undoing[number] = undo
+        let entry = fault.disturbance(in: self.cluster.shape).flatMap { kind, nodes in
+            let entry = self.cluster.disturbances.begin(kind, on: nodes, at: self.world.now)
+            // A clock stays wrong.
+            return kind == .wrongClock ? nil : entry
+        }
+        self.undoing[number] = { [cluster] in
+            undo()
+            if let entry { cluster.disturbances.end(entry, at: cluster.world.now) }
+        }
         return { [weak self] in self?.undoing.removeValue(forKey: number)?() }
     }
 

@@ -7,7 +7,10 @@ package import Replicas
 /// new observations with it.
 package final class ClusterMemory {
     /// The committed metadata.
-    package internal(set) var metadata = MetadataImage()
+    package internal(set) var metadata = MetadataImage() {
+        didSet { self.metadataChanged?() }
+    }
+    var metadataChanged: (() -> Void)?
     package internal(set) var metadataLog = BatchList()
     /// The end of the committed metadata log in each quorum epoch, as known to the nodes of that epoch.
     private var metadataEnds: [LeaderEpoch: Offset] = [:]

@@ -76,6 +76,10 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case safeMoves = "safe-moves"
     /// Without faults, each reassignment and decommission ends, or its status names an obstacle that exists.
     case namedObstacles = "named-obstacles"
+    /// The faults explain the subject, cause and remedy of each finding.
+    case trueFindings = "true-findings"
+    /// The finding of a rule states no more than the true lag, and its remedy fits the group.
+    case trueLag = "true-lag"
     /// A receiver hears of the start of each finding before its end, and a repeated message is the same.
     case keptNotifications = "kept-notifications"
     /// The ledger never has more bytes than were committed or sent.

@@ -48,6 +48,7 @@ extension ClusterShape {
             .with("apus.inspection.probe.interval.ms", "2000")
             .with("offsets.topic.replication.factor", "\(min(3, self.brokers.count))")
             .with("offsets.topic.num.partitions", self.properties["offsets.topic.num.partitions"] ?? "1")
+            .with("group.initial.rebalance.delay.ms", self.properties["group.initial.rebalance.delay.ms"] ?? "0")
     }
 }
 

@@ -1,10 +1,15 @@
+import ApusCore
 import Chaos
+import FaultTruth
+import Inspection
 import Testing
 
 @Suite("The findings of a run")
 struct FindingsRecordTests {
     private static func finding(_ check: String, id: String? = nil, isOpen: Bool = false) -> FindingsRecord.Entry {
-        FindingsRecord.Entry(id: id ?? check, check: check, isOpen: isOpen, text: "")
+        let seen = Observation(
+            check: check, subject: "broker 1", severity: .critical, value: "v", cause: "C.", remedy: "R.")
+        return FindingsRecord.Entry(id: id ?? check, seen, isOpen: isOpen, at: Instant(nanoseconds: 0))
     }
 
     private static func started(expecting checks: [String], with first: [FindingsRecord.Entry] = []) -> FindingsRecord {
@@ -58,5 +63,21 @@ struct FindingsRecordTests {
         #expect(healthy.outcome == Self.outcome("none", "broker", holds: false))
         _ = faulty.take([first, Self.finding("broker", id: "2")], isComplete: true, wasHealed: true)
         #expect(faulty.outcome == Self.outcome("broker", "broker", holds: true))
+    }
+
+    @Test("are compared with the faults once for each remedy, except those of the start")
+    func truth() {
+        let judge = FindingJudge(nodes: [1, 2], voters: [1], tolerance: .sharedHost)
+        var log = DisturbanceLog()
+        log.begin(.stopped, on: [1], at: Instant(nanoseconds: 0))
+        let early = Self.finding("clock", isOpen: true)
+        var down = Self.finding("broker", isOpen: true)
+        var record = Self.started(expecting: ["broker"], with: [early])
+        _ = record.take([early, down], isComplete: true, wasHealed: false)
+        #expect(record.objections(of: judge, after: log).isEmpty)
+        down.seen.remedy = "Start broker 2."
+        for _ in 0..<2 { _ = record.take([early, down], isComplete: true, wasHealed: false) }
+        let objection = "the cause or remedy names another node in broker of broker 1: v. C. Start broker 2."
+        #expect(record.objections(of: judge, after: log).map(\.text) == [objection])
     }
 }

@@ -8,7 +8,7 @@ struct InspectionScenarios {
 
     /// Inflicts faults for a minute and ends them one by one. Returns all that the receiver hears until they have healed.
     private func alarms(_ s: Scenario, _ faults: [Fault]) throws -> [String] {
-        let receiver = s.start(InspectionWorkload.init)
+        let receiver = s.start { InspectionWorkload($0, hasGroup: false, isStrict: true) }
         try s.wait(until: "the receiver hears of a problem") { receiver.firing.contains("compaction") }
         for fault in faults { try s.inflict(fault) }
         try s.pass(.seconds(55))
@@ -57,7 +57,7 @@ struct InspectionScenarios {
     @Test("A cluster that cannot commit calls for help, and ends the call although its brokers are killed")
     func callForHelp() throws {
         try Scenario.run(.brokers(2).withInspection) { s in
-            let receiver = s.start(InspectionWorkload.init)
+            let receiver = s.start { InspectionWorkload($0, hasGroup: false, isStrict: true) }
             try s.wait(until: "the receiver hears of a problem") { receiver.firing.contains("compaction") }
             try s.inflict(.kill(ClusterShape.controller), .cut(1, 2))
             try s.wait(until: "the receiver hears a call for help") { receiver.firing.contains("inspection") }

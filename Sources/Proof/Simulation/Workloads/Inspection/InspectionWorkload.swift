@@ -2,13 +2,15 @@ import Alerts
 import ApusCore
 import ClusterMetadata
 import EventLoop
+import FaultTruth
 import Inspection
 import KafkaClient
 
 /// Gives brokers a problem and takes it away again, with a receiver that often fails.
 ///
 /// A problem stays until the receiver has heard of it, and the workload is quiet when the receiver has heard the end of all
-/// findings. So a lost notification and a finding that stays open both keep a healed cluster from converging.
+/// findings. So a lost notification and a finding that stays open both keep a healed cluster from converging. Each
+/// finding that it hears of is compared with the faults, or with the true lag.
 package final class InspectionWorkload: Workload, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
@@ -16,6 +18,11 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
     private let context: WorkloadContext
     private let environment: SimulatedEnvironment
     private let requests: RandomRequests
+    private let judge: FindingJudge
+    private let lag: LagRounds?
+    private var began = Instant.distantFuture
+    /// The brokers that have had the problem.
+    private var everTroubled: Set<NodeID> = []
     private var random: SeededRandom
     private var isWinding = false
     /// What the receiver has accepted, by the id of the message.
@@ -32,7 +39,23 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
         ("apus.alert.receiver.operator.url", "http://receiver.invalid"),
     ]
 
-    package init(_ context: WorkloadContext) {
+    /// The most by which the wall clock of a machine differs from the virtual time.
+    private static let skewMax: Int64 = 150
+
+    /// A cluster with ceilings gets no group, because its traffic is measured.
+    package convenience init(_ context: WorkloadContext) {
+        self.init(context, hasGroup: context.cluster.shape != context.cluster.shape.withCeilings, isStrict: false)
+    }
+
+    /// - Parameters:
+    ///   - hasGroup: whether rules watch a group that moves between topics.
+    ///   - isStrict: whether each finding must name a node with a fault. That needs the default timeouts.
+    package init(_ context: WorkloadContext, hasGroup: Bool, isStrict: Bool) {
+        let shape = context.cluster.shape
+        self.judge = FindingJudge(
+            nodes: shape.nodes.map(\.id), voters: shape.controllers.map(\.id),
+            tolerance: isStrict ? .strict : .sideEffects)
+        self.lag = hasGroup ? LagRounds(context) : nil
         self.context = context
         self.environment = context.cluster.environment
         self.requests = RandomRequests(context, of: "operator", purpose: "inspection", pause: .milliseconds(300))
@@ -40,20 +63,32 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
     }
 
     package func begin() {
+        self.began = self.context.world.now
+        self.context.watch.memory.metadataChanged = { [weak self] in self?.observeEffects() }
+        self.observeEffects()
+        self.lag?.begin()
         self.environment.receive = { [weak self] in self?.receive($0) ?? .delivered }
         self.requests.begin { [weak self] in self?.act($0) }
     }
 
     package func windDown() {
         self.isWinding = true
-        self.requests.windDown()
+        self.lag?.windDown()
     }
 
-    package var isQuiet: Bool { self.requests.isQuiet && self.environment.troubled.isEmpty && self.lingering.isEmpty }
+    package var isQuiet: Bool {
+        self.requests.isQuiet && self.environment.troubled.isEmpty && self.lingering.isEmpty
+            && self.lag?.stage ?? .done == .done
+    }
 
     package var unfinished: String {
-        "the receiver has not heard of the problem of brokers \(self.environment.troubled.sorted()), nor of the end of \(self.lingering)"
+        if let lag = self.lag, lag.stage != .done { return lag.unfinished }
+        return
+            "the receiver has not heard of the problem of brokers \(self.environment.troubled.sorted()), nor of the end of \(self.lingering)"
     }
+
+    /// How often the group has moved.
+    package var moves: Int { self.lag?.count ?? 0 }
 
     /// The checks of the findings that the receiver knows as firing.
     package var firing: Set<String> { Set(self.observations.map(\.check)) }
@@ -75,10 +110,13 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
         if let (key, value) = Self.receiver.first(where: { configs[$0.0] == nil }) {
             return admin.change(SettingChange(.set, key, value), of: .allBrokers, self.requests.start(key))
         }
+        // The rules need the receiver also after the faults.
+        guard !self.isWinding else { return self.requests.windDown() }
         guard let broker = self.context.cluster.shape.brokers.randomElement(using: &self.random)?.id,
             !self.open.values.contains(where: { Self.troubledBroker(of: $0) == broker })
         else { return }
         self.environment.troubled.insert(broker)
+        self.everTroubled.insert(broker)
     }
 
     private static func troubledBroker(of finding: Finding) -> NodeID? {
@@ -101,6 +139,7 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
             if earlier != findings { self.report("message \(notification.id) was repeated with other content") }
         } else {
             for finding in findings { self.learn(finding) }
+            for finding in notification.findings { self.compare(finding, at: notification.createdAt) }
         }
         return luck == 2 ? .failed(reason: "the response is lost") : .delivered
     }
@@ -119,6 +158,41 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
         }
         self.open[finding.id] = finding
         if let broker = Self.troubledBroker(of: finding) { self.environment.troubled.remove(broker) }
+    }
+
+    // MARK: - The truth
+
+    private func observeEffects() {
+        let image = self.context.watch.memory.metadata
+        let partitions = image.topics.flatMap(\.value.partitions)
+        let behind = partitions.flatMap { state in state.replicas.filter { !state.hasLeader || !state.isr.contains($0) }
+        }
+        let fenced = image.brokerIDs.filter { image.brokers[$0]?.isFenced == true }
+        self.context.cluster.disturbances.observe(.fenced, on: fenced, at: self.context.world.now)
+        self.context.cluster.disturbances.observe(.outOfSync, on: behind, at: self.context.world.now)
+    }
+
+    private func compare(_ finding: Finding, at sent: Timestamp) {
+        func instant(_ wall: Timestamp) -> Instant {
+            Instant(nanoseconds: 0) + .milliseconds(wall.rawValue - SimulatedNetwork.epoch)
+        }
+        let seen = finding.observation
+        let log = self.context.cluster.disturbances
+        let time = instant(sent + Self.skewMax)
+        let text = "\(seen.subject): \(seen.value). \(seen.cause) \(seen.remedy)"
+        if finding.resolvedAt == nil { self.context.world.note(.client, "the check \(seen.check) finds \(text)") }
+        if seen.check == AlertRule.check {
+            let isDisturbed = !log.unhealed(at: time, recovery: self.judge.recovery).isEmpty
+            guard let objection = self.lag?.take(finding, at: time, isDisturbed: isDisturbed) else { return }
+            return self.context.watch.report(Violation(.trueLag, "\(objection), but the receiver hears of \(text)"))
+        }
+        // The start of the cluster is not in the log.
+        guard finding.resolvedAt == nil, instant(finding.since - Self.skewMax) > self.began else { return }
+        if let broker = Self.troubledBroker(of: finding), !self.everTroubled.contains(broker) {
+            self.context.watch.report(Violation(.trueFindings, "no fault explains \(text)"))
+        } else if let objection = self.judge.objection(to: seen, at: time, after: log) {
+            self.context.watch.report(Violation(.trueFindings, objection))
+        }
     }
 
     private func report(_ text: String) { self.context.watch.report(Violation(.keptNotifications, text)) }

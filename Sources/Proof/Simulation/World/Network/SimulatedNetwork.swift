@@ -61,7 +61,7 @@ package final class SimulatedNetwork {
     }
 
     /// 2026-01-01 UTC in milliseconds.
-    private static let epoch: Int64 = 1_767_225_600_000
+    static let epoch: Int64 = 1_767_225_600_000
 
     package func machine(_ name: String) -> SimulatedMachine {
         guard let index = self.byName[name] else { preconditionFailure("unknown machine \(name)") }

@@ -1,0 +1,91 @@
+import ApusCore
+import BrokerReports
+import ClusterMetadata
+import EventLoop
+import Inspection
+import KafkaPrimitives
+import Lag
+import Networking
+import Serving
+
+/// Asks the brokers for their groups and lags on behalf of one process. It stands in for `ReportKeeper`, whose tasks a
+/// simulation does not order.
+final class SimulatedReports: @unchecked Sendable {
+    // Unchecked: only the thread that runs the world uses it.
+
+    private let calls: NodeCalls
+    private let metadata: PublishedMetadata
+    private let loop: EventLoop
+    private var last: ClusterReport?
+
+    /// The calls that `BrokerReporter` serves.
+    private static let groups = NodeCallKind(3, "groups")
+    private static let lag = NodeCallKind(4, "lag")
+
+    init(calls: NodeCalls, metadata: PublishedMetadata, loop: EventLoop) {
+        self.calls = calls
+        self.metadata = metadata
+        self.loop = loop
+    }
+
+    func collect(_ completion: @escaping @Sendable (GroupsView, MetadataImage) -> Void) {
+        let image = self.metadata.current.image
+        let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
+        self.ask(Self.groups, brokers.map { ($0, .empty) }) { (groups: [NodeID: [CoordinatedGroup]]) in
+            let all = brokers.flatMap { groups[$0] ?? [] }.flatMap { $0.commits ?? [] }.map(\.position)
+            let places = Dictionary(grouping: all) { image.partition($0.partition)?.leader ?? .none }
+            let questions = brokers.compactMap { broker in places[broker].map { (broker, $0.payload) } }
+            self.ask(Self.lag, questions) { (logs: [NodeID: UnreadLogs]) in
+                var answers = ClusterReport.Answers()
+                answers.groups = groups
+                for (leader, answer) in logs {
+                    for (place, log) in zip(places[leader] ?? [], answer.logs) { answers.logs[place] = log }
+                }
+                let report = ClusterReport(answers, image: image, time: self.loop.clock.wall, previous: self.last)
+                self.last = report
+                let coordinators = image.topic(named: InternalTopic.offsets)?.partitions.map(\.leader) ?? []
+                let isComplete = coordinators.allSatisfy { groups[$0] != nil }
+                completion(GroupsView(report.groups.map(Self.group), isComplete: isComplete), image)
+            }
+        }
+    }
+
+    /// Brokers that fail are missing in the result.
+    private func ask<Answer: ReportPart & Sendable>(
+        _ kind: NodeCallKind, _ questions: [(NodeID, ByteSlice)],
+        completion: @escaping @Sendable ([NodeID: Answer]) -> Void
+    ) {
+        let collected = CollectedParts<(NodeID, Answer)?>(count: questions.count) { answers in
+            self.loop.execute { completion(Dictionary(uniqueKeysWithValues: answers.compactMap(\.self))) }
+        }
+        for (index, (broker, question)) in questions.enumerated() {
+            self.calls.call(kind, question, to: broker, timeout: .seconds(1)) { result in
+                guard case .success(let payload) = result else { return collected.add(nil, at: index) }
+                do {
+                    collected.add((broker, try Answer(payload: payload)), at: index)
+                } catch {
+                    preconditionFailure("the report of broker \(broker) cannot be read: \(error)")
+                }
+            }
+        }
+    }
+
+    private static func group(_ summary: GroupSummary) -> GroupsView.Group {
+        let positions = summary.positions.map {
+            GroupsView.Position(partition: $0.partition, committed: $0.committed, unread: Self.unread($0))
+        }
+        var group = GroupsView.Group(id: summary.id, positions: positions)
+        group.members = summary.members
+        return group
+    }
+
+    private static func unread(_ position: GroupPositionLag) -> GroupsView.Unread? {
+        guard let log = position.log, let records = position.lag.records else { return nil }
+        var unread = GroupsView.Unread(
+            records: records, bytes: position.lag.bytes, milliseconds: position.lag.milliseconds)
+        unread.logStart = log.start
+        unread.end = log.end
+        if case .data(let time) = log.first, time >= 0 { unread.firstAt = time }
+        return unread
+    }
+}
