@@ -410,7 +410,7 @@ let targets: [Target] =
                     "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient", "Authorization",
                     "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly", "ObjectStore",
                     "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones", "Metering", "Throughput",
-                    "Balancing", "Scaling", "RemoteTier", "SASL",
+                    "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),

@@ -16,8 +16,8 @@ import Synchronization
 extension NodeCallKind {
     static let totals = NodeCallKind(1, "pulse")
     static let report = NodeCallKind(2, "report")
-    static let groups = NodeCallKind(3, "groups")
-    static let lag = NodeCallKind(4, "lag")
+    package static let groups = NodeCallKind(3, "groups")
+    package static let lag = NodeCallKind(4, "lag")
     static let clients = NodeCallKind(5, "clients")
     static let rebalances = NodeCallKind(6, "rebalances")
 }

@@ -126,4 +126,10 @@ struct HelpCallTests {
         }
         #expect(first == 1170)
     }
+
+    @Test("names the brokers whose replicas the inspector lacks")
+    func missingReplicas() {
+        #expect(HelpCall.Cause(inspector: 2, missing: []).reason.hasSuffix("broker 2 is down or cannot commit"))
+        #expect(HelpCall.Cause(inspector: 2, missing: [0]).reason.hasSuffix("is not in sync on broker 0"))
+    }
 }

@@ -46,7 +46,7 @@ private struct Harness {
             var step = self.run {
                 $0.inspect(
                     CheckResults(observations), progress: InspectionProgress(), receivers: receivers,
-                    operators: [Self.admin], $1)
+                    operators: [Self.admin], groupOwners: { [Account(of: String($0.prefix(1)))] }, $1)
             }
             while step.hasMore { step = self.run { $0.proceed(receivers: receivers, $1) } }
         }
@@ -223,5 +223,15 @@ struct ManagementMachineTests {
         }
         let last = Silence(id: "last", owner: Harness.admin, check: "disk", endsAt: 1)
         #expect([false, true].map { harness.machine.add(last, isOperator: $0).response?.code } == [.conflict, nil])
+    }
+
+    @Test("lets an operator's rule fire for a neighbour when the groups of one account have filled its room")
+    func greedyGroups() {
+        var harness = Harness()
+        let rule = AlertRule(name: "all", owner: Harness.admin, group: "", measure: .stalled)
+        harness.run { machine, _ in machine.add(rule, isOperator: true) }
+        harness.inspect((0...10_000).map { "g\($0)" } + ["neighbour"], rule: "all")
+        let owners = harness.machine.open.keys.map { ($0.subject.text.prefix(1), 1) }
+        #expect(Dictionary(owners, uniquingKeysWith: +) == ["g": 10_000, "n": 1])
     }
 }

@@ -8,6 +8,7 @@ private struct Context: RuleContext {
 
     func mayRead(_ owner: AlertRule.Owner, group: String) -> Bool { group != "g.secret" }
     func mayDescribe(_ owner: AlertRule.Owner, topic: String) -> Bool { topic != "secret" }
+    func owners(ofGroup id: String) -> Set<Account> { id == "good" ? [Account(of: "neighbour")] : [] }
     func retention(of topic: String) -> Retention { self.retention }
 }
 
@@ -143,6 +144,10 @@ struct RuleCheckTests {
         let results = check.results([rule], of: GroupsView(groups, isComplete: true), Context(), at: 0)
         #expect(results.observations.count == RuleCheck.groupsMax)
         #expect(results.unknownKeys.map(\.subject.text).sorted() == ["group g2000", "group giant"])
+
+        groups.append(GroupsView.Group(id: "good", positions: [Self.position(0, end: 1)]))
+        let shared = check.results([rule], of: GroupsView(groups, isComplete: true), Context(), at: 0)
+        #expect(shared.observations.suffix(2).map(\.group) == ["g1998", "good"])
     }
 
     @Test("finds a stall, but not on an idle topic or while the group moves, and does not end one after a failover")

@@ -58,6 +58,13 @@ struct ClusterChecksTests {
         #expect(results.silentBrokers == [2])
     }
 
+    @Test("give a broker its time to restart although a topic needs all its replicas")
+    func topicWithoutSpareReplica() throws {
+        var view = try view(fenced: [2], isr: [0, 1])
+        view.minInsyncReplicas = 3
+        #expect(check(view) == ["broker broker 2 critical 1"])
+    }
+
     @Test("do not blame other brokers for the probes of one that was cut off")
     func probesOfReturningBroker() throws {
         var (away, back, health) = (try view(fenced: [2], isr: [0, 1]), try view(), BrokerHealth(time: 0))

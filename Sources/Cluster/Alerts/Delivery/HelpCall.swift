@@ -17,13 +17,20 @@ package struct HelpCall: Sendable {
 
         package init(reason: String) { self.reason = reason }
 
+        /// - Parameter missing: the replicas of `__apus_management` that are not in sync.
+        package init(inspector: NodeID, missing: [NodeID]) {
+            self.reason = "the inspector on broker \(inspector) is down or cannot commit"
+            guard !missing.isEmpty else { return }
+            self.reason += ", and __apus_management is not in sync on \(Wording.list(missing.map { "broker \($0)" }))"
+        }
+
         /// The leader of `__apus_management` is a broker of Apache Kafka, or one without inspection.
         package init(leaderWithoutInspection broker: NodeID) {
             self.reason = "broker \(broker) leads __apus_management, but runs Apache Kafka or has inspection off"
             self.remedy =
                 "Run Apus with apus.inspection.enable=true there, or move the topic to brokers that do: "
                 + "apus reassign execute --topic __apus_management --broker-list IDS, "
-                + "with --replication-factor if they are fewer than its replicas"
+                + "with --replication-factor if they are fewer than its replicas. Restore that factor afterwards."
         }
     }
 

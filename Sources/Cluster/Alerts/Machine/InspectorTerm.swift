@@ -42,10 +42,7 @@ package struct InspectorTerm: Sendable {
             return results
         }
         self.adviser.take(groups)
-        var restless = ClusterChecks.results(of: groups)
-        restless.observations = restless.observations.fairlyLimited(
-            to: FindingRoom.restlessGroupsMax, owner: { $0.group.map(view.image.owners(ofGroup:)) })
-        results.add(restless)
+        results.add(ClusterChecks.results(of: groups))
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
         return results
     }

@@ -35,7 +35,7 @@ extension ManagementMachine {
     /// - Parameter operators: the owners of rules who have AlterConfigs on the cluster now.
     package mutating func inspect(
         _ results: CheckResults, progress: InspectionProgress, receivers: [Receiver], operators: Set<AlertRule.Owner>,
-        _ context: MachineContext
+        groupOwners: @escaping (String) -> Set<Account>, _ context: MachineContext
     ) -> Outcome<Step> {
         var results = results
         for (index, seen) in results.observations.enumerated() {
@@ -60,7 +60,7 @@ extension ManagementMachine {
                 changed[key] = finding
             }
         }
-        var room = FindingRoom(open: self.open.values, rules: self.rules, operators: operators)
+        var room = FindingRoom(open: self.open.values, rules: self.rules, operators: operators, owners: groupOwners)
         let due = changed.values.sorted(by: Finding.isMoreUrgent).filter { self.open[$0.key] != nil || room.admit($0) }
         self.due = due[...]
         var result = self.proceed(receivers: receivers, context)

@@ -18,6 +18,7 @@ package struct Retention: Hashable, Sendable {
 package protocol RuleContext {
     func mayRead(_ owner: AlertRule.Owner, group: String) -> Bool
     func mayDescribe(_ owner: AlertRule.Owner, topic: String) -> Bool
+    func owners(ofGroup id: String) -> Set<Account>
     func retention(of topic: String) -> Retention
 }
 
@@ -38,7 +39,7 @@ package struct RuleCheck: Sendable {
     private var trails: [Place: OffsetTrail] = [:]
 
     /// The most groups for which one rule fires in an inspection, so that one prefix cannot crowd out other rules. The
-    /// findings of further groups keep their state.
+    /// owners of the groups have equal shares. The findings of further groups keep their state.
     package static let groupsMax = 1000
 
     package init(pace: Pace) { self.pace = pace }
@@ -49,7 +50,7 @@ package struct RuleCheck: Sendable {
         var results = CheckResults()
         var trails: [Place: OffsetTrail] = [:]
         for rule in rules {
-            var count = 0
+            var met: [Observation] = []
             let matching = view.groups(withPrefix: rule.group).prefix {
                 rule.isPrefix || $0.id.utf8.count == rule.group.utf8.count
             }
@@ -67,13 +68,16 @@ package struct RuleCheck: Sendable {
                     }
                 switch verdict {
                 case .clear where group.hasAllPositions: break
-                case .met(let seen) where count < Self.groupsMax:
-                    results.observations.append(seen)
-                    count += 1
-                case .clear, .met, .unknown:
+                case .met(let seen): met.append(seen)
+                case .clear, .unknown:
                     results.unknownKeys.insert(
                         FindingKey(check: AlertRule.check, rule: rule.name, subject: "group \(group.id)"))
                 }
+            }
+            let kept = met.fairlyLimited(to: Self.groupsMax, owner: { $0.group.map(context.owners(ofGroup:)) })
+            results.observations += kept
+            if kept.count < met.count {
+                results.unknownKeys.formUnion(Set(met.map(\.key)).subtracting(kept.map(\.key)))
             }
         }
         // Without a coordinator, its groups are missing from the view.
@@ -85,8 +89,7 @@ package struct RuleCheck: Sendable {
     /// - Parameter progress: of the group at `position`.
     private static func met(
         _ rule: AlertRule, _ group: GroupsView.Group, _ position: GroupsView.Position, progress: OffsetTrail.Progress,
-        value: String,
-        cause: String
+        value: String, cause: String
     ) -> Observation {
         let ifLeft = " If the group no longer reads the topic, run apus groups delete-offsets."
         let (reason, remedy) =

@@ -120,8 +120,9 @@ package struct ClusterChecks {
         var seen = Observation(
             check: "broker", subject: "broker \(broker)", severity: .critical, value: "the broker is down",
             cause: "Broker \(broker)\(zone) is fenced: it has stopped, or cannot reach the controller.",
-            remedy: "Start it again. If it is lost for good, replace it, or run: apus brokers decommission \(broker)",
-            after: damage.isBlocking ? .zero : self.pace.minutes(1))
+            remedy:
+                "Start it again. If it is lost for good, replace it; with a spare broker, run: apus brokers decommission \(broker)",
+            after: damage.isUrgent ? .zero : self.pace.minutes(1))
         seen.since = self.view.events.fencedSince[broker]
         seen.consequences = damage.sentences
         if let quorum, self.view.voters?.contains(where: { $0.id == broker }) == true {

@@ -35,6 +35,9 @@ struct PartitionTally {
         var offline = Affected()
         var belowMinimum = Affected()
         var underReplicated = Affected()
+        /// Whether producers are refused by a partition that should survive the loss of one replica. Any account can create
+        /// one that does not, and each restart would then be an alarm.
+        var isUrgent = false
 
         /// Whether producers are refused.
         var isBlocking: Bool { self.offline.count + self.belowMinimum.count > 0 }
@@ -82,6 +85,8 @@ struct PartitionTally {
     }
 
     private mutating func add(_ name: TopicPartition, _ state: PartitionState, minimum: Int) {
+        let isBlocked = !state.hasLeader || state.isr.count < minimum
+        let isUrgent = isBlocked && (state.replicationFactor > minimum || InternalTopic.isInternal(name.topic))
         for replica in state.replicas where !state.addingReplicas.contains(replica) {
             if !state.hasLeader {
                 self.damage[replica, default: Damage()].offline.add(name)
@@ -92,6 +97,7 @@ struct PartitionTally {
             } else {
                 self.damage[replica, default: Damage()].underReplicated.add(name)
             }
+            if isUrgent { self.damage[replica]?.isUrgent = true }
         }
     }
 }

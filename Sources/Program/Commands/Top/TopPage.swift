@@ -60,8 +60,12 @@ package struct TopPage: Sendable {
     private func heading(error: String?) -> [ScreenLine] {
         let (overview, total) = (self.activity.sample.overview, self.activity.total)
         let clock = "\(UTCTime(self.time).clock) UTC"
+        // The metadata shows a broker that hangs only when it is fenced.
+        let silentCount = overview.brokers.count { !$0.isFenced && self.activity.brokers[$0.endpoint.node] == nil }
+        let condition = silentCount > 0 && overview.condition == .healthy ? .degraded : overview.condition
+        let nodes = overview.nodeSummary + (silentCount > 0 ? ", \(silentCount) silent" : "")
         let style: ScreenLine.Style =
-            switch overview.condition {
+            switch condition {
             case .healthy: .bold
             case .degraded: .warning
             case .impaired, .down: .alarm
@@ -70,8 +74,7 @@ package struct TopPage: Sendable {
         if let stored = total.storedBytes { load += ", \(self.bytes(total))/s   Stored: \(AdminOutput.size(stored))" }
         let first =
             error.map { ScreenLine("No update since \(clock): \($0)", .alarm) }
-            ?? ScreenLine(
-                "\(clock)  \(overview.condition.rawValue)  \(overview.nodeSummary)  \(overview.clusterID)", style)
+            ?? ScreenLine("\(clock)  \(condition.rawValue)  \(nodes)  \(overview.clusterID)", style)
         return [first, ScreenLine(overview.partitionSummary), ScreenLine(load)]
     }
 

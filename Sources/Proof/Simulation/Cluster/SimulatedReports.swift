@@ -3,9 +3,11 @@ import BrokerReports
 import ClusterMetadata
 import EventLoop
 import Inspection
+import Inspector
 import KafkaPrimitives
 import Lag
 import Networking
+import Reporting
 import Serving
 
 /// Asks the brokers for their groups and lags on behalf of one process. It stands in for `ReportKeeper`, whose tasks a
@@ -18,10 +20,6 @@ final class SimulatedReports: @unchecked Sendable {
     private let loop: EventLoop
     private var last: ClusterReport?
 
-    /// The calls that `BrokerReporter` serves.
-    private static let groups = NodeCallKind(3, "groups")
-    private static let lag = NodeCallKind(4, "lag")
-
     init(calls: NodeCalls, metadata: PublishedMetadata, loop: EventLoop) {
         self.calls = calls
         self.metadata = metadata
@@ -31,11 +29,11 @@ final class SimulatedReports: @unchecked Sendable {
     func collect(_ completion: @escaping @Sendable (GroupsView, MetadataImage) -> Void) {
         let image = self.metadata.current.image
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
-        self.ask(Self.groups, brokers.map { ($0, .empty) }) { (groups: [NodeID: [CoordinatedGroup]]) in
+        self.ask(.groups, brokers.map { ($0, .empty) }) { (groups: [NodeID: [CoordinatedGroup]]) in
             let all = brokers.flatMap { groups[$0] ?? [] }.flatMap { $0.commits ?? [] }.map(\.position)
             let places = Dictionary(grouping: all) { image.partition($0.partition)?.leader ?? .none }
             let questions = brokers.compactMap { broker in places[broker].map { (broker, $0.payload) } }
-            self.ask(Self.lag, questions) { (logs: [NodeID: UnreadLogs]) in
+            self.ask(.lag, questions) { (logs: [NodeID: UnreadLogs]) in
                 var answers = ClusterReport.Answers()
                 answers.groups = groups
                 for (leader, answer) in logs {
@@ -45,7 +43,7 @@ final class SimulatedReports: @unchecked Sendable {
                 self.last = report
                 let coordinators = image.topic(named: InternalTopic.offsets)?.partitions.map(\.leader) ?? []
                 let isComplete = coordinators.allSatisfy { groups[$0] != nil }
-                completion(GroupsView(report.groups.map(Self.group), isComplete: isComplete), image)
+                completion(GroupsView(report.groups.map(GroupsView.Group.init), isComplete: isComplete), image)
             }
         }
     }
@@ -68,24 +66,5 @@ final class SimulatedReports: @unchecked Sendable {
                 }
             }
         }
-    }
-
-    private static func group(_ summary: GroupSummary) -> GroupsView.Group {
-        let positions = summary.positions.map {
-            GroupsView.Position(partition: $0.partition, committed: $0.committed, unread: Self.unread($0))
-        }
-        var group = GroupsView.Group(id: summary.id, positions: positions)
-        group.members = summary.members
-        return group
-    }
-
-    private static func unread(_ position: GroupPositionLag) -> GroupsView.Unread? {
-        guard let log = position.log, let records = position.lag.records else { return nil }
-        var unread = GroupsView.Unread(
-            records: records, bytes: position.lag.bytes, milliseconds: position.lag.milliseconds)
-        unread.logStart = log.start
-        unread.end = log.end
-        if case .data(let time) = log.first, time >= 0 { unread.firstAt = time }
-        return unread
     }
 }

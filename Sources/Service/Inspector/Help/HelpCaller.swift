@@ -103,9 +103,11 @@ final class HelpCaller: @unchecked Sendable {
         }
         if let obstacle { return HelpCall.Cause(reason: obstacle) }
         let leader = self.parts.inspectorID ?? .none
+        let state = self.parts.image.topic(named: InternalTopic.management)?.partitions.first
+        let missing = state.map { Set($0.replicas).subtracting($0.isr).sorted() } ?? []
         return self.uninspected.contains(leader)
             ? HelpCall.Cause(leaderWithoutInspection: leader)
-            : HelpCall.Cause(reason: "the inspector on broker \(leader) is down or cannot commit")
+            : HelpCall.Cause(inspector: leader, missing: missing)
     }
 
     private func readDisk() {

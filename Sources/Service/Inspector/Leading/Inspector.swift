@@ -244,7 +244,9 @@ final class Inspector: @unchecked Sendable {
         self.shard.run { [results, origins, others = view.notInspected] machine, context in
             var progress = machine.progress
             (progress.inspectedAt, progress.origins, progress.notInspected) = (time, origins, others)
-            return machine.inspect(results, progress: progress, receivers: receivers, operators: operators, context)
+            return machine.inspect(
+                results, progress: progress, receivers: receivers, operators: operators,
+                groupOwners: image.owners(ofGroup:), context)
         } completion: {
             self.committed($0, receivers: receivers, time: time, run)
         }

@@ -1,4 +1,5 @@
 import Alerts
+import ApusCore
 import Authorization
 import ClusterMetadata
 import Configuration
@@ -20,6 +21,8 @@ final class OwnersRights: RuleContext {
     func mayRead(_ owner: AlertRule.Owner, group: String) -> Bool { self.allows(.read, owner, .group, group) }
 
     func mayDescribe(_ owner: AlertRule.Owner, topic: String) -> Bool { self.allows(.describe, owner, .topic, topic) }
+
+    func owners(ofGroup id: String) -> Set<Account> { self.image.owners(ofGroup: id) }
 
     func isOperator(_ owner: AlertRule.Owner) -> Bool {
         self.allows(.alterConfigs, owner, .cluster, ResourceType.clusterName)

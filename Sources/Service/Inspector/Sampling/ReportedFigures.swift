@@ -1,5 +1,5 @@
 import ApusCore
-import BrokerReports
+package import BrokerReports
 package import ClusterMetadata
 package import Inspection
 import Lag
@@ -29,7 +29,7 @@ package struct ReportedFigures: Sendable {
 }
 
 extension GroupsView.Group {
-    fileprivate init(_ summary: GroupSummary) {
+    package init(_ summary: GroupSummary) {
         self.init(
             id: summary.id,
             positions: summary.positions.map {

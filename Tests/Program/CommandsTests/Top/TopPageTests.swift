@@ -50,6 +50,16 @@ struct TopPageTests {
                 """)
     }
 
+    @Test("does not call a cluster healthy while a broker is silent")
+    func silentBroker() {
+        var sample = Self.first
+        let endpoints = sample.overview.brokers.map(\.endpoint)
+        let cluster = DescribedCluster(clusterID: "id", controllerID: 0, brokers: endpoints, fenced: [])
+        sample.overview = ClusterOverview(cluster, topics: [], controller: .active(0))
+        let text = TopPage(ClusterActivity(from: sample, to: sample), at: 0).text
+        #expect(text.hasPrefix("00:00:00 UTC  degraded  2 of 2 brokers up, controller 0, 1 silent"))
+    }
+
     @Test("has no negative rates after retention, a truncation or a reset of offsets")
     func shrinking() {
         let activity = ClusterActivity(from: Self.first, to: Self.sample(at: 1, end: 10, bytes: 5, committed: 0))
