@@ -84,6 +84,8 @@ export async function sendForText(call, { signal, authorization, timeoutMs = TIM
     const limit = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal ? [signal] : [])]);
     response = await fetch(target(call), { method: call.method, headers, body, signal: limit });
     text = await response.text();
+    // A proxy answers in place of a node that does not.
+    if ([502, 504].includes(response.status) && !messageOf(text)) throw new Error(text);
   } catch {
     const outcome = call.method === "GET" ? "" : " The change may or may not have been made.";
     throw new ApiError(0, `The node at ${location.host} does not answer.${outcome}`);
