@@ -26,7 +26,7 @@ from input_seeds import ROOT, seeds
 CORPUS = ROOT / "Tests" / "Proof" / "InputReadersTests" / "Corpus"
 WORK = ROOT / ".local" / "inputs"
 BUILD = [
-    "swift", "build", "-c", "release", "--product", "apus-fuzz-inputs", "--scratch-path", ".build/inputs",
+    os.environ.get("SWIFT", "swift"), "build", "-c", "release", "--product", "apus-fuzz-inputs", "--scratch-path", ".build/inputs",
     "--sanitize", "fuzzer", "-Xswiftc", "-sanitize=address,fuzzer", "-Xswiftc", "-DLIBFUZZER",
 ]
 PROGRAM = ROOT / ".build" / "inputs" / "release" / "apus-fuzz-inputs"

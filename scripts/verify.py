@@ -200,6 +200,9 @@ def main() -> int:
         parser.error(f"there is no part '{unknown[0]}'; the parts are {', '.join(known)}")
     if not options.status:
         lock()
+        # They may have changed during the wait.
+        sources = current_sources()
+        known = parts(sources)
     records = {name: Record() for name in known} | load()
     selected = [] if options.status else [name for name in known if name in (options.parts or known)]
     for name in selected:
