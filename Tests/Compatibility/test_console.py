@@ -558,7 +558,7 @@ def test_a_page_shows_that_it_loads_and_that_it_has_failed(console):
     expect(console.main.get_by_role("status", name="Loading").first).to_be_visible()
     wait_until(lambda: console.page.evaluate("0") or held, 10, "the page asks")
     held.pop().fulfill(status=502, body="<h1>Bad gateway</h1>")
-    console.sees("This could not be loaded", "status 502")
+    console.sees("This could not be loaded", "does not answer")
     console.page.unroute("**/apus/v1/quorum")
     console.sees("High watermark")
     console.forgive("502")
@@ -660,6 +660,7 @@ def test_a_group_shows_its_alerts_its_lag_over_time_and_a_stuck_partition(site, 
         if value == "aborted":
             producer.abort_transaction(60)
     wait_until(lambda: site.api("GET", "group", id="workers")["offsets"][0]["stable_end"] == "7", 20, "the abort is complete")
+    commit(0, 6)
     commit(1, 0)
     console.sees("Lag over timeRecords6")
     commit(1, 5)
@@ -807,6 +808,7 @@ def test_findings_that_are_pending_or_recovering_are_shown_as_such(console):
         expect(console.main).not_to_contain_text("All checks have passed")
     answer["data"] = [{"check": "broker", "subject": "broker 1", "severity": "critical", "state": "firing", "recovering": True,
                        "value": "It was down.", "consequences": [], "since": "2030-01-01T00:00:00Z", "rule": None}]
+    answer["data"] += [answer["data"][0] | {"recovering": False, "foreign": True}]
     console.sees("Recovering")
     expect(console.main).not_to_contain_text("Critical")
     console.page.unroute("**/apus/v1/findings")

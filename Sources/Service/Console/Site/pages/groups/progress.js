@@ -42,9 +42,10 @@ export function observe({ id, lag, offsets }) {
     const old = before?.positions.get(key(offset));
     const hasMoved = old !== undefined && old.committed !== offset.committed;
     const waitsSince = !lags(offset) ? Infinity : old && !hasMoved ? Math.min(old.waitsSince, time) : time;
-    // Since when one transaction has been the oldest open one.
+    // Since when all unread records have been behind the start of one open transaction.
+    const isHeld = lags(offset) && Number(offset.lag.records) <= Number(offset.end) - Number(offset.stable_end);
     const earlier = old?.stable_end === offset.stable_end ? old.openSince : time;
-    const openSince = offset.stable_end === offset.end ? Infinity : Math.min(earlier, time);
+    const openSince = isHeld ? Math.min(earlier, time) : Infinity;
     return [key(offset), { ...offset, waitsSince, openSince, movedAt: hasMoved ? time : old?.movedAt ?? 0 }];
   }));
   seen = { id, samples: [...samples, { time, lag }], positions };
@@ -67,9 +68,10 @@ export function lagCharts() {
   );
 }
 
-/** Markers and aborted records may lie before the record on which a consumer fails. @param {API.GroupDetails} group @param {API.GroupOffset} offset */
+/** Markers may lie before the record on which a consumer fails, and that may be an aborted one. @param {API.GroupDetails} group @param {API.GroupOffset} offset */
 async function skipRecord(group, { topic, partition, committed }) {
-  const page = await optional(get("records", { topic, partition, offset: committed, limit: 1, truncate: 0 }));
+  const query = { topic, partition, offset: committed, isolation: "read_uncommitted", limit: 1, truncate: 0 };
+  const page = await optional(get("records", query));
   const offset = String(BigInt(page?.records[0]?.offset ?? committed ?? 0) + 1n);
   resetOffsets(group, { to: "offset", offset, topic, partitions: String(partition) });
 }
