@@ -11,15 +11,19 @@ extension Array {
         let demands = Dictionary(grouping: self.indices) { owner(self[$0]) }.values
             .map { indices in (indices: indices, size: indices.reduce(0) { $0 + sizes[$1] }) }
             .sorted { ($0.size, $0.indices[0]) < ($1.size, $1.indices[0]) }
-        var kept: [Int] = []
+        var isKept = sizes.map { _ in false }
         var left = limit
-        for (rank, demand) in demands.enumerated() {
-            let reserved = left - left / (demands.count - rank)
-            for index in demand.indices where left - sizes[index] >= reserved {
+        func keep(_ indices: [Int], sparing reserved: Int) {
+            for index in indices where !isKept[index] && left - sizes[index] >= reserved {
                 left -= sizes[index]
-                kept.append(index)
+                isKept[index] = true
             }
         }
-        return kept.sorted().map { self[$0] }
+        for (rank, demand) in demands.enumerated() {
+            keep(demand.indices, sparing: left - left / (demands.count - rank))
+        }
+        // An element that is larger than a share may fit into the rest.
+        for demand in demands { keep(demand.indices, sparing: 0) }
+        return zip(self, isKept).filter(\.1).map(\.0)
     }
 }

@@ -24,5 +24,6 @@ struct SharedBudgetTests {
         func kept(_ limit: Int) -> String { names.fairlyLimited(to: limit, owner: \.first).joined() }
         #expect([8, 7, 5, 3, 0].map(kept) == ["a1a2a3a4b1b2b3c1", "a1a2a3b1b2b3c1", "a1a2b1b2c1", "a1b1c1", ""])
         #expect(["aaaaa", "aa", "bb"].fairlyLimited(to: 5, size: \.count, owner: \.first) == ["aa", "bb"])
+        #expect(["aaa", "bbbbbb"].fairlyLimited(to: 5, size: \.count, owner: \.first) == ["aaa"])
     }
 }

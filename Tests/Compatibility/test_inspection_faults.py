@@ -80,20 +80,20 @@ def test_killing_the_inspector_before_a_delivery_repeats_it_with_the_same_id(clu
 
 @pytest.mark.long
 def test_a_dead_broker_and_its_return_show_without_waiting_for_the_interval(apus, request):
-    configs = ["apus.inspection.enable=true", "apus.inspection.interval.ms=3600000", "offsets.topic.num.partitions=3"]
+    configs = ["apus.inspection.enable=true", "apus.inspection.interval.ms=600000", "offsets.topic.num.partitions=3"]
     with contextlib.contextmanager(running)(LastingCluster, apus, request, configs) as cluster:
         wait_until(lambda: ask(cluster, "inspect").get("inspected_at"), 20, "the first inspection")
         victim = (ask(cluster, "inspect")["inspector"] + 1) % 3
         cluster.kill(victim)
         wait_until(lambda: f"broker {victim}" in [seen["subject"] for seen in ask(cluster, "inspect").get("pending", [])], 30, "it is pending")
         cluster.start(victim)
-        ask(cluster, "topics", "create", "--topic", "single", "--replica-assignment", str(victim))
+        ask(cluster, "topics", "alter", "--topic", "__consumer_offsets", "--config", "min.insync.replicas=3")
         cluster.kill(victim)
 
         def states():
             return [(found["subject"], found["recovering"]) for found in ask(cluster, "inspect").get("data", [])]
 
-        wait_until(lambda: states() == [(f"broker {victim}", False)], 30, "it fires, because a partition is offline")
+        wait_until(lambda: states() == [(f"broker {victim}", False)], 30, "it fires, because groups cannot commit")
         cluster.start(victim)
         wait_until(lambda: states() == [(f"broker {victim}", True)], 30, "it is recovering")
         assert subprocess.run([cluster.program, "inspect", "-b", cluster.plain], check=False, capture_output=True).returncode == 0

@@ -1,12 +1,11 @@
 """What an account does uses up, silences or alarms only what is its own."""
 
 import concurrent.futures
-import json
 import re
-import subprocess
 
 import pytest
 from cluster import wait_until
+from command_line import Shell
 from confluent_kafka import Producer
 from managed import Client, managed_cluster
 
@@ -20,9 +19,8 @@ def shared(apus, request):
         yield cluster
 
 
-def command(cluster, *words):
-    return subprocess.run([cluster.program, *words, "--bootstrap-server", cluster.plain, "--command-config", cluster.client_file()],
-                          capture_output=True, text=True, timeout=120, check=False)
+def shell(cluster):
+    return Shell(cluster.program, "-b", cluster.plain, "--command-config", cluster.client_file())
 
 
 def metric(cluster, pattern):
@@ -48,10 +46,11 @@ def test_the_rule_of_a_tenant_does_not_alarm_the_operator(shared):
     admin("POST", "alerts/rules", rule | {"name": "operator"})
     wait_until(lambda: admin.list("alerts", "rule") == ["operator", "tenant"], 20, "both fire, and the operator's comes first")
     assert (admin.list("alerts", "foreign"), alice.list("alerts", "foreign")) == ([False, True], [False, False])
-    assert [each["rule"] for each in admin.get("reports/today")["findings"] if each["rule"]] == ["operator"]
+    wait_until(lambda: [each["rule"] for each in admin.request("GET", "reports/today")[1].get("findings", []) if each["rule"]] == ["operator"],
+               20, "the report has only the operator's")
     wait_until(lambda: (metric(shared, "apus_tenant_findings "), metric(shared, 'apus_findings_by_check.*"lag"')) == (1, 1), 20,
                "the metrics count them apart")
-    wait_until(lambda: (result := command(shared, "inspect")).returncode == 0 and "other accounts have 1 finding" in result.stdout,
+    wait_until(lambda: (result := shell(shared).run("inspect", code=None)).returncode == 0 and "other accounts have 1 finding" in result.stdout,
                20, "the cluster has no critical finding", 0.5)
 
 
@@ -74,7 +73,7 @@ def test_metrics_top_and_the_api_have_one_lag(shared):
         end(60)
 
     def top():
-        page = json.loads(command(shared, "top", "--json", "--interval", "100ms", "--timeout", "60").stdout)
+        page = shell(shared).json("top --interval 100ms --timeout 60")
         return [group["lag"] for group in page["groups"] if group["group"] == "aborted"]
     wait_until(lambda: admin.list(f"{admin.v3}/consumer-groups/aborted/lags", "lag") == [503], 20, "REST v3 counts all offsets")
     wait_until(lambda: admin.get("group", id="aborted")["lag"]["records"] == "1", 20, "the API counts the record")

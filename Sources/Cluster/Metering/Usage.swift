@@ -31,7 +31,7 @@ package struct UsageKey: Hashable, Sendable {
     /// Zero for the topics beyond the limit of keys.
     package var topicID: TopicID
 
-    /// Of one broker in one hour. Beyond it, further topics of a user count together.
+    /// Of one broker in one hour. Beyond it and `assuredCount`, further topics of a user count together.
     package static let countMax = 10_000
     /// So many of each account are kept apart also beyond `countMax`.
     package static let assuredCount = 100

@@ -34,4 +34,18 @@ struct AccountTurnsTests {
         }
         #expect(await status(of: "acme") == 200)
     }
+
+    @Test("a request that is cancelled waits no longer", .timeLimit(.minutes(5)))
+    func cancellation() async throws {
+        let turns = AccountTurns()
+        let account = Account(of: "acme")
+        try await turns.run(for: account) {
+            try await turns.run(for: account) {
+                let third = Task { try await turns.run(for: account) {} }
+                await Task.yield()
+                third.cancel()
+                _ = await #expect(throws: CancellationError.self) { try await third.value }
+            }
+        }
+    }
 }

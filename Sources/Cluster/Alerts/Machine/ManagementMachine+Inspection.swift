@@ -53,8 +53,9 @@ extension ManagementMachine {
             else { continue }
             // A receiver that is added again has heard nothing.
             finding.receivers.removeAll { name in !receivers.contains { $0.name == name } }
-            // A silence has ended, or a receiver was added.
+            // A silence has ended, a receiver was added, or the rule's owner has other rights.
             if finding.resolvedAt != nil || finding.receivers != stored.receivers
+                || finding.isOfTenant != stored.isOfTenant
                 || !self.uninformed(of: finding, receivers, at: context.time).isEmpty
             {
                 changed[key] = finding

@@ -74,8 +74,9 @@ struct PartitionTally {
                 if !state.hasLeader || state.isr.count < state.replicas.count {
                     self.add(name, state, minimum: minimum)
                 }
-                // No placement helps a topic that needs all its replicas. That is the choice of its creator.
-                if hasZones, state.replicas.count > minimum, !state.isReassigning,
+                // No placement helps a topic that needs all its replicas. Internal topics show if that is the cluster's default.
+                let needed = InternalTopic.isInternal(topic.name) ? 1 : minimum
+                if hasZones, state.replicas.count > needed, !state.isReassigning,
                     ZoneRisk.isAtRisk(isr: state.replicas, minInsyncReplicas: minimum, zone: { zones[$0] })
                 {
                     self.atZoneRisk.add(name)

@@ -73,12 +73,12 @@ final class GroupCensus: Sendable {
         let shown = groups.sorted { $0.key < $1.key }.fairlyLimited(to: Self.lagCountMax, size: \.value.count) {
             image.owners(ofGroup: $0.key.text)
         }
-        reading.lags = self.lags(at: shown.flatMap(\.value))
+        reading.lags = self.lags(at: shown.flatMap(\.value), in: image)
         return reading
     }
 
     /// Every leader tells its high watermarks. Those of Apus also tell which of the offsets before them have no record.
-    private func lags(at positions: [GroupPosition]) -> [GroupLag] {
+    private func lags(at positions: [GroupPosition], in image: MetadataImage) -> [GroupLag] {
         let ends = self.ends.highWatermarks(of: Set(positions.map(\.partition)), patience: Self.patience)
         let distances = positions.compactMap { position in
             ends[position.partition].map {
@@ -87,9 +87,10 @@ final class GroupCensus: Sendable {
         }
         let behind = distances.filter { $0.records > 0 }.map(\.position)
         guard !behind.isEmpty, let query = self.lagQuery.withLock({ $0 }) else { return distances }
-        let awaited = AwaitedValues<[GroupPosition: Int64]>(count: 1)
-        Task { awaited.add(await query(behind)) }
-        let unread = awaited.wait(atMost: Self.patience).first ?? [:]
+        let byLeader = Dictionary(grouping: behind) { image.partition($0.partition)?.leader }
+        let awaited = AwaitedValues<[GroupPosition: Int64]>(count: byLeader.count)
+        for positions in byLeader.values { Task { awaited.add(await query(positions)) } }
+        let unread = Dictionary(awaited.wait(atMost: Self.patience).joined().map { ($0.key, $0.value) }) { $1 }
         return distances.map { GroupLag(position: $0.position, records: unread[$0.position] ?? $0.records) }
     }
 }

@@ -20,25 +20,26 @@ struct TopWatch: Sendable {
     mutating func next() async throws(ClientError) -> TopPage {
         var activity = try await self.activity.next()
         if activity.groups.contains(where: { $0.lag > 0 }) {
-            activity.limitLags(to: await self.countedLags(groupCount: activity.groups.count))
+            activity.lowerLags(by: await self.uncountedOffsets(groupCount: activity.groups.count))
         }
         return TopPage(activity, at: WallClock.now())
     }
 
-    /// The lags as the API has them, by group.
-    private func countedLags(groupCount: Int) async -> [ExactText: Int64] {
-        var lags: [ExactText: Int64] = [:]
+    /// The offsets that the API leaves out of each group's lag. Its lags themselves are some seconds old.
+    private func uncountedOffsets(groupCount: Int) async -> [ExactText: Int64] {
+        var counts: [ExactText: Int64] = [:]
         do {
             for offset in stride(from: 0, to: groupCount, by: Self.groupsPerRequest) {
                 let page = try await RouteCall(admin: self.admin).json(
                     "GET", "/groups", query: ["offset": "\(offset)", "limit": "\(Self.groupsPerRequest)"])
                 for group in page.rows {
-                    lags[ExactText(group.text("id") ?? "")] = group["lag"]?.text("records").flatMap { Int64($0) }
+                    counts[ExactText(group.text("id") ?? "")] = group.text("uncounted").flatMap { Int64($0) }
                 }
             }
         } catch {
             // Only brokers that inspect have this route. The difference of the offsets then stands.
+            return [:]
         }
-        return lags
+        return counts
     }
 }

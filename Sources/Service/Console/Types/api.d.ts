@@ -476,6 +476,8 @@ declare namespace API {
     topics: string[];
     topic_count: number;
     lag: GroupLag;
+    /** The unread offsets that the lag omits: markers, deleted and aborted records. */
+    uncounted: Int64;
     /** In the last ten minutes. */
     rebalances: number;
   }

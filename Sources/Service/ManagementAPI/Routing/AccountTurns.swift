@@ -8,10 +8,11 @@ import Synchronization
 package final class AccountTurns: Sendable {
     private struct Line {
         var runningCount = 0
-        var waiting: [CheckedContinuation<Bool, Never>] = []
+        var waiting: [(id: Int, request: CheckedContinuation<Bool, Never>)] = []
     }
 
     private let lines = Mutex<[Account: Line]>([:])
+    private let lastID = Atomic(0)
 
     private static let runningMax = 2
     /// As many as an account can have in progress on a listener.
@@ -19,17 +20,23 @@ package final class AccountTurns: Sendable {
 
     package init() {}
 
-    /// - Throws: 429 if too many wait. `work` does not run if the task was cancelled while it waited.
+    /// - Throws: 429 if too many wait. A task that is cancelled leaves the line.
     package func run<Value>(for account: Account, _ work: () async throws -> Value) async throws -> Value {
-        guard await withCheckedContinuation({ self.enter($0, for: account) }) else {
+        let id = self.lastID.add(1, ordering: .relaxed).newValue
+        let isAdmitted = await withTaskCancellationHandler {
+            await withCheckedContinuation { self.enter($0, id: id, for: account) }
+        } onCancel: {
+            self.withdraw(id, of: account)
+        }
+        guard isAdmitted else {
+            try Task.checkCancellation()
             throw APIError(status: 429, "too many requests of your account wait for inspection; send fewer at a time")
         }
         defer { self.leave(account) }
-        try Task.checkCancellation()
         return try await work()
     }
 
-    private func enter(_ request: CheckedContinuation<Bool, Never>, for account: Account) {
+    private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for account: Account) {
         let isAdmitted = self.lines.withLock { lines -> Bool? in
             var line = lines.removeValue(forKey: account) ?? Line()
             defer { lines[account] = line }
@@ -37,16 +44,24 @@ package final class AccountTurns: Sendable {
                 line.runningCount += 1
                 return true
             }
-            guard line.waiting.count < Self.waitingMax else { return false }
-            line.waiting.append(request)
+            guard line.waiting.count < Self.waitingMax, !Task.isCancelled else { return false }
+            line.waiting.append((id, request))
             return nil
         }
         if let isAdmitted { request.resume(returning: isAdmitted) }
     }
 
+    private func withdraw(_ id: Int, of account: Account) {
+        let entry = self.lines.withLock { lines in
+            let index = lines[account]?.waiting.firstIndex { $0.id == id }
+            return index.flatMap { lines[account]?.waiting.remove(at: $0) }
+        }
+        entry?.request.resume(returning: false)
+    }
+
     private func leave(_ account: Account) {
         let next = self.lines.withLock { lines -> CheckedContinuation<Bool, Never>? in
-            if lines[account]?.waiting.isEmpty == false { return lines[account]?.waiting.removeFirst() }
+            if lines[account]?.waiting.isEmpty == false { return lines[account]?.waiting.removeFirst().request }
             lines[account]?.runningCount -= 1
             if lines[account]?.runningCount == 0 { lines[account] = nil }
             return nil

@@ -123,6 +123,12 @@ extension GroupRoutes {
         o.field("topics", .string.list, "The first 20.") { Array($0.topics.prefix(Self.topicsMax)) }
         o.field("topic_count", .int) { $0.topics.count }
         o.field("lag", Self.lag) { $0.lag }
+        o.field("uncounted", .int64, "The unread offsets that the lag omits: markers, deleted and aborted records.") {
+            $0.positions.reduce(0) { sum, position in
+                guard let end = position.log?.end, let records = position.lag.records else { return sum }
+                return sum.addingClamped(PartitionLag.records(from: position.committed, to: end) - records)
+            }
+        }
         o.field("rebalances", .int, "In the last ten minutes.") { $0.rebalances }
     }
 

@@ -92,10 +92,10 @@ package struct ClusterActivity: Hashable, Sendable {
         self.groups = self.groups(since: earlier, before: before, now: now)
     }
 
-    /// Lowers the lags to what the leaders have counted, who leave out deleted and aborted records and transaction markers.
-    package mutating func limitLags(to counted: [ExactText: Int64]) {
+    /// Lowers the lags by the offsets that have no record for a consumer.
+    package mutating func lowerLags(by uncounted: [ExactText: Int64]) {
         for (index, group) in self.groups.enumerated() {
-            self.groups[index].lag = min(group.lag, max(0, counted[ExactText(group.id)] ?? .max))
+            self.groups[index].lag -= min(group.lag, max(0, uncounted[ExactText(group.id)] ?? 0))
         }
         self.groups.sort(by: Group.lagsMore)
     }
