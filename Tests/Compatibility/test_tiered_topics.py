@@ -296,8 +296,8 @@ def test_a_store_that_is_not_mounted_is_refused_by_name(own_tiered):
     fill(cluster, name, range(13))
     await_offset(cluster, name, EARLIEST_LOCAL, 10)
     # Any replica may lead after the restart.
-    wait_until(lambda: all(0 not in local_segments(cluster, name, node) for node in range(3)), 20,
-               "no replica has the first segment")
+    wait_until(lambda: all({0, 5}.isdisjoint(local_segments(cluster, name, node)) for node in range(3)), 20,
+               "no replica has the uploaded segments")
     assert set(cluster.stop().values()) == {0}
     mounted = cluster.store.rename(cluster.store.with_name("mounted"))
     cluster.store.mkdir()
