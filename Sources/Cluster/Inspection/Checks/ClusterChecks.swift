@@ -176,7 +176,7 @@ package struct ClusterChecks {
         var seen = Observation(
             check: "partitions", subject: "zones", severity: .warning, value: value,
             cause: "Without one of their zones, they have fewer in-sync replicas than min.insync.replicas.",
-            remedy: "Spread their replicas over three zones with apus reassign, or add replicas.",
+            remedy: "Spread their replicas over three zones with apus reassign, add replicas, or lower that config.",
             after: self.pace.minutes(5))
         seen.topics = self.partitions.atZoneRisk.examples.map(\.topic)
         return seen

@@ -61,7 +61,9 @@ extension ClusterOverview {
     }
 
     /// - Parameter more: further members of a broker.
-    func members(_ more: (NodeID) -> [JSONValue.Member] = { _ in [] }) -> [JSONValue.Member] {
+    func members(condition: Condition? = nil, _ more: (NodeID) -> [JSONValue.Member] = { _ in [] }) -> [JSONValue
+        .Member]
+    {
         let brokers = self.brokers.map { broker in
             let members: KeyValuePairs<String, JSONValue> = [
                 "broker": AdminOutput.json(broker.endpoint.node), "up": .boolean(!broker.isFenced),
@@ -74,7 +76,7 @@ extension ClusterOverview {
         let controller: JSONValue =
             if case .active(let node) = self.controller { AdminOutput.json(node) } else { .null }
         let members: KeyValuePairs<String, JSONValue> = [
-            "clusterId": .string(self.clusterID), "condition": .string(self.condition.rawValue),
+            "clusterId": .string(self.clusterID), "condition": .string((condition ?? self.condition).rawValue),
             "controller": controller, "brokers": .array(brokers), "topicCount": .integer(Int64(self.topics.count)),
             "partitionCount": .integer(Int64(self.partitionCount)),
             "underReplicatedCount": .integer(Int64(self.underReplicated.count)),

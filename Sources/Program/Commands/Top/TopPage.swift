@@ -57,15 +57,22 @@ package struct TopPage: Sendable {
         return (self.heading(error: nil) + tables).map { $0.text + "\n" }.joined()
     }
 
+    /// The metadata shows a broker that hangs only when it is fenced.
+    private var silentCount: Int {
+        self.activity.sample.overview.brokers.count { !$0.isFenced && self.activity.brokers[$0.endpoint.node] == nil }
+    }
+
+    private var condition: ClusterOverview.Condition {
+        let known = self.activity.sample.overview.condition
+        return known == .healthy && self.silentCount > 0 ? .degraded : known
+    }
+
     private func heading(error: String?) -> [ScreenLine] {
         let (overview, total) = (self.activity.sample.overview, self.activity.total)
         let clock = "\(UTCTime(self.time).clock) UTC"
-        // The metadata shows a broker that hangs only when it is fenced.
-        let silentCount = overview.brokers.count { !$0.isFenced && self.activity.brokers[$0.endpoint.node] == nil }
-        let condition = silentCount > 0 && overview.condition == .healthy ? .degraded : overview.condition
-        let nodes = overview.nodeSummary + (silentCount > 0 ? ", \(silentCount) silent" : "")
+        let nodes = overview.nodeSummary + (self.silentCount > 0 ? ", \(self.silentCount) silent" : "")
         let style: ScreenLine.Style =
-            switch condition {
+            switch self.condition {
             case .healthy: .bold
             case .degraded: .warning
             case .impaired, .down: .alarm
@@ -74,7 +81,7 @@ package struct TopPage: Sendable {
         if let stored = total.storedBytes { load += ", \(self.bytes(total))/s   Stored: \(AdminOutput.size(stored))" }
         let first =
             error.map { ScreenLine("No update since \(clock): \($0)", .alarm) }
-            ?? ScreenLine("\(clock)  \(condition.rawValue)  \(nodes)  \(overview.clusterID)", style)
+            ?? ScreenLine("\(clock)  \(self.condition.rawValue)  \(nodes)  \(overview.clusterID)", style)
         return [first, ScreenLine(overview.partitionSummary), ScreenLine(load)]
     }
 
@@ -182,7 +189,7 @@ package struct TopPage: Sendable {
     // MARK: JSON
 
     /// Everything. Unknown values are null.
-    var json: JSONValue {
+    package var json: JSONValue {
         let activity = self.activity
         let topics = activity.topics.map { topic in
             let name = JSONValue.Member(name: "topic", value: .string(topic.name))
@@ -196,7 +203,7 @@ package struct TopPage: Sendable {
             ])
         }
         let moves = ReassignReport(progress: ReassignmentProgress(activity.moves)).json["partitions"] ?? .null
-        let overview = activity.sample.overview.members { node in
+        let overview = activity.sample.overview.members(condition: self.condition) { node in
             let free = AdminOutput.json(count: activity.sample.reports[node]?.disks?.freeBytes)
             return Self.members(activity.brokers[node]) + [.init(name: "freeBytes", value: free)]
         }

@@ -33,6 +33,7 @@ package final class AccountTurns: Sendable {
             throw APIError(status: 429, "too many requests of your account wait for inspection; send fewer at a time")
         }
         defer { self.leave(account) }
+        try Task.checkCancellation()
         return try await work()
     }
 

@@ -56,8 +56,9 @@ struct TopPageTests {
         let endpoints = sample.overview.brokers.map(\.endpoint)
         let cluster = DescribedCluster(clusterID: "id", controllerID: 0, brokers: endpoints, fenced: [])
         sample.overview = ClusterOverview(cluster, topics: [], controller: .active(0))
-        let text = TopPage(ClusterActivity(from: sample, to: sample), at: 0).text
-        #expect(text.hasPrefix("00:00:00 UTC  degraded  2 of 2 brokers up, controller 0, 1 silent"))
+        let page = TopPage(ClusterActivity(from: sample, to: sample), at: 0)
+        #expect(page.json["condition"] == .string("degraded"))
+        #expect(page.text.hasPrefix("00:00:00 UTC  degraded  2 of 2 brokers up, controller 0, 1 silent"))
     }
 
     @Test("has no negative rates after retention, a truncation or a reset of offsets")

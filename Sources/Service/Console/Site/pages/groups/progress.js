@@ -42,8 +42,9 @@ export function observe({ id, lag, offsets }) {
     const old = before?.positions.get(key(offset));
     const hasMoved = old !== undefined && old.committed !== offset.committed;
     const waitsSince = !lags(offset) ? Infinity : old && !hasMoved ? Math.min(old.waitsSince, time) : time;
-    // Since when all unread records have been behind the start of one open transaction.
-    const isHeld = lags(offset) && Number(offset.lag.records) <= Number(offset.end) - Number(offset.stable_end);
+    // Since when the group has stood at one open transaction, or at the marker before it.
+    const isHeld = lags(offset) && offset.stable_end !== offset.end &&
+      Number(offset.stable_end) - Number(offset.committed) <= 1;
     const earlier = old?.stable_end === offset.stable_end ? old.openSince : time;
     const openSince = isHeld ? Math.min(earlier, time) : Infinity;
     return [key(offset), { ...offset, waitsSince, openSince, movedAt: hasMoved ? time : old?.movedAt ?? 0 }];
