@@ -54,6 +54,7 @@ package struct Controller: ReplicatedStateMachine {
         for (id, broker) in image.brokers {
             // A snapshot does not have the offset of the registration. The epoch is the log end offset just before it.
             self.sessions.registered(id, epoch: broker.epoch, at: Offset(broker.epoch.rawValue))
+            if broker.isFenced { self.sessions.fenced(id, at: image.lastOffset) }
         }
         image.topics.forEach { _, topic in self.noteName(topic.name) }
         for (_, token) in image.delegationTokens { self.tokenCounts.replace(nil, by: token) }
@@ -79,7 +80,9 @@ package struct Controller: ReplicatedStateMachine {
         case .registerBroker(let record):
             self.sessions.registered(record.brokerId, epoch: record.brokerEpoch, at: offset)
         case .unregisterBroker(let record): self.sessions.unregistered(record.brokerId)
-        case .brokerRegistrationChange: self.reviewCloudOwners()
+        case .brokerRegistrationChange(let record):
+            if record.fenced == 1 { self.sessions.fenced(record.brokerId, at: offset) }
+            self.reviewCloudOwners()
         case .topic(let record): self.noteName(record.name)
         case .clientQuota(let record):
             let entity = ClientQuotaEntity(record.entity.map { .init(type: $0.entityType, name: $0.entityName) })

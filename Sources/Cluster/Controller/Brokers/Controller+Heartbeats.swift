@@ -9,7 +9,7 @@ extension Controller {
     ///
     /// | From | To | Cause |
     /// |---|---|---|
-    /// | fenced | unfenced | it does not want the fence and has read its own registration |
+    /// | fenced | unfenced | it does not want the fence and has read its own registration; with a store, also its fencing |
     /// | fenced | may stop | it wants to shut down |
     /// | unfenced | fenced | it wants the fence |
     /// | unfenced | in controlled shutdown | it wants to shut down and leads something |
@@ -31,6 +31,11 @@ extension Controller {
         let broker = request.brokerId
         let registrationOffset = self.sessions[broker]?.registrationOffset ?? Offset(registration.epoch.rawValue)
         response.isCaughtUp = request.currentMetadataOffset >= registrationOffset
+        // Cloud partitions return at once, without joining an ISR. A broker that did not know of its absence would check
+        // the sequence numbers of their producers against its old log.
+        if registration.hasObjectStore, request.currentMetadataOffset < self.sessions[broker]?.fenceOffset ?? -1 {
+            response.isCaughtUp = false
+        }
         let state = BrokerState(registration)
         // A broker that has begun to shut down stays in that state until it registers again.
         let mayUnfence = response.isCaughtUp && !registration.isInControlledShutdown

@@ -22,6 +22,8 @@ struct BrokerSessions: Sendable {
         var metadataOffset: Offset = -1
         /// The offset of the registration record, which the broker must apply before it is unfenced.
         var registrationOffset: Offset
+        /// An offset at or after the record that has last fenced the broker.
+        var fenceOffset: Offset = -1
         /// The end of the records that moved the leaders away. The other brokers must apply them before the broker may
         /// stop.
         var shutdownOffset: Offset?
@@ -43,6 +45,10 @@ struct BrokerSessions: Sendable {
         } else {
             self.sessions[broker] = Session(epoch: epoch, registrationOffset: offset)
         }
+    }
+
+    mutating func fenced(_ broker: NodeID, at offset: Offset) {
+        self.sessions[broker]?.fenceOffset = offset
     }
 
     mutating func unregistered(_ broker: NodeID) {

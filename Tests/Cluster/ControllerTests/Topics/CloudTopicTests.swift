@@ -213,4 +213,16 @@ struct CloudTopicTests {
         try test.tick()
         #expect(try test.counts(topic) == [1: 4])
     }
+
+    @Test("A broker that was paused gets no partition back until it knows that it has lost it")
+    func returnWithOldMetadata() throws {
+        var test = try TestController()
+        try test.startWithStore([0, 1])
+        let topic = try test.cloudTopic(partitions: 2)
+        let known = test.image.lastOffset
+        try test.heartbeat(1, wantFence: true)
+        #expect(try test.heartbeat(1, metadataOffset: known).response.isFenced)
+        #expect(try test.counts(topic) == [0: 2])
+        #expect(try !test.heartbeat(1).response.isFenced)
+    }
 }
