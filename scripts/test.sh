@@ -54,8 +54,21 @@ swift_tests() {
     return 1
 }
 
+# Parts stay in the process group of the terminal, because the setup may ask for a password.
+stop_below() { # stop_below PID
+    local child
+    grep -ls "^PPid:.$1\$" /proc/[0-9]*/status >"$scratch/below-$1"
+    while IFS=/ read -r _ _ child _; do
+        # It must not start its next command meanwhile.
+        kill -STOP "$child" 2>/dev/null || continue
+        stop_below "$child"
+        kill "$child" && kill -CONT "$child"
+    done <"$scratch/below-$1" 2>/dev/null
+}
+
 finish() {
     [ -z "$builder" ] || kill -- "-$builder" 2>/dev/null
+    stop_below $$
     [ -z "$running" ] || row "$running" - - interrupted
     echo
     cat "$scratch/table" "$SKIPPED_LOG"

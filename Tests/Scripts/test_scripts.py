@@ -82,10 +82,11 @@ def test_a_failed_build_leaves_out_only_what_needs_it(repository):
     assert [results[part] for part in PARTS] == ["failed", *["passed"] * 3, *["not run"] * 4]
 
 
-def test_an_interrupted_part_has_its_row(repository):
-    repository.stand_in("scripts/simulate.sh", "kill $(cat pid)")
+def test_an_interrupted_part_is_stopped_and_has_its_row(repository):
+    repository.stand_in("scripts/simulate.sh", "kill $(cat pid); sleep 20; echo went on")
     status, lines = repository.run("sh", "-c", "echo $$ >pid; exec scripts/test.sh", RESULT=": Test run with 20 tests passed")
     assert status != 0
+    assert "went on" not in lines
     assert [line[:40].strip() for line in lines if line.endswith("interrupted")] == ["whole clusters in virtual time"]
 
 
