@@ -51,7 +51,7 @@ struct HostileValues {
     ]
 
     /// Quorum requests. All nodes would follow a much higher epoch, which is correct behavior, so it is not generated.
-    private static let quorum: Set<APIKey> = [.vote, .beginQuorumEpoch, .endQuorumEpoch]
+    static let quorum: Set<APIKey> = [.vote, .beginQuorumEpoch, .endQuorumEpoch]
     /// Requests in which a node identifies itself.
     private static let ofNodes: Set<APIKey> = [
         .brokerRegistration, .brokerHeartbeat, .unregisterBroker, .controllerRegistration, .alterPartition,

@@ -215,8 +215,13 @@ package struct FuzzRun {
         let layout = self.cluster.layout
         let port = index % 4 == 3 ? layout.controllerPort(of: node) : layout.clientPort(of: node)
         let seed = self.options.seed &+ UInt64(index) << 32
+        // Without logins, a voter believes a request that names another voter. The election that follows is correct, and may
+        // fence the broker of a regular client.
+        let apis = try Self.served(at: port).filter {
+            self.options.nodeCount == 1 || !HostileValues.quorum.contains($0.key)
+        }
         var generator = RequestGenerator(
-            schemas: schemas, apis: try Self.served(at: port), clusterID: Self.clusterID, seed: seed)
+            schemas: schemas, apis: apis, clusterID: Self.clusterID, seed: seed)
         generator.longArrayInterval = self.options.longArrayInterval
         return HostileClient(port: port, generator: generator, seed: ~seed, journal: self.journal)
     }
