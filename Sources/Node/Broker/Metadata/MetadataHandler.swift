@@ -90,18 +90,18 @@ struct MetadataHandler: Sendable {
     /// Lists topics, a limited number in each turn of the loop, and responds when all are listed.
     private func answer(
         _ request: Request, _ message: MetadataRequest, _ listing: TopicListing, names: ArraySlice<String>,
-        after listed: [MetadataResponse.MetadataResponseTopic]
+        after listed: [[MetadataResponse.MetadataResponseTopic]]
     ) {
-        let topics =
-            listed
-            + names.prefix(Self.topicsPerTurn).filter { request.mayList(.topic, $0) }.map { listing.topic(named: $0) }
+        let allowed = names.prefix(Self.topicsPerTurn).filter { request.mayList(.topic, $0) }
+        // The parts are joined at the end, because each turn would otherwise copy all topics before it.
+        let parts = listed + [allowed.map { listing.topic(named: $0) }]
         let rest = names.dropFirst(Self.topicsPerTurn)
         guard !rest.isEmpty else {
-            self.respond(request, message, listing, topics)
+            self.respond(request, message, listing, parts.flatMap(\.self))
             return
         }
         _ = request.loop.schedule(after: .zero) {
-            self.answer(request, message, listing, names: rest, after: topics)
+            self.answer(request, message, listing, names: rest, after: parts)
         }
     }
 
