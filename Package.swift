@@ -177,6 +177,7 @@ let targets: [Target] =
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
+            target("PageCaching", ["ApusCore"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones"]),
@@ -204,7 +205,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
                     "StateMachine", "Replication", "Transactions", "RequestChannels", "Lag", "StoredObjects", "Tiering",
-                    "WriteAhead",
+                    "WriteAhead", "PageCaching",
                 ]),
             target(
                 "RemoteTier",
@@ -263,7 +264,7 @@ let targets: [Target] =
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
                     "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
-                    "WriteAheadLog",
+                    "WriteAheadLog", "PageCaching",
                 ]),
             target(
                 "Balancer",
@@ -542,6 +543,7 @@ let targets: [Target] =
             tests("Metering", ["ApusCore"]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
+            tests("PageCaching", ["ApusCore"]),
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),

@@ -4,6 +4,7 @@ import Broker
 import Configuration
 package import Coordinators
 import EventLoop
+import FileSystem
 import LogStorage
 import Logins
 import Networking
@@ -44,7 +45,7 @@ package struct BrokerParts: Sendable {
             group: platform.dataNetwork.loops, largeRequests: platform.largeRequests,
             fetchSessionsMax: configuration.network.fetchSessionSlots, linger: configuration.replication.linger,
             seed: random.next())
-        let storageWork = StorageWork(pool: platform.pool, log: logs.logger("storage"), clock: platform.clock)
+        let storageWork = Self.storageWork(on: platform, log: logs.logger("storage"))
         let threads = RequestThreads(storage: storageWork, computing: platform.computing, clock: platform.clock)
         let replication = ReplicaServices(
             configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
@@ -111,5 +112,12 @@ package struct BrokerParts: Sendable {
         guard let monitor, let tier else { return [] }
         reporter.add { monitor.figures }
         return [monitor] + (BackupWriter(tier, groups: coordinators.groups).map { [$0] } ?? [])
+    }
+
+    private static func storageWork(on platform: NodePlatform, log: Logger) -> StorageWork {
+        let pageCache = PageCache(
+            pool: platform.pool, clock: platform.clock, blockBytes: platform.fileSystem.cacheBlockBytes,
+            memoryBytes: platform.memoryBytes)
+        return StorageWork(pool: platform.pool, pageCache: pageCache, log: log, clock: platform.clock)
     }
 }

@@ -69,6 +69,7 @@ package final class ReplicaServices: Sendable {
             proposals: ISRProposalSender(
                 controller: controller, localID: configuration.nodeID, brokerEpoch: self.brokerEpoch),
             failures: storageWork.failures)
+        storageWork.pageCache.configure(self.dynamic.withLock { $0 })
     }
 
     /// The loops of the node were stopped. Releases all waiting requests.

@@ -19,6 +19,9 @@ final class DiskFile: @unchecked Sendable {
     var modified: Int64 = 0
     /// Reads fail with `EIO`.
     var isUnreadable = false
+    /// The bytes that are not in the page cache.
+    private(set) var evicted = RangeSet<Int>()
+    private var use = SimulatedFileSystem.CacheUse()
 
     /// The maximum number of unsynchronized changes. Older ones are treated as written back by the system.
     private static let changesMax = 16_384
@@ -39,6 +42,22 @@ final class DiskFile: @unchecked Sendable {
         let cut = size < oldSize ? Array(self.content[size...]) : []
         self.remember(.truncate(size: size, oldSize: oldSize, cut: cut))
         self.resize(to: size)
+    }
+
+    var cacheUse: SimulatedFileSystem.CacheUse {
+        var use = self.use
+        use.cachedBytes = self.evicted.ranges.reduce(self.content.count) { $0 - $1.count }
+        return use
+    }
+
+    func evict(_ range: Range<Int>) { self.evicted.insert(contentsOf: range.clamped(to: self.content.indices)) }
+
+    /// Brings bytes into the page cache, for a read or ahead of it.
+    func load(_ range: Range<Int>, isAhead: Bool) {
+        guard !self.evicted.isEmpty else { return }
+        let count = self.evicted.intersection(RangeSet(range)).ranges.reduce(0) { $0 + $1.count }
+        if isAhead { self.use.readAheadBytes += count } else { self.use.missedBytes += count }
+        self.evicted.remove(contentsOf: range)
     }
 
     func synchronize() {
@@ -68,6 +87,7 @@ final class DiskFile: @unchecked Sendable {
 
     private func resize(to size: Int) {
         if self.content.count > size {
+            self.evicted.remove(contentsOf: size..<self.content.count)
             self.content.removeLast(self.content.count - size)
         } else {
             self.content.append(contentsOf: repeatElement(0, count: size - self.content.count))

@@ -215,6 +215,7 @@ extension SimulatedDisk {
     ) throws(FileSystemError) -> Int {
         try self.checkReadable(.read, path)
         if file.isUnreadable { throw FileSystemError(.read, errno: EIO, path: path) }
+        file.load(offset..<offset + buffer.count, isAhead: false)
         return file.content.withUnsafeBytes { content in
             guard offset < content.count else { return 0 }
             let found = content[offset..<min(content.count, offset + buffer.count)]
@@ -284,6 +285,8 @@ extension SimulatedDisk {
     }
 
     func content(of path: String) -> [UInt8]? { self.file(path)?.content }
+
+    func cacheUse(of path: String) -> SimulatedFileSystem.CacheUse? { self.file(path)?.cacheUse }
 
     func files(under prefix: String) -> [String] {
         self.folders.filter { $0.key.hasPrefix(prefix) }

@@ -39,7 +39,18 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
         return count
     }
 
-    override func isResident(at offset: Int64) -> Bool { !self.fileSystem.isCold }
+    override func isResident(at offset: Int64) -> Bool {
+        self.fileSystem.disk.withLock { !$0.isCold && !self.file.evicted.contains(Int(offset)) }
+    }
+
+    override func load(at offset: Int64, count: Int64) {
+        self.fileSystem.disk.withLock { _ in self.file.load(Int(offset)..<Int(offset + count), isAhead: true) }
+        self.fileSystem.tell(.read, bytes: Int(count))
+    }
+
+    override func evict(at offset: Int64, count: Int64) {
+        self.fileSystem.disk.withLock { _ in self.file.evict(Int(offset)..<(count == 0 ? .max : Int(offset + count))) }
+    }
 
     override func write(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
         self.fileSystem.tell(.write, bytes: bytes.count)

@@ -47,6 +47,27 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
         set { self.disk.withLock { $0.isCold = newValue } }
     }
 
+    /// What some files have in the page cache, and what they have read from the disk after it was evicted.
+    public struct CacheUse: Hashable, Sendable {
+        public var cachedBytes = 0
+        /// Reads have waited for these.
+        public var missedBytes = 0
+        public var readAheadBytes = 0
+    }
+
+    /// Small, so that short logs have many blocks.
+    public override var cacheBlockBytes: Int { 1024 }
+
+    /// The sum for the segments' log files in folders whose name is `partition`.
+    public func cacheUse(of partition: String) -> CacheUse {
+        let paths = self.files(under: "/").filter { $0.hasSuffix(".log") && $0.contains("/\(partition)/") }
+        return self.disk.withLock { paths.compactMap($0.cacheUse) }.reduce(into: CacheUse()) { sum, use in
+            sum.cachedBytes += use.cachedBytes
+            sum.missedBytes += use.missedBytes
+            sum.readAheadBytes += use.readAheadBytes
+        }
+    }
+
     /// Restarts after the process was killed: everything survives.
     public func restartAfterKill() {
         self.disk.withLock { $0.restart() }

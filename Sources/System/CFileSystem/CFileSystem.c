@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -45,6 +46,17 @@ size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offs
     ssize_t result = pread(direct, buffer, count, offset);
     close(direct);
     return result < 0 ? 0 : (size_t)result;
+}
+
+// This copies nothing. POSIX_FADV_WILLNEED allocates each page alone, which takes six times the processor time.
+void apus_load(int descriptor, int64_t offset, int64_t count) {
+    int sink = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (sink < 0) return;
+    off_t position = offset;
+    while (position < offset + count) {
+        if (sendfile(sink, descriptor, &position, (size_t)(offset + count - position)) <= 0) break;
+    }
+    close(sink);
 }
 
 int apus_set_modified(int descriptor, int64_t milliseconds) {

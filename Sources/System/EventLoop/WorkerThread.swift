@@ -17,7 +17,9 @@ package final class WorkerThread: Sendable {
     }
 
     /// The number of processors that this process may use, by its affinity and its CPU quota.
-    package static var processorCount: Int { max(1, min(Int(apus_processor_count()), ProcessorQuota.current ?? .max)) }
+    package static var processorCount: Int {
+        max(1, min(Int(apus_processor_count()), ControlGroups.current.processors ?? .max))
+    }
 
     /// - Parameters:
     ///   - name: shown by tools such as `top`, truncated to 15 bytes.

@@ -73,11 +73,12 @@ open class OpenFile: @unchecked Sendable {
     /// Whether the data at `offset` is in the page cache. Returns false if the file system does not tell.
     open func isResident(at offset: Int64) -> Bool { true }
 
-    /// Starts reading `count` bytes at `offset` into the page cache.
-    open func prefetch(at offset: Int64, count: Int64) {}
+    /// Reads `count` bytes at `offset` into the page cache, and blocks until they are there. Ignores errors.
+    open func load(at offset: Int64, count: Int64) {}
 
-    /// Removes the file from the page cache, except for bytes that were not written to the disk yet.
-    open func evict() {}
+    /// Removes `count` bytes at `offset` from the page cache, except for those that were not written to the disk yet. A count
+    /// of 0 means the rest of the file.
+    open func evict(at offset: Int64 = 0, count: Int64 = 0) {}
 }
 
 extension OpenFile {

@@ -103,13 +103,12 @@ final class PosixFile: OpenFile, @unchecked Sendable {
         apus_is_resident(self.descriptor, offset) != 0
     }
 
-    override func prefetch(at offset: Int64, count: Int64) {
-        // This is only a hint, so errors can be ignored.
-        _ = posix_fadvise(self.descriptor, off_t(offset), off_t(count), POSIX_FADV_WILLNEED)
+    override func load(at offset: Int64, count: Int64) {
+        apus_load(self.descriptor, offset, count)
     }
 
-    override func evict() {
+    override func evict(at offset: Int64, count: Int64) {
         // This is only a hint, so errors can be ignored.
-        _ = posix_fadvise(self.descriptor, 0, 0, POSIX_FADV_DONTNEED)
+        _ = posix_fadvise(self.descriptor, off_t(offset), off_t(count), POSIX_FADV_DONTNEED)
     }
 }

@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import ColdReads
 import Configuration
 import EventLoop
 import KafkaPrimitives
@@ -7,6 +8,7 @@ import KafkaProtocol
 import KafkaRecords
 import LogStorage
 import Networking
+import PageCaching
 import Replicas
 import Replication
 import Serving
@@ -38,9 +40,21 @@ extension FetchReads {
         }
         if response.errorCode == .noError {
             self.fill(&response, answers, for: request)
+            self.tellPageCache(of: request)
             response.throttleTimeMs = Int32(clamping: self.account(for: request).milliseconds)
         }
         request.respond(response)
+    }
+
+    private func tellPageCache(of request: Request) {
+        let reader: LogReader =
+            self.reader.isFollower
+            ? .follower(self.reader.replicaID) : .consumer(connection: request.connection.id, self.cold.account)
+        for index in self.replies.indices where self.replies[index].byteCount > 0 {
+            guard case .here(let replica) = self.replicas[index] else { continue }
+            self.services.storageWork.pageCache.sent(
+                self.replies[index], of: replica, to: reader, now: self.loop.now)
+        }
     }
 
     /// The approximate size of the response.

@@ -28,6 +28,7 @@ package final class BrokerMetrics: NodeComponent {
         self.countZones([FetchTraffic.unnamedZone, FetchTraffic.unknownZone], registry)
         self.registerReplicas(registry)
         services.replication.compaction.register(in: registry, store: store, clock: services.clock)
+        services.storageWork.pageCache.register(in: registry)
         registry.gauge("apus_log_open_files", "Open log files.") {
             // All log directories of a node share one cache.
             Double(store.directories.first?.directory.cache.openCount ?? 0)

@@ -70,6 +70,7 @@ package final class NodeServer: Sendable {
         platform.computing = self.computing
         platform.quorumFlushes = self.quorumFlushes
         platform.openFilesMax = descriptors.openFilesMax
+        platform.memoryBytes = ControlGroups.usableMemory
         if let cloud = configuration.cloud { platform.objectStore = try ObjectStore.open(cloud, log: self.log) }
         self.objectStore = platform.objectStore
         let ending = NodeEnding()

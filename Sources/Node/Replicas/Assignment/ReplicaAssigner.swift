@@ -45,7 +45,7 @@ package final class ReplicaAssigner: Sendable {
         self.fetchers = fetchers
         self.topics = TopicPolicies(configuration: services.configuration, producerTally: services.producerTally)
         self.random = SeededRandom(seed: seed)
-        self.deletions = WorkInTurn(threads: services.storageWork)
+        self.deletions = WorkInTurn(pool: services.storageWork.pool)
         self.placements = DirectoryAssignmentSender(services: services, log: services.log)
         self.mover = ReplicaMover(
             loop: loop, services: services, store: store, placements: self.placements, deletions: self.deletions,
@@ -293,6 +293,7 @@ package final class ReplicaAssigner: Sendable {
         let layers = self.topics.layers(image)
         let settings = DynamicBrokerConfiguration(layers)
         self.services.dynamic.withLock { $0 = settings }
+        self.services.storageWork.pageCache.configure(settings)
         self.services.cleaning.withLock { $0 = LogCleanerConfiguration(layers) }
         self.services.leaderThrottle.setLimit(settings.leaderThrottledRate)
         self.services.followerThrottle.setLimit(settings.followerThrottledRate)

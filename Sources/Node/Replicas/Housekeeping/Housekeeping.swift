@@ -40,6 +40,7 @@ package final class Housekeeping: Sendable {
         self.repeating(after: log.initialTaskDelay, every: log.retentionCheckInterval) { self.retain() }
         self.repeating(every: min(log.flushCheckInterval, Self.flushCheckIntervalMax)) { self.flushByTime() }
         self.repeating(every: log.producerExpirationCheckInterval) { self.expireProducers() }
+        self.repeating(every: PageCache.divisionInterval) { self.services.storageWork.pageCache.divideSoon() }
         self.cleaner.start(self)
     }
 

@@ -7,14 +7,16 @@ package import Telemetry
 
 /// Executes work on logs that may block on the disk, on separate threads.
 package final class StorageWork: Sendable {
-    private let pool: BlockingPool
+    package let pool: BlockingPool
+    package let pageCache: PageCache
     private let log: Logger
     private let clock: NodeClock
     private let writeOuts = Mutex(WriteOutQueue())
     package let failures = LogFailures()
 
-    package init(pool: BlockingPool, log: Logger, clock: NodeClock) {
+    package init(pool: BlockingPool, pageCache: PageCache, log: Logger, clock: NodeClock) {
         self.pool = pool
+        self.pageCache = pageCache
         self.log = log
         self.clock = clock
     }
@@ -89,6 +91,7 @@ package final class StorageWork: Sendable {
         while let partition = self.writeOuts.withLock({ $0.next() }) {
             do {
                 if try partition.writeOut() { self.writeOuts.withLock { $0.addAgain(partition) } }
+                self.pageCache.trimSoon(partition)
             } catch {
                 self.failed("cannot write a log to the disk", partition, error)
             }
@@ -109,6 +112,7 @@ package final class StorageWork: Sendable {
         self.perform {
             do {
                 try partition.flush()
+                self.pageCache.trimSoon(partition)
             } catch {
                 self.failed("cannot flush log", partition, error)
             }

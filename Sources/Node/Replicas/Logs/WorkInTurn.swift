@@ -1,3 +1,4 @@
+package import EventLoop
 import Synchronization
 
 /// Executes demanding work one after the other, on one of the threads for blocking work at a time.
@@ -23,17 +24,19 @@ package final class WorkInTurn: Sendable {
         }
     }
 
-    private let threads: StorageWork
+    private let pool: BlockingPool
     private let queue = Mutex(Queue())
 
-    package init(threads: StorageWork) {
-        self.threads = threads
+    package init(pool: BlockingPool) {
+        self.pool = pool
     }
 
     package func perform(_ work: @escaping @Sendable () -> Void) {
         guard self.queue.withLock({ $0.add(work) }) else { return }
-        self.threads.perform {
-            while let work = self.queue.withLock({ $0.next() }) { work() }
-        }
+        if !self.pool.submit(self.performAll) { self.performAll() }
+    }
+
+    private func performAll() {
+        while let work = self.queue.withLock({ $0.next() }) { work() }
     }
 }

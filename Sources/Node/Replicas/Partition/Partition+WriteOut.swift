@@ -14,7 +14,7 @@ struct WriteOut {
 
     /// Whether a piece is queued or being written.
     private(set) var isActive = false
-    private var byteCountUnderWay = 0
+    private(set) var byteCountUnderWay = 0
     private var waiting: [@Sendable () -> Void] = []
 
     /// The size of the records that may not be on the disk yet.

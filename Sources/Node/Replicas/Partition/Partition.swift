@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 package import LogStorage
+import PageCaching
 import Quotas
 package import Replication
 import StoredObjects
@@ -53,6 +54,7 @@ package final class Partition: Sendable {
         /// Whether a flush required by `flush.messages` is in progress.
         var isFlushInProgress = false
         var writeOut = WriteOut()
+        var cache: CachedLog
         /// The latest manifest that this replica has confirmed or trusts.
         var remote: Manifest?
         /// The identity of its store.
@@ -90,7 +92,8 @@ package final class Partition: Sendable {
             localID: localID, policy: policy.replica,
             log: LogBounds(startOffset: log.logStartOffset, endOffset: log.logEndOffset),
             highWatermark: highWatermark)
-        self.state = Mutex(State(replica: replica, log: log, policy: policy))
+        let cache = CachedLog(blocks: log.blocks)
+        self.state = Mutex(State(replica: replica, log: log, policy: policy, cache: cache))
     }
 
     /// Calls `body` with the lock held. `body` must not call callbacks, write log lines, or acquire other locks.

@@ -32,6 +32,8 @@ package struct FoundRecords: Sendable {
     let abortedTransactions: [AbortedTransaction]?
     /// See `FetchReply.availableBytes`; nil if it is already known.
     let availableBytes: Int?
+    /// See `FetchReply.position`; nil for converted records.
+    let position: LogPosition?
 
     /// Leaves out the front of a first batch. Clients take it for a record that they can never fetch, and fail or skip it.
     init(_ read: LogRead) {
@@ -42,12 +44,14 @@ package struct FoundRecords: Sendable {
         }
         self.abortedTransactions = read.isFirstBatchIncomplete ? nil : read.abortedTransactions
         self.availableBytes = read.availableBytes
+        self.position = read.position
     }
 
     init(converted bytes: ByteSlice) {
         self.records = .bytes(bytes)
         self.abortedTransactions = nil
         self.availableBytes = nil
+        self.position = nil
     }
 }
 

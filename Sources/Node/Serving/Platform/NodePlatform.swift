@@ -28,6 +28,8 @@ package struct NodePlatform: Sendable {
     package let seed: UInt64
     /// The maximum number of open log files.
     package var openFilesMax = 10_000
+    /// The memory that the process and its page cache may use.
+    package var memoryBytes = 1 << 30
     /// Terminates the process immediately, because the metadata log cannot be written. In a simulation it returns, and
     /// the node must not run any more.
     package let halt: @Sendable () -> Void

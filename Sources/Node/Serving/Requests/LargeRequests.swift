@@ -20,7 +20,7 @@ package final class RequestThreads: Sendable {
 
     package init(storage: StorageWork, computing: BlockingPool, clock: NodeClock) {
         self.threads = storage
-        self.inTurn = WorkInTurn(threads: storage)
+        self.inTurn = WorkInTurn(pool: storage.pool)
         self.patterns = PatternSearch(threads: storage, clock: clock)
         self.computing = computing
     }

@@ -17,8 +17,8 @@ package struct PatternSearch: Sendable {
     private static let timeMax = Interval.seconds(5)
 
     init(threads: StorageWork, clock: NodeClock) {
-        self.quick = WorkInTurn(threads: threads)
-        self.slow = WorkInTurn(threads: threads)
+        self.quick = WorkInTurn(pool: threads.pool)
+        self.slow = WorkInTurn(pool: threads.pool)
         self.clock = clock
     }
 

@@ -114,6 +114,7 @@ package struct SeedPlan: Sendable {
         self.drawCompaction(RandomTree(seed: seed).branch("compaction"))
         self.drawRetention(RandomTree(seed: seed).branch("retention"))
         self.drawQuotas(RandomTree(seed: seed).branch("quotas"))
+        self.drawPageCache(RandomTree(seed: seed).branch("page cache"))
         self.plan.addRepairs(
             RandomTree(seed: seed).branch("repairs"), shape: &self.shape, duration: self.durationMax)
         self.plan.addTampering(

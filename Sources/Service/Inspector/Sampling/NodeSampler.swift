@@ -132,7 +132,7 @@ package final class NodeSampler: Sendable {
         sample.connections = NodeSample.Use(Int64(accepted.count), of: Int64(accepted.capacity))
         sample.descriptors = NodeSample.Use(
             self.metrics.sum("process_open_fds"), of: Int64(sysconf(Int32(_SC_OPEN_MAX))))
-        sample.memory = NodeSample.Use(Int64(ProcessMetrics.residentBytes), of: Self.memoryLimit)
+        sample.memory = NodeSample.Use(Int64(ProcessMetrics.residentBytes), of: Int64(ControlGroups.usableMemory))
         self.broker?.read(into: &sample)
         if let path = self.metadataPath {
             sample.directories.append(NodeSample.Directory(path: path, volume: self.volume(of: path)))
@@ -148,26 +148,6 @@ package final class NodeSampler: Sendable {
             // As for a flush, the logs find out for themselves.
             return nil
         }
-    }
-
-    /// The memory of the host, or the limit of the process's control groups if it is lower.
-    private static var memoryLimit: Int64 {
-        func text(_ path: String) -> String {
-            do {
-                return String(decoding: try InputFile.contents(of: path, bytesMax: 1 << 16), as: UTF8.self).trimmed
-            } catch {
-                // A group without the controller has no such file.
-                return ""
-            }
-        }
-        let group =
-            text("/proc/self/cgroup").split(separator: "\n").first { $0.hasPrefix("0::") }?.dropFirst(3).split(
-                separator: "/") ?? []
-        let files = (0...group.count).map {
-            (["/sys/fs/cgroup"] + group.prefix($0) + ["memory.max"]).joined(separator: "/")
-        }
-        let limits = (files + ["/sys/fs/cgroup/memory/memory.limit_in_bytes"]).compactMap { Int64(text($0)) }
-        return limits.reduce(Int64(sysconf(Int32(_SC_PHYS_PAGES))) * Int64(sysconf(Int32(_SC_PAGESIZE))), min)
     }
 }
 

@@ -35,7 +35,10 @@ package final class PartitionLog {
 
     let cache: OpenFileCache
     /// Ordered by base offset, never empty. The last one is the active segment.
-    var segments: [LogSegment]
+    var segments: [LogSegment] {
+        didSet { self.blockNumbers.isOutdated = true }
+    }
+    var blockNumbers = BlockNumbers()
     var random: SeededRandom
     /// Deleted files with their deletion times.
     var deletions: [PendingDeletion] = []

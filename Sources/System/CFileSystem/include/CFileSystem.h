@@ -15,6 +15,9 @@ int apus_is_resident(int descriptor, int64_t offset);
 /// Returns the number of bytes. After errors it is 0, as for cached bytes: the caller reads the rest in the usual way.
 size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offset);
 
+/// Reads `count` bytes at `offset` into the page cache, and waits for them. Stops at the end of the file or at an error.
+void apus_load(int descriptor, int64_t offset, int64_t count);
+
 /// Sets the modification and access time of an open file to `milliseconds` since 1970-01-01 UTC, which must not be
 /// negative. Returns 0 or a negative errno.
 int apus_set_modified(int descriptor, int64_t milliseconds);

@@ -1,7 +1,6 @@
 import EventLoop
 import Replicas
 import Synchronization
-import Telemetry
 import Testing
 
 @Suite("Work in turn")
@@ -15,8 +14,7 @@ struct WorkInTurnTests {
     @Test("one thread at a time executes it in order")
     func inTurn() throws {
         let pool = try BlockingPool(threadCount: 4)
-        let log = LogSink(levels: LogLevels(.warn)).logger("test")
-        let work = WorkInTurn(threads: StorageWork(pool: pool, log: log, clock: .system))
+        let work = WorkInTurn(pool: pool)
         let progress = Mutex(Progress())
         for index in 0..<1000 {
             work.perform {

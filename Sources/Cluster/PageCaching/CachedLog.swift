@@ -1,0 +1,203 @@
+package import ApusCore
+
+/// The sender of a fetch.
+package enum LogReader: Hashable, Sendable {
+    case follower(NodeID)
+    case consumer(connection: UInt64, Account)
+
+    fileprivate var account: Account? {
+        if case .consumer(_, let account) = self { account } else { nil }
+    }
+}
+
+/// The blocks of one log that this process has brought into the page cache, and the readers that will need them.
+///
+/// | A block goes from | To | Cause |
+/// |---|---|---|
+/// | absent | cached | it is appended, read, uploaded or read ahead |
+/// | cached | absent | `trim` releases it, or the log loses it |
+package struct CachedLog: Sendable {
+    private var cached = RangeSet<Int>()
+    private var blocks: Range<Int>
+    private var upload: Int?
+    private var readers: [Reader] = []
+
+    /// A reader counts for this long after its last records, which outlasts a restart or a rebalance of its group.
+    package static let readerLifetime = Interval.seconds(60)
+    /// Bounds the work for a fetch. What stays for the readers behind also serves those in front.
+    package static let readerCountMax = 32
+    /// More would not make a disk faster.
+    package static let readAheadMax = 8
+
+    private struct Reader {
+        let id: LogReader
+        /// The blocks of its latest response, which may not be sent yet.
+        var blocks: Range<Int>
+        /// The first block since its last jump.
+        var origin: Int
+        var seen: Instant
+
+        /// Grows with what it has read, so that a look at a few records loads nothing more.
+        var readAhead: Int { min(2 * (self.blocks.lowerBound - self.origin), CachedLog.readAheadMax) }
+    }
+
+    /// The state of the log.
+    package struct Extent: Sendable {
+        /// Not empty: the last block takes the next append.
+        let blocks: Range<Int>
+        /// The blocks below are complete and on the disk.
+        let writtenEnd: Int
+        /// Where the next upload to the object store begins; nil if this replica uploads nothing.
+        let upload: Int?
+
+        package init(blocks: Range<Int>, writtenEnd: Int, upload: Int? = nil) {
+            precondition(blocks.contains(writtenEnd) && blocks.contains(upload ?? writtenEnd))
+            self.blocks = blocks
+            self.writtenEnd = writtenEnd
+            self.upload = upload
+        }
+    }
+
+    package enum OnRead: Hashable, Sendable {
+        /// The blocks were cached, and there is nothing to do.
+        case hit
+        /// They were cached, and the reader has advanced behind the end of the log: `trim` is due.
+        case hitAndTrim
+        /// Some come from the disk: `trim` is due.
+        case miss
+    }
+
+    package struct OnTrim: Hashable, Sendable {
+        package var release: [Range<Int>]
+        package var load: [Range<Int>]
+        package var kept: CacheSizes
+
+        package init(release: [Range<Int>] = [], load: [Range<Int>] = [], kept: CacheSizes = CacheSizes()) {
+            self.release = release
+            self.load = load
+            self.kept = kept
+        }
+    }
+
+    /// - Parameter blocks: those of a log that was just opened. Only the last one counts as cached.
+    package init(blocks: Range<Int>) {
+        self.blocks = blocks.dropLast()
+    }
+
+    /// A response has these blocks of the log.
+    package mutating func read(
+        _ read: Range<Int>, of blocks: Range<Int>, by id: LogReader, now: Instant
+    ) -> OnRead {
+        self.follow(blocks)
+        var reader = Reader(id: id, blocks: read, origin: read.lowerBound, seen: now)
+        var hasMoved = true
+        if let index = self.readers.firstIndex(where: { $0.id == id }) {
+            let last = self.readers[index].blocks
+            if last.lowerBound...last.upperBound ~= read.lowerBound { reader.origin = self.readers[index].origin }
+            hasMoved = last.lowerBound != read.lowerBound
+            self.readers[index] = reader
+        } else {
+            self.add(reader, now: now)
+        }
+        guard read.allSatisfy(self.cached.contains) else {
+            self.cached.insert(contentsOf: read)
+            return .miss
+        }
+        return hasMoved && read.upperBound + 1 < blocks.upperBound ? .hitAndTrim : .hit
+    }
+
+    /// Nil if no block could be released, so that the log needs no attention before its next read or write.
+    package mutating func demand(in log: Extent, budget: CacheSizes, now: Instant) -> CacheDemand? {
+        self.update(log, now: now)
+        guard let oldest = self.cached.ranges.first, oldest.lowerBound < log.writtenEnd else { return nil }
+        let last = self.readers.min { $0.blocks.lowerBound < $1.blocks.lowerBound }
+        let isUploadLast = log.upload ?? .max < last?.blocks.lowerBound ?? .max
+        return CacheDemand(
+            self.selection(in: log, limit: budget, reach: budget.hot).sizes, for: isUploadLast ? nil : last?.id.account)
+    }
+
+    /// Brings the cached blocks within `limit`, and reads ahead.
+    package mutating func trim(_ log: Extent, to limit: CacheSizes, of budget: CacheSizes, now: Instant) -> OnTrim {
+        self.update(log, now: now)
+        let (kept, sizes) = self.selection(in: log, limit: limit, reach: budget.hot)
+        defer { self.cached = kept }
+        return OnTrim(
+            release: Array(self.cached.subtracting(kept).ranges), load: Array(kept.subtracting(self.cached).ranges),
+            kept: sizes)
+    }
+
+    /// The blocks that should be cached.
+    ///
+    /// - Parameter reach: a reader keeps nothing that is further ahead, because it reads from the disk anyway.
+    private func selection(in log: Extent, limit: CacheSizes, reach: Int) -> (blocks: RangeSet<Int>, sizes: CacheSizes)
+    {
+        var kept = self.cached.intersection(RangeSet(log.writtenEnd..<log.blocks.upperBound))
+        for reader in self.readers { kept.formUnion(self.cached.intersection(RangeSet(reader.blocks))) }
+        func next(_ count: Int, from start: Int) -> RangeSet<Int> {
+            RangeSet((start..<start + min(count, log.blocks.count)).clamped(to: log.blocks))
+        }
+        var sizes = CacheSizes()
+        // The block after its window tells whether a reader is cold, because the window may be loaded already.
+        let cold = self.readers.filter { !next($0.readAhead + 1, from: $0.blocks.upperBound).isSubset(of: self.cached) }
+        for reader in cold {
+            let window = next(min(reader.readAhead, limit.cold / cold.count), from: reader.blocks.upperBound)
+            sizes.cold += kept.add(first: .max, of: window)
+        }
+        let positions = self.readers.map(\.blocks.upperBound) + [log.upload].compactMap(\.self)
+        for position in positions.sorted(by: >) {
+            sizes.hot += kept.add(
+                first: limit.hot - sizes.hot, of: next(reach, from: position).intersection(self.cached))
+        }
+        for range in self.cached.subtracting(kept).ranges.reversed() {
+            let newest = range.suffix(limit.tail - sizes.tail)
+            kept.insert(contentsOf: newest)
+            sizes.tail += newest.count
+        }
+        return (kept, sizes)
+    }
+
+    private mutating func add(_ reader: Reader, now: Instant) {
+        self.forgetReaders(now: now)
+        self.readers.append(reader)
+        guard self.readers.count > Self.readerCountMax,
+            let first = self.readers.indices.max(by: {
+                self.readers[$0].blocks.lowerBound < self.readers[$1].blocks.lowerBound
+            })
+        else { return }
+        self.readers.remove(at: first)
+    }
+
+    private mutating func forgetReaders(now: Instant) {
+        self.readers.removeAll { now - $0.seen >= Self.readerLifetime }
+    }
+
+    private mutating func update(_ log: Extent, now: Instant) {
+        self.follow(log.blocks)
+        self.forgetReaders(now: now)
+        if let start = self.upload, let end = log.upload, start < end {
+            self.cached.insert(contentsOf: (start..<end).clamped(to: log.blocks))
+        }
+        self.upload = log.upload
+    }
+
+    /// Takes account of appends, deletions and truncations.
+    private mutating func follow(_ blocks: Range<Int>) {
+        guard blocks != self.blocks else { return }
+        self.cached.insert(contentsOf: min(self.blocks.upperBound, blocks.upperBound - 1)..<blocks.upperBound)
+        self.cached.formIntersection(RangeSet(blocks))
+        self.blocks = blocks
+    }
+}
+
+extension RangeSet<Int> {
+    /// Adds up to `count` blocks of `other` that are missing, the lowest first. Returns their number.
+    fileprivate mutating func add(first count: Int, of other: RangeSet<Int>) -> Int {
+        var added = 0
+        for range in other.subtracting(self).ranges {
+            let part = range.prefix(count - added)
+            self.insert(contentsOf: part)
+            added += part.count
+        }
+        return added
+    }
+}

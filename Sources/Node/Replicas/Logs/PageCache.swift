@@ -1,0 +1,148 @@
+package import ApusCore
+import Configuration
+package import EventLoop
+package import PageCaching
+import Synchronization
+package import Telemetry
+
+/// Keeps the logs of a broker within their budgets of the page cache, so that the system uses the same memory again and again.
+/// Any thread may call it, and no call waits. It works on one I/O thread at a time.
+///
+/// Internal topics are left to the system, because a new coordinator reads a whole log without warning.
+package final class PageCache: Sendable {
+    /// How often the budgets are divided. Until then, the replicas together may exceed them by what they read and write.
+    static let divisionInterval = Interval.seconds(1)
+
+    private struct Entry {
+        let partition: Partition
+        var limit: CacheSizes
+        var isTrimQueued = false
+    }
+
+    private struct State {
+        var budget = CacheSizes()
+        /// What all replicas kept at the last division.
+        var kept = CacheSizes()
+        /// The replicas that may have blocks to release.
+        var entries: [TopicIDPartition: Entry] = [:]
+        var isDivisionQueued = false
+    }
+
+    private let state = Mutex(State())
+    private let work: WorkInTurn
+    private let clock: NodeClock
+    private let blockBytes: Int
+    private let memoryBytes: Int
+    private let hitBytes = Counter()
+    private let missBytes = Counter()
+    private let loadedBytes = Counter()
+    private let releasedBytes = Counter()
+
+    package init(pool: BlockingPool, clock: NodeClock, blockBytes: Int, memoryBytes: Int) {
+        self.work = WorkInTurn(pool: pool)
+        self.clock = clock
+        self.blockBytes = blockBytes
+        self.memoryBytes = memoryBytes
+    }
+
+    func configure(_ configuration: DynamicBrokerConfiguration) {
+        func blocks(_ bytes: Int, or divisor: Int) -> Int {
+            (bytes < 0 ? self.memoryBytes / divisor : bytes) / self.blockBytes
+        }
+        let budget = CacheSizes(
+            hot: blocks(configuration.hotCacheBytes, or: 4), cold: blocks(configuration.coldCacheBytes, or: 128),
+            tail: blocks(configuration.tailCacheBytes, or: 128))
+        self.state.withLock { $0.budget = budget }
+    }
+
+    /// To be called for each reply with records that a response has.
+    package func sent(_ reply: FetchReply, of partition: Partition, to reader: LogReader, now: Instant) {
+        guard !partition.isInternal, let outcome = partition.noteRead(reply, by: reader, now: now)
+        else { return }
+        (outcome == .miss ? self.missBytes : self.hitBytes).increment(by: reply.byteCount)
+        if outcome != .hit { self.trimSoon(partition) }
+    }
+
+    /// To be called when records have reached the disk, or have been read from it.
+    func trimSoon(_ partition: Partition) {
+        guard !partition.isInternal else { return }
+        let wasQueued = self.state.withLock { state in
+            let known = state.entries[partition.id]
+            state.entries[partition.id] = Entry(
+                partition: partition, limit: known?.limit ?? state.budget, isTrimQueued: true)
+            return known?.isTrimQueued == true
+        }
+        guard !wasQueued else { return }
+        self.work.perform { [id = partition.id] in
+            let (entry, budget) = self.state.withLock { state in
+                state.entries[id]?.isTrimQueued = false
+                return (state.entries[id], state.budget)
+            }
+            if let entry { _ = self.trim(entry.partition, to: entry.limit, of: budget) }
+        }
+    }
+
+    /// To be called every `divisionInterval`.
+    func divideSoon() {
+        let isDue = self.state.withLock { !$0.entries.isEmpty && !exchange(&$0.isDivisionQueued, with: true) }
+        if isDue { self.work.perform { self.divide() } }
+    }
+
+    private func divide() {
+        let (entries, budget) = self.state.withLock { (Array($0.entries.values), $0.budget) }
+        var demands: [(partition: Partition, demand: CacheDemand)] = []
+        for partition in entries.map(\.partition).sorted(by: { $0.id < $1.id }) {
+            if let demand = partition.cacheDemand(budget: budget, now: self.clock.monotonic) {
+                demands.append((partition, demand))
+            } else {
+                self.state.withLock {
+                    if $0.entries[partition.id]?.isTrimQueued == false { $0.entries[partition.id] = nil }
+                }
+            }
+        }
+        var kept = CacheSizes()
+        for ((partition, _), limit) in zip(demands, budget.divided(among: demands.map(\.demand))) {
+            self.state.withLock { $0.entries[partition.id]?.limit = limit }
+            kept += self.trim(partition, to: limit, of: budget)
+        }
+        self.state.withLock { state in
+            state.kept = kept
+            state.isDivisionQueued = false
+        }
+    }
+
+    private func trim(_ partition: Partition, to limit: CacheSizes, of budget: CacheSizes) -> CacheSizes {
+        guard let trim = partition.trimCache(to: limit, of: budget, now: self.clock.monotonic) else {
+            return CacheSizes()
+        }
+        for range in trim.release { self.releasedBytes.increment(by: range.count * self.blockBytes) }
+        for range in trim.load { self.loadedBytes.increment(by: range.count * self.blockBytes) }
+        return trim.kept
+    }
+
+    package func register(in registry: MetricRegistry) {
+        for (result, bytes) in [("hit", self.hitBytes), ("miss", self.missBytes)] {
+            registry.counter(
+                "apus_log_cache_fetched_bytes_total",
+                "Fetched bytes of local logs, by whether the broker had kept them in the page cache or read them ahead.",
+                ["result": result]
+            ) { Double(bytes.value) }
+        }
+        registry.counter("apus_log_cache_read_ahead_bytes_total", "Bytes read from the disk ahead of their readers.") {
+            Double(self.loadedBytes.value)
+        }
+        registry.counter("apus_log_cache_released_bytes_total", "Bytes of logs released from the page cache.") {
+            Double(self.releasedBytes.value)
+        }
+        let caches: [(String, @Sendable (CacheSizes) -> Int)] = [("hot", \.hot), ("cold", \.cold), ("tail", \.tail)]
+        for (cache, blocks) in caches {
+            registry.gauge("apus_log_cache_bytes", "Bytes of logs kept in the page cache.", ["cache": cache]) {
+                Double(blocks(self.state.withLock { $0.kept }) * self.blockBytes)
+            }
+            registry.gauge("apus_log_cache_budget_bytes", "The budgets of the page cache in effect.", ["cache": cache])
+            {
+                Double(blocks(self.state.withLock { $0.budget }) * self.blockBytes)
+            }
+        }
+    }
+}
