@@ -25,7 +25,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
-from harness import storage  # noqa: E402
+from harness import caches, storage  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 
@@ -41,16 +41,16 @@ GROUPS = {"inspection": list(inspection.MEASUREMENTS), "storage": list(storage.M
 #: Measurements that take Kafka half an hour.
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
-ALONE = [*SLOW, "cold-read", "changes", "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
+ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
          *inspection.MEASUREMENTS, *storage.ALONE]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},
          {"security"}, {"failover"}, {"commit", "transaction-cpu", "read-committed"}, {"transaction-pause"},
          {"transaction-load"}, {"small-producers", "idle-consumers", "gzip"},
-         *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", "changes", "growth", "planning", "ceiling",
-                                 "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS, *storage.MEASUREMENTS,
-                                 *SLOW])]
+         *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", *caches.MEASUREMENTS, *changes.MEASUREMENTS,
+                                 "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
+                                 *storage.MEASUREMENTS, *SLOW])]
 
 
 def say(text):
@@ -102,6 +102,9 @@ def measure(kind, make, plan, wanted, found):
             cluster.start()
             security.measure(kind, cluster, plan, found, say)
             found["secured-produce"], rate = produce(cluster, plan)
+            before = cluster.cpu_seconds()
+            read = traffic.consume_volume(cluster, "volume", plan.volume * 0.95, 6)
+            found["secured-both"] = found["secured-produce"] + (cluster.cpu_seconds() - before) / (read / 1e9)
             say(f"{kind}: produce with TLS and SASL {found['secured-produce']:.2f} CPU s/GB at {rate:.0f} MB/s")
     if "failover" in wanted and plan.kills[kind]:
         with make() as cluster:
@@ -122,7 +125,7 @@ def measure(kind, make, plan, wanted, found):
             cluster.start()
             measure_clients(kind, cluster, plan, wanted, found)
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
-                      | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS
+                      | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | caches.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)
@@ -177,6 +180,7 @@ def measure_volume(kind, cluster, plan, found):
     client = traffic.admin(cluster)
     client.delete_topics(["warm-up"])["warm-up"].result()
     found["produce-cpu"], rate = produce(cluster, plan)
+    found["produce-time"] = 1000 / rate
     before, read = cluster.cpu_seconds(), 0
     for _ in range(plan.reads):
         read += traffic.consume_volume(cluster, "volume", plan.volume * 0.95, 6)

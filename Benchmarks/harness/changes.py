@@ -133,6 +133,15 @@ class Changes:
         entries = [text(name) + struct.pack(">ih", 1, 1) + array([]) + array([]) for name in names]
         check_at(self.client.ask(19, 4, array(entries) + struct.pack(">i?", 60_000, False)), 10 + len(names[0]))
 
+    def deletions(self, numbers: range) -> None:
+        names = [f"topic.{each:06}" for each in numbers]
+        check_at(self.client.ask(20, 3, array([text(name) for name in names]) + struct.pack(">i", 60_000)), 10 + len(names[0]))
+
+    def listings(self, numbers: range) -> None:
+        """Metadata of all topics."""
+        for _ in numbers:
+            self.client.ask(3, 7, struct.pack(">i?", -1, False))
+
     def prepare(self) -> None:
         """Creates a topic and the coordinators of groups, and waits until they accept records."""
         self.create_topics([TOPIC])
@@ -253,4 +262,17 @@ def changes(make: Callable[[], Cluster], kind: str, plan: Plan, say: Callable[[s
     return found
 
 
-MEASUREMENTS = {"changes": changes}
+def many_topics(make: Callable[[], Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
+    """The CPU to list all topics and to delete them, divided by that on a node with a tenth of the topics."""
+    listings, deletions = [], []
+    for count in plan.changes // 10, plan.changes:
+        cluster = make()
+        with prepared(cluster) as load:
+            cost(cluster, load.topics, range(count))
+            listings.append(cost(cluster, load.listings, range(50)) / 50)
+            deletions.append(cost(cluster, load.deletions, range(count)))
+        say(f"{kind}: {count} topics: Metadata costs {listings[-1] * 1000:.1f} CPU ms, their deletion {deletions[-1]:.2f} s")
+    return {"topics-metadata": listings[1] / listings[0], "topics-deletion": deletions[1] / deletions[0]}
+
+
+MEASUREMENTS = {"changes": changes, "many-topics": many_topics}

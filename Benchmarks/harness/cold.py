@@ -6,6 +6,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
+
 from . import traffic
 from .cluster import Cluster
 from .compaction import percentile
@@ -34,6 +36,15 @@ def evicted(cluster: Cluster, seconds: float) -> float:
     """Removes the topic from the page cache. Returns the p99 of a producer of 1 MB/s in the seconds after that."""
     evict(cluster)
     return percentile(traffic.latencies(cluster, "latency", PARTITIONS, seconds, rate=1000, warm_up=3))
+
+
+def keep_all_pages(cluster: Cluster) -> None:
+    """Makes Apus leave the page cache to the system, as Kafka does."""
+    change = ConfigEntry("apus.log.cache.tail.bytes", str(2**62), incremental_operation=AlterConfigOpType.SET)
+    client = traffic.admin(cluster)
+    for node in cluster.processes:
+        resource = ConfigResource("broker", str(node), incremental_configs=[change])
+        client.incremental_alter_configs([resource])[resource].result()
 
 
 def read_files(paths: list[Path], seconds: float) -> None:
@@ -77,8 +88,12 @@ def cold_read(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable
         read, seconds = gigabytes_from_disk(cluster) - before, time.monotonic() - begin
         if read < plan.cold / 2:
             raise RuntimeError(f"{kind}: only {read:.2f} GB came from a disk; set TMPDIR to a directory on one")
+        if kind == "apus":
+            keep_all_pages(cluster)
+            traffic.consume_volume(cluster, TOPIC, plan.cold, PARTITIONS)
+        before = gigabytes_from_disk(cluster)
         cached = beside(cluster, traffic.consume_volume, addresses, TOPIC, plan.cold, PARTITIONS)
-        again = gigabytes_from_disk(cluster) - before - read
+        again = gigabytes_from_disk(cluster) - before
         # The same wait, in which the host of a virtual machine may take the freed memory back.
         calm_again = evicted(cluster, plan.latency_seconds)
         plain = beside(cluster, read_files, sorted(cluster.directory.glob(f"0/data/{TOPIC}-*/*.log")), seconds)

@@ -1,0 +1,96 @@
+"""The page cache: a consumer that lags, and producers on a machine that has no free memory."""
+
+import concurrent.futures
+import os
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from . import traffic, wire
+from .cluster import Cluster
+from .cold import gigabytes_from_disk
+from .compaction import percentile
+from .groups import started
+from .plan import Plan
+from .storage import ask, connect
+
+TOPIC = "lagging"
+PARTITIONS = 6
+LAG_SECONDS = 10
+BATCH_RECORDS = 100
+#: 50 MB/s in all partitions together.
+BATCHES_PER_SECOND = 50e6 / traffic.RECORD / BATCH_RECORDS / PARTITIONS
+
+
+def wait_until(moment: float) -> None:
+    time.sleep(max(0, moment - time.monotonic()))
+
+
+def write(port: int, partition: int, batch: bytes, begin: float, seconds: float) -> None:
+    """Sends batches at an even rate, five at a time."""
+    request = wire.produce(TOPIC, partition, batch)
+    with connect(port) as stream:
+        for sent in range(0, int(seconds * BATCHES_PER_SECOND), 5):
+            wait_until(begin + sent / BATCHES_PER_SECOND)
+            for part in [5 * request, *[b""] * 4]:
+                if error := wire.produce_error(ask(stream, part), TOPIC):
+                    raise RuntimeError(f"a produce request failed with error {error}")
+
+
+def read(port: int, partition: int, batch: bytes, begin: float, seconds: float) -> list[tuple[float, float]]:
+    """Fetches at the rate of `write`. Returns the start and the milliseconds of each fetch."""
+    fetches: list[tuple[float, float]] = []
+    count = 0
+    with connect(port) as stream:
+        while count < seconds * BATCHES_PER_SECOND:
+            wait_until(begin + count / BATCHES_PER_SECOND)
+            start = time.monotonic()
+            response = ask(stream, wire.fetch(TOPIC, partition, count * BATCH_RECORDS, 30_000, session=(0, -1)))
+            fetches.append((start, (time.monotonic() - start) * 1000))
+            if len(response) < len(batch):
+                raise RuntimeError(f"a fetch has no records: {response[:80]!r}")
+            count += len(response) // len(batch)
+    return fetches
+
+
+def lagging(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
+    # What was written before the consumer's first fetch is part of the warm-up.
+    warm_up = max(plan.client_warm_up[kind], 2.2 * LAG_SECONDS)
+    seconds = warm_up + 2 * plan.latency_seconds
+    batch = wire.record_batch([bytes(traffic.RECORD)] * BATCH_RECORDS)
+    with started(make) as cluster, concurrent.futures.ThreadPoolExecutor(2 * PARTITIONS) as pool:
+        traffic.create_topic(cluster, TOPIC, PARTITIONS)
+        leaders, begin = wire.leaders(cluster, TOPIC), time.monotonic() + 2
+        writers, readers = (
+            [pool.submit(work, port, index, batch, begin + delay + index / 100, seconds - delay)
+             for index, (_, port) in enumerate(leaders)] for work, delay in [(write, 0), (read, LAG_SECONDS)])
+        wait_until(begin + warm_up)
+        busy, disk = cluster.cpu_seconds(), gigabytes_from_disk(cluster)
+        for writer in writers:
+            writer.result()
+        taken = sorted(length for reader in readers for start, length in reader.result() or [] if start > begin + warm_up)
+        busy, disk = cluster.cpu_seconds() - busy, gigabytes_from_disk(cluster) - disk
+        late = time.monotonic() - begin - seconds
+    found = {"lagging-cpu": busy / (0.05 * (seconds - warm_up)), "lagging-latency": percentile(taken), "lagging-disk": disk * 1000}
+    say(f"{kind}: a lagging consumer: {found['lagging-cpu']:.2f} CPU s/GB, p50 {taken[len(taken) // 2]:.1f} ms, "
+        f"p99 {percentile(taken):.1f} ms, {disk:.2f} GB from the disk; the clients ended {late:.1f} s late")
+    return found
+
+
+def fill_page_cache(path: Path) -> None:
+    """Reads a file of holes that is as large as the memory. Its pages stay until it is deleted or they are needed."""
+    with path.open("w+b") as file, Path(os.devnull).open("wb") as sink:
+        file.truncate(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
+        while os.sendfile(sink.fileno(), file.fileno(), None, 1 << 30):
+            pass
+
+
+def full_cache(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
+    with started(make) as cluster:
+        fill_page_cache(cluster.directory / "holes")
+        taken, rate, _ = traffic.beside_a_neighbour(cluster, plan.neighbour_seconds)
+    say(f"{kind}: with a full page cache, beside {rate:.0f} MB/s: p99 {percentile(taken):.0f} ms")
+    return {"full-cache": percentile(taken), "full-cache-time": 1000 / rate}
+
+
+MEASUREMENTS = {"lagging": lagging, "full-cache": full_cache}
