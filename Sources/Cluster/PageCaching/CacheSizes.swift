@@ -23,35 +23,39 @@ package struct CacheSizes: Hashable, Sendable {
     /// A limit for each demand on this budget. Accounts get equal shares, and so do the replicas of an account. What one does
     /// not need goes to the others. The tail serves no account, so all replicas share it.
     package func divided(among demands: [CacheDemand]) -> [CacheSizes] {
-        let byAccount = Dictionary(grouping: demands, by: \.account)
-        func limits(_ size: (CacheSizes) -> Int) -> [Account?: Int] {
-            let sizes = byAccount.mapValues { $0.map { size($0.sizes) } }
-            let share = Self.limit(for: sizes.values.map { $0.reduce(0, +) }, within: size(self))
-            return sizes.mapValues { Self.limit(for: $0, within: share) }
+        let accounts = Dictionary(grouping: demands.indices) { demands[$0].account }.values.sorted { $0[0] < $1[0] }
+        var limits = Self.limits(for: demands.map(\.sizes.tail), within: self.tail).map { CacheSizes(tail: $0) }
+        for cache in [\CacheSizes.hot, \.cold] {
+            let sizes = accounts.map { $0.map { demands[$0].sizes[keyPath: cache] } }
+            let shares = Self.limits(for: sizes.map { $0.reduce(0, +) }, within: self[keyPath: cache])
+            for (account, replicas) in accounts.enumerated() {
+                for (replica, limit) in zip(replicas, Self.limits(for: sizes[account], within: shares[account])) {
+                    limits[replica][keyPath: cache] = limit
+                }
+            }
         }
-        let hot = limits(\.hot)
-        let cold = limits(\.cold)
-        let tail = Self.limit(for: demands.map(\.sizes.tail), within: self.tail)
-        return demands.map { CacheSizes(hot: hot[$0.account] ?? 0, cold: cold[$0.account] ?? 0, tail: tail) }
+        return limits
     }
 
-    /// The highest common limit with which the demands fit, even if the largest one grows.
-    private static func limit(for demands: [Int], within budget: Int) -> Int {
+    /// The highest common limit with which the demands fit, even if the largest one grows. What cannot be divided goes to the
+    /// largest demands, because there may be more of them than blocks.
+    private static func limits(for demands: [Int], within budget: Int) -> [Int] {
+        var unmet = demands.indices.sorted { demands[$0] < demands[$1] }[...]
         var rest = budget
-        var count = max(1, demands.count)
-        for demand in demands.sorted().dropLast() {
-            guard demand <= rest / count else { break }
-            rest -= demand
-            count -= 1
+        while unmet.count > 1, let smallest = unmet.first, demands[smallest] <= rest / unmet.count {
+            rest -= demands[unmet.removeFirst()]
         }
-        return rest / count
+        let (share, remainder) = rest.quotientAndRemainder(dividingBy: max(1, unmet.count))
+        var limits = demands.map { _ in share }
+        for index in unmet.suffix(remainder) { limits[index] += 1 }
+        return limits
     }
 }
 
 /// What a replica would keep if it had the budget to itself.
 package struct CacheDemand: Hashable, Sendable {
     package let sizes: CacheSizes
-    /// The account of the reader that is furthest behind; nil if that is a broker, or if there is no reader.
+    /// The account of the consumer that is furthest behind; nil if there is none.
     package let account: Account?
 
     package init(_ sizes: CacheSizes, for account: Account?) {

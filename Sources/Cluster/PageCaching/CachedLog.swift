@@ -23,19 +23,21 @@ package struct CachedLog: Sendable {
     private var readers: [Reader] = []
 
     /// A reader counts for this long after its last records, which outlasts a restart or a rebalance of its group.
-    package static let readerLifetime = Interval.seconds(60)
-    /// Bounds the work for a fetch. What stays for the readers behind also serves those in front.
-    package static let readerCountMax = 32
+    private static let readerLifetime = Interval.seconds(60)
+    /// Bounds the work for a fetch. Beyond it, the consumer that is closest ahead of another reader relies on that one.
+    private static let readerCountMax = 32
     /// More would not make a disk faster.
-    package static let readAheadMax = 8
+    private static let readAheadMax = 8
 
     private struct Reader {
         let id: LogReader
         /// The blocks of its latest response, which may not be sent yet.
-        var blocks: Range<Int>
+        let blocks: Range<Int>
         /// The first block since its last jump.
         var origin: Int
-        var seen: Instant
+        /// The block of that response which it reads from the disk itself.
+        var missed: Int?
+        let seen: Instant
 
         /// Grows with what it has read, so that a look at a few records loads nothing more.
         var readAhead: Int { min(2 * (self.blocks.lowerBound - self.origin), CachedLog.readAheadMax) }
@@ -58,13 +60,16 @@ package struct CachedLog: Sendable {
         }
     }
 
-    package enum OnRead: Hashable, Sendable {
-        /// The blocks were cached, and there is nothing to do.
-        case hit
-        /// They were cached, and the reader has advanced behind the end of the log: `trim` is due.
-        case hitAndTrim
-        /// Some come from the disk: `trim` is due.
-        case miss
+    package struct OnRead: Hashable, Sendable {
+        /// Whether the blocks were cached before the reader reached them.
+        package let isHit: Bool
+        /// A reader at the end of the log needs no `trim`, because the writes cause enough of them.
+        package let isTrimDue: Bool
+
+        package init(isHit: Bool, isTrimDue: Bool) {
+            self.isHit = isHit
+            self.isTrimDue = isTrimDue
+        }
     }
 
     package struct OnTrim: Hashable, Sendable {
@@ -89,37 +94,41 @@ package struct CachedLog: Sendable {
         _ read: Range<Int>, of blocks: Range<Int>, by id: LogReader, now: Instant
     ) -> OnRead {
         self.follow(blocks)
-        var reader = Reader(id: id, blocks: read, origin: read.lowerBound, seen: now)
+        let absent = read.last { !self.cached.contains($0) }
+        if absent != nil { self.cached.insert(contentsOf: read) }
+        var reader = Reader(id: id, blocks: read, origin: read.lowerBound, missed: absent, seen: now)
         var hasMoved = true
         if let index = self.readers.firstIndex(where: { $0.id == id }) {
-            let last = self.readers[index].blocks
-            if last.lowerBound...last.upperBound ~= read.lowerBound { reader.origin = self.readers[index].origin }
-            hasMoved = last.lowerBound != read.lowerBound
+            let last = self.readers[index]
+            if last.blocks.lowerBound...last.blocks.upperBound ~= read.lowerBound {
+                reader.origin = last.origin
+                if absent == nil, last.missed == read.lowerBound { reader.missed = last.missed }
+            }
+            hasMoved = last.blocks.lowerBound != read.lowerBound
             self.readers[index] = reader
         } else {
             self.add(reader, now: now)
         }
-        guard read.allSatisfy(self.cached.contains) else {
-            self.cached.insert(contentsOf: read)
-            return .miss
-        }
-        return hasMoved && read.upperBound + 1 < blocks.upperBound ? .hitAndTrim : .hit
+        return OnRead(
+            isHit: reader.missed == nil, isTrimDue: absent != nil || hasMoved && read.upperBound + 1 < blocks.upperBound
+        )
     }
 
     /// Nil if no block could be released, so that the log needs no attention before its next read or write.
     package mutating func demand(in log: Extent, budget: CacheSizes, now: Instant) -> CacheDemand? {
         self.update(log, now: now)
         guard let oldest = self.cached.ranges.first, oldest.lowerBound < log.writtenEnd else { return nil }
-        let last = self.readers.min { $0.blocks.lowerBound < $1.blocks.lowerBound }
-        let isUploadLast = log.upload ?? .max < last?.blocks.lowerBound ?? .max
-        return CacheDemand(
-            self.selection(in: log, limit: budget, reach: budget.hot).sizes, for: isUploadLast ? nil : last?.id.account)
+        let last = self.readers.filter { $0.id.account != nil }.min { $0.blocks.lowerBound < $1.blocks.lowerBound }
+        return CacheDemand(self.selection(in: log, limit: budget, reach: budget.hot).sizes, for: last?.id.account)
     }
 
-    /// Brings the cached blocks within `limit`, and reads ahead.
-    package mutating func trim(_ log: Extent, to limit: CacheSizes, of budget: CacheSizes, now: Instant) -> OnTrim {
+    /// Brings the cached blocks within `limit`.
+    package mutating func trim(
+        _ log: Extent, to limit: CacheSizes, of budget: CacheSizes, readsAhead: Bool, now: Instant
+    ) -> OnTrim {
         self.update(log, now: now)
-        let (kept, sizes) = self.selection(in: log, limit: limit, reach: budget.hot)
+        let (wanted, sizes) = self.selection(in: log, limit: limit, reach: budget.hot)
+        let kept = readsAhead ? wanted : wanted.intersection(self.cached)
         defer { self.cached = kept }
         return OnTrim(
             release: Array(self.cached.subtracting(kept).ranges), load: Array(kept.subtracting(self.cached).ranges),
@@ -139,8 +148,8 @@ package struct CachedLog: Sendable {
         var sizes = CacheSizes()
         // The block after its window tells whether a reader is cold, because the window may be loaded already.
         let cold = self.readers.filter { !next($0.readAhead + 1, from: $0.blocks.upperBound).isSubset(of: self.cached) }
-        for reader in cold {
-            let window = next(min(reader.readAhead, limit.cold / cold.count), from: reader.blocks.upperBound)
+        for (index, reader) in cold.enumerated() {
+            let window = next(min(reader.readAhead, (limit.cold + index) / cold.count), from: reader.blocks.upperBound)
             sizes.cold += kept.add(first: .max, of: window)
         }
         let positions = self.readers.map(\.blocks.upperBound) + [log.upload].compactMap(\.self)
@@ -159,12 +168,15 @@ package struct CachedLog: Sendable {
     private mutating func add(_ reader: Reader, now: Instant) {
         self.forgetReaders(now: now)
         self.readers.append(reader)
-        guard self.readers.count > Self.readerCountMax,
-            let first = self.readers.indices.max(by: {
-                self.readers[$0].blocks.lowerBound < self.readers[$1].blocks.lowerBound
-            })
-        else { return }
-        self.readers.remove(at: first)
+        guard self.readers.count > Self.readerCountMax else { return }
+        var closest = (index: self.readers.count - 1, gap: Int.max)
+        for (index, ahead) in self.readers.enumerated() where closest.gap > 0 && ahead.id.account != nil {
+            for other in self.readers.indices where other != index {
+                let gap = ahead.blocks.lowerBound - self.readers[other].blocks.lowerBound
+                if gap >= 0, gap < closest.gap { closest = (index, gap) }
+            }
+        }
+        self.readers.remove(at: closest.index)
     }
 
     private mutating func forgetReaders(now: Instant) {

@@ -24,4 +24,10 @@ struct CacheSizesTests {
             self.limits([("a", 120), ("a.x", 120), ("a.y", 120), ("b", 120)])
                 == [greedy, greedy, greedy, CacheSizes(hot: 60, cold: 60, tail: 30)])
     }
+
+    @Test("The budget is used also if there are more replicas than blocks")
+    func remainder() {
+        let limits = self.limits(Array(repeating: ("a", 8), count: 200))
+        #expect(limits.reduce(into: CacheSizes(), +=) == CacheSizes(hot: 120, cold: 120, tail: 120))
+    }
 }

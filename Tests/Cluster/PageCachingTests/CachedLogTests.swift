@@ -2,6 +2,12 @@ import ApusCore
 import PageCaching
 import Testing
 
+extension CachedLog.OnRead {
+    fileprivate static let hit = Self(isHit: true, isTrimDue: false)
+    fileprivate static let hitAndTrim = Self(isHit: true, isTrimDue: true)
+    fileprivate static let miss = Self(isHit: false, isTrimDue: true)
+}
+
 @Suite("The cached blocks of a log")
 struct CachedLogTests {
     private var cache = CachedLog(blocks: 0..<1)
@@ -22,7 +28,7 @@ struct CachedLogTests {
     {
         let extent = CachedLog.Extent(
             blocks: self.blocks, writtenEnd: writtenEnd ?? self.blocks.upperBound - 1, upload: upload)
-        return self.cache.trim(extent, to: limit ?? self.budget, of: self.budget, now: self.now)
+        return self.cache.trim(extent, to: limit ?? self.budget, of: self.budget, readsAhead: true, now: self.now)
     }
 
     private mutating func demand(upload: Int? = nil) -> CacheDemand? {
@@ -60,7 +66,7 @@ struct CachedLogTests {
     mutating func coldReader() {
         self.budget.hot = 50
         self.trim()
-        #expect(self.read(0) == .miss)
+        #expect([self.read(0), self.read(0)] == [.miss, .init(isHit: false, isTrimDue: false)])
         #expect(self.trim() == .init(kept: CacheSizes(tail: 5)))
         #expect(self.read(1) == .miss)
         #expect(self.trim() == .init(release: [0..<1], load: [2..<4], kept: CacheSizes(cold: 2, tail: 5)))
@@ -89,16 +95,18 @@ struct CachedLogTests {
         self.budget.tail = 0
         #expect(self.trim(upload: 10) == .init(release: [0..<10], kept: CacheSizes(hot: 90)))
         self.read(100)
-        #expect(self.demand(upload: 10) == CacheDemand(CacheSizes(hot: 90), for: nil))
+        #expect(self.demand(upload: 10) == CacheDemand(CacheSizes(hot: 90), for: Account(of: "u1")))
         self.trim(to: CacheSizes(), upload: 10)
         #expect(self.trim(upload: 40) == .init(release: [10..<40]))
     }
 
-    @Test("Any number of readers in front do not displace the last one")
+    @Test("Crowds of readers at both ends do not displace one in between")
     mutating func manyReaders() {
-        self.read(20)
-        for reader: UInt64 in 2...1000 { self.read(90, by: reader) }
-        #expect(self.trim().release == [0..<15])
+        self.budget = CacheSizes(hot: 30)
+        for reader: UInt64 in 2...100 { self.read(0, by: reader) }
+        self.read(69)
+        for reader: UInt64 in 101...200 { self.read(90, by: reader) }
+        #expect(self.trim().release == [2..<69])
     }
 
     @Test(
@@ -118,8 +126,8 @@ struct CachedLogTests {
             let reader = any(0..<3)
             positions[reader] += any(0..<2)
             if !self.blocks.contains(positions[reader]) { positions[reader] = any(self.blocks) }
-            #expect(
-                (self.read(positions[reader], by: UInt64(reader)) == .miss) == pages.insert(positions[reader]).inserted)
+            let outcome = self.read(positions[reader], by: UInt64(reader))
+            if pages.insert(positions[reader]).inserted { #expect(outcome == .miss) }
             let limit = CacheSizes(hot: any(0..<60), cold: any(0..<9), tail: any(0..<9))
             let trim = self.trim(to: limit)
             #expect(pages.isSuperset(of: trim.release.joined()) && pages.isDisjoint(with: trim.load.joined()))

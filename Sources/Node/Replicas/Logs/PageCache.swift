@@ -6,17 +6,20 @@ import Synchronization
 package import Telemetry
 
 /// Keeps the logs of a broker within their budgets of the page cache, so that the system uses the same memory again and again.
-/// Any thread may call it, and no call waits. It works on one I/O thread at a time.
+/// Any thread may call it. One I/O thread reads ahead, and another one releases, so that a slow read delays no release.
 ///
 /// Internal topics are left to the system, because a new coordinator reads a whole log without warning.
 package final class PageCache: Sendable {
     /// How often the budgets are divided. Until then, the replicas together may exceed them by what they read and write.
     static let divisionInterval = Interval.seconds(1)
 
+    private enum Cause { case read, write }
+
     private struct Entry {
-        let partition: Partition
+        var partition: Partition
         var limit: CacheSizes
-        var isTrimQueued = false
+        /// The trims that wait for their thread.
+        var queued: Set<Cause> = []
     }
 
     private struct State {
@@ -29,7 +32,8 @@ package final class PageCache: Sendable {
     }
 
     private let state = Mutex(State())
-    private let work: WorkInTurn
+    private let reads: WorkInTurn
+    private let releases: WorkInTurn
     private let clock: NodeClock
     private let blockBytes: Int
     private let memoryBytes: Int
@@ -39,7 +43,8 @@ package final class PageCache: Sendable {
     private let releasedBytes = Counter()
 
     package init(pool: BlockingPool, clock: NodeClock, blockBytes: Int, memoryBytes: Int) {
-        self.work = WorkInTurn(pool: pool)
+        self.reads = WorkInTurn(pool: pool)
+        self.releases = WorkInTurn(pool: pool)
         self.clock = clock
         self.blockBytes = blockBytes
         self.memoryBytes = memoryBytes
@@ -59,33 +64,37 @@ package final class PageCache: Sendable {
     package func sent(_ reply: FetchReply, of partition: Partition, to reader: LogReader, now: Instant) {
         guard !partition.isInternal, let outcome = partition.noteRead(reply, by: reader, now: now)
         else { return }
-        (outcome == .miss ? self.missBytes : self.hitBytes).increment(by: reply.byteCount)
-        if outcome != .hit { self.trimSoon(partition) }
+        (outcome.isHit ? self.hitBytes : self.missBytes).increment(by: reply.byteCount)
+        if outcome.isTrimDue { self.trimSoon(partition, after: .read) }
     }
 
-    /// To be called when records have reached the disk, or have been read from it.
-    func trimSoon(_ partition: Partition) {
-        guard !partition.isInternal else { return }
-        let wasQueued = self.state.withLock { state in
-            let known = state.entries[partition.id]
-            state.entries[partition.id] = Entry(
-                partition: partition, limit: known?.limit ?? state.budget, isTrimQueued: true)
-            return known?.isTrimQueued == true
+    /// To be called when records have reached the disk.
+    func written(_ partition: Partition) {
+        if !partition.isInternal { self.trimSoon(partition, after: .write) }
+    }
+
+    private func trimSoon(_ partition: Partition, after cause: Cause) {
+        let isNew = self.state.withLock { state in
+            var entry = state.entries[partition.id] ?? Entry(partition: partition, limit: state.budget)
+            // The replica may have been replaced.
+            entry.partition = partition
+            defer { state.entries[partition.id] = entry }
+            return entry.queued.insert(cause).inserted
         }
-        guard !wasQueued else { return }
-        self.work.perform { [id = partition.id] in
+        guard isNew else { return }
+        (cause == .read ? self.reads : self.releases).perform { [id = partition.id] in
             let (entry, budget) = self.state.withLock { state in
-                state.entries[id]?.isTrimQueued = false
+                state.entries[id]?.queued.remove(cause)
                 return (state.entries[id], state.budget)
             }
-            if let entry { _ = self.trim(entry.partition, to: entry.limit, of: budget) }
+            if let entry { _ = self.trim(entry.partition, to: entry.limit, of: budget, readsAhead: cause == .read) }
         }
     }
 
     /// To be called every `divisionInterval`.
     func divideSoon() {
         let isDue = self.state.withLock { !$0.entries.isEmpty && !exchange(&$0.isDivisionQueued, with: true) }
-        if isDue { self.work.perform { self.divide() } }
+        if isDue { self.releases.perform { self.divide() } }
     }
 
     private func divide() {
@@ -96,14 +105,14 @@ package final class PageCache: Sendable {
                 demands.append((partition, demand))
             } else {
                 self.state.withLock {
-                    if $0.entries[partition.id]?.isTrimQueued == false { $0.entries[partition.id] = nil }
+                    if $0.entries[partition.id]?.queued.isEmpty == true { $0.entries[partition.id] = nil }
                 }
             }
         }
         var kept = CacheSizes()
         for ((partition, _), limit) in zip(demands, budget.divided(among: demands.map(\.demand))) {
             self.state.withLock { $0.entries[partition.id]?.limit = limit }
-            kept += self.trim(partition, to: limit, of: budget)
+            kept += self.trim(partition, to: limit, of: budget, readsAhead: false)
         }
         self.state.withLock { state in
             state.kept = kept
@@ -111,8 +120,11 @@ package final class PageCache: Sendable {
         }
     }
 
-    private func trim(_ partition: Partition, to limit: CacheSizes, of budget: CacheSizes) -> CacheSizes {
-        guard let trim = partition.trimCache(to: limit, of: budget, now: self.clock.monotonic) else {
+    private func trim(_ partition: Partition, to limit: CacheSizes, of budget: CacheSizes, readsAhead: Bool)
+        -> CacheSizes
+    {
+        guard let trim = partition.trimCache(to: limit, of: budget, readsAhead: readsAhead, now: self.clock.monotonic)
+        else {
             return CacheSizes()
         }
         for range in trim.release { self.releasedBytes.increment(by: range.count * self.blockBytes) }

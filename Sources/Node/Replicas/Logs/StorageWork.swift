@@ -91,7 +91,7 @@ package final class StorageWork: Sendable {
         while let partition = self.writeOuts.withLock({ $0.next() }) {
             do {
                 if try partition.writeOut() { self.writeOuts.withLock { $0.addAgain(partition) } }
-                self.pageCache.trimSoon(partition)
+                self.pageCache.written(partition)
             } catch {
                 self.failed("cannot write a log to the disk", partition, error)
             }
@@ -112,7 +112,7 @@ package final class StorageWork: Sendable {
         self.perform {
             do {
                 try partition.flush()
-                self.pageCache.trimSoon(partition)
+                self.pageCache.written(partition)
             } catch {
                 self.failed("cannot flush log", partition, error)
             }

@@ -17,10 +17,10 @@ package final class WorkInTurn: Sendable {
             return !self.isRunning
         }
 
-        /// The next work; nil ends the thread.
-        mutating func next() -> (@Sendable () -> Void)? {
+        /// All waiting work; nil ends the thread.
+        mutating func next() -> [@Sendable () -> Void]? {
             self.isRunning = !self.waiting.isEmpty
-            return self.isRunning ? self.waiting.removeFirst() : nil
+            return self.isRunning ? exchange(&self.waiting, with: []) : nil
         }
     }
 
@@ -37,6 +37,10 @@ package final class WorkInTurn: Sendable {
     }
 
     private func performAll() {
-        while let work = self.queue.withLock({ $0.next() }) { work() }
+        while var batch = self.queue.withLock({ $0.next() }) {
+            batch.reverse()
+            // Finished work frees its memory at once.
+            while let work = batch.popLast() { work() }
+        }
     }
 }

@@ -11,8 +11,8 @@ package struct FetchReply: Sendable {
     package var lastStableOffset: Offset = .unknown
     package var logStartOffset: Offset = .unknown
     package var records = ReplyRecords.none
-    /// Where the records begin in the local log; nil if they are not from there.
-    fileprivate(set) var position: LogPosition?
+    /// Where the records are in the local log; nil if they are not from there.
+    fileprivate(set) var stored: (position: LogPosition, byteCount: Int)?
     /// The part of the read that accesses files. It is executed after the lock is released.
     fileprivate var deferred: DeferredRead?
     /// Set if the records are only in the object store. Unless `ColdReads` reads them, the reply is an error.
@@ -40,7 +40,7 @@ package struct FetchReply: Sendable {
     /// Takes the result of the read.
     package mutating func take(_ found: FoundRecords) {
         self.records = found.records
-        if let position = found.position { self.position = position }
+        if let position = found.position { self.stored = (position, found.records.count) }
         if let bytes = found.availableBytes { self.availableBytes = bytes }
         if self.abortedTransactions != nil { self.abortedTransactions = found.abortedTransactions }
     }

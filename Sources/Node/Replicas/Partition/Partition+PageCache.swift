@@ -8,8 +8,7 @@ import StoredObjects
 extension Partition {
     /// Nil unless the records of the reply are in the local log.
     func noteRead(_ reply: FetchReply, by reader: LogReader, now: Instant) -> CachedLog.OnRead? {
-        guard let position = reply.position else { return nil }
-        let byteCount = reply.byteCount
+        guard let (position, byteCount) = reply.stored else { return nil }
         return self.withState { state in
             guard let read = state.log.blocks(from: position, byteCount: byteCount) else { return nil }
             return state.cache.read(read, of: state.log.blocks, by: reader, now: now)
@@ -24,11 +23,11 @@ extension Partition {
         }
     }
 
-    /// Releases pages and reads ahead; nil if the log is closed. Blocks on the disk.
-    func trimCache(to limit: CacheSizes, of budget: CacheSizes, now: Instant) -> CachedLog.OnTrim? {
+    /// Nil if the log is closed. Blocks on the disk if it reads ahead.
+    func trimCache(to limit: CacheSizes, of budget: CacheSizes, readsAhead: Bool, now: Instant) -> CachedLog.OnTrim? {
         let work = self.withState { state -> (trim: CachedLog.OnTrim, released: LogPages, loaded: LogPages)? in
             guard let extent = state.cacheExtent else { return nil }
-            let trim = state.cache.trim(extent, to: limit, of: budget, now: now)
+            let trim = state.cache.trim(extent, to: limit, of: budget, readsAhead: readsAhead, now: now)
             return (trim, state.log.pages(of: trim.release), state.log.pages(of: trim.load))
         }
         // In this order, the system uses the same memory again.

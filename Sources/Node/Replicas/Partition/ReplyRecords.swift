@@ -32,7 +32,7 @@ package struct FoundRecords: Sendable {
     let abortedTransactions: [AbortedTransaction]?
     /// See `FetchReply.availableBytes`; nil if it is already known.
     let availableBytes: Int?
-    /// See `FetchReply.position`; nil for converted records.
+    /// See `FetchReply.stored`; nil for converted records.
     let position: LogPosition?
 
     /// Leaves out the front of a first batch. Clients take it for a record that they can never fetch, and fail or skip it.

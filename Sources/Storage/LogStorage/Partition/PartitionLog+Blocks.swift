@@ -3,7 +3,7 @@ import FileSystem
 
 /// Numbers the blocks of the page cache through all segments of a log. Each segment begins with a new block.
 ///
-/// Rolls, deletions and truncations keep the numbers. A compaction shifts those of the segments that it rewrites.
+/// Rolls, deletions and truncations keep the numbers. A compaction shifts them up to the last segment that it rewrites.
 struct BlockNumbers {
     /// One for each segment, unless `isOutdated`.
     private(set) var starts: [(baseOffset: Offset, block: Int)] = []
@@ -87,25 +87,29 @@ extension PartitionLog {
         return self.block(Int(Double(segment.size) * share), inSegment: index)
     }
 
-    /// - Parameter ranges: ascending.
+    /// - Parameter ranges: within `blocks`.
     package func pages(of ranges: [Range<Int>]) -> LogPages {
         var pages = LogPages()
-        var rest = ranges[...]
         let blockBytes = self.fileSystem.cacheBlockBytes
-        // Most ranges are near the end.
-        for (index, segment) in zip(self.segments.indices.reversed(), self.segments.reversed()) {
-            guard !rest.isEmpty else { break }
-            let first = self.block(0, inSegment: index)
-            while let range = rest.last {
-                let part = range.clamped(to: first..<first + segment.size / blockBytes + 1)
+        for range in ranges {
+            for index in self.segmentIndex(ofBlock: range.lowerBound)..<self.segments.count {
+                let first = self.block(0, inSegment: index)
+                let part = range.clamped(to: first..<first + self.segments[index].size / blockBytes + 1)
+                guard !part.isEmpty else { break }
                 let positions = (part.lowerBound - first) * blockBytes..<(part.upperBound - first) * blockBytes
-                if !part.isEmpty { pages.parts.append((segment.log, positions)) }
-                guard range.lowerBound >= first else { break }
-                rest.removeLast()
+                pages.parts.append((self.segments[index].log, positions))
             }
         }
-        pages.parts.reverse()
         return pages
+    }
+
+    private func segmentIndex(ofBlock block: Int) -> Int {
+        var rest = self.segments.indices
+        while rest.count > 1 {
+            let middle = rest.lowerBound + rest.count / 2
+            rest = self.block(0, inSegment: middle) <= block ? rest[middle...] : rest[..<middle]
+        }
+        return rest.lowerBound
     }
 
     private func block(_ position: Int, inSegment index: Int) -> Int {
