@@ -67,6 +67,7 @@ package final class ReplicaAssigner: Sendable {
         var round = Round(image)
         for id in changed { self.apply(id, &round) }
         self.moveFetchers(round)
+        if self.tier != nil { self.watchOwners(of: changed, image) }
         self.applyConfigurations(delta.changedConfigurations, image)
         self.applyBrokers(delta.changedBrokers.sorted(), round)
         self.mover.applied(image)
@@ -103,6 +104,15 @@ package final class ReplicaAssigner: Sendable {
             } else {
                 self.fetchers.fetch(partition, from: leader, leaderEpoch: epoch, image: round.image)
             }
+        }
+    }
+
+    private func watchOwners(of ids: [TopicIDPartition], _ image: MetadataImage) {
+        for id in ids {
+            guard let topic = image.topic(id: id.topicID), let state = topic[id.partition], state.replicas.count == 1,
+                state.hasLeader, state.leader != self.localID, image.isCloudTopic(topic.name)
+            else { continue }
+            self.fetchers.watch(state.leader, image: image)
         }
     }
 

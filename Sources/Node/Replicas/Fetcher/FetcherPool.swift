@@ -19,6 +19,8 @@ package final class FetcherPool: Sendable {
         var fetchers: [Seat: Fetcher] = [:]
         /// The fetcher of each partition.
         var seats: [TopicIDPartition: Seat] = [:]
+        /// The other brokers that have owned a cloud partition.
+        var watched: Set<NodeID> = []
         var fetcherCount: Int
         var isStopped = false
 
@@ -73,6 +75,18 @@ package final class FetcherPool: Sendable {
         self.fetcher(seat, image: image)?.add(partition, leaderEpoch: leaderEpoch, standing: standing ?? .eligible)
     }
 
+    /// Keeps a connection to the owner of a cloud partition. It has no followers, and `PeerSuspicions` needs a connection to
+    /// notice its death.
+    func watch(_ owner: NodeID, image: MetadataImage) {
+        if self.state.withLock({ $0.watched.insert(owner).inserted }) { self.resumeWatches(image: image) }
+    }
+
+    private func resumeWatches(image: MetadataImage) {
+        for owner in self.state.withLock({ $0.watched.sorted() }) {
+            self.fetcher(Seat(leader: owner, index: 0), image: image)?.watch()
+        }
+    }
+
     /// Changes the number of fetchers per leader. Creates new fetchers, which continue from the current log end
     /// offsets.
     func setFetcherCount(_ count: Int, image: MetadataImage) {
@@ -85,6 +99,7 @@ package final class FetcherPool: Sendable {
         }
         for fetcher in stopped { fetcher.stop() }
         self.resume(followed, image: image)
+        self.resumeWatches(image: image)
     }
 
     /// Continues to fetch partitions whose fetchers were stopped.
@@ -115,6 +130,7 @@ package final class FetcherPool: Sendable {
             for (_, fetcher) in moved.sorted(by: { $0.key < $1.key }) { fetcher.fetcher.stop() }
             self.resume(self.state.withLock { $0.seats.filter { moved[$0.value] != nil } }, image: image)
         }
+        if !changed.isEmpty { self.resumeWatches(image: image) }
     }
 
     package func stop() {

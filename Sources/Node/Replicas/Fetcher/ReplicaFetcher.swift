@@ -38,6 +38,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     private var request = FollowerFetchRequest()
     private var wakeUp: TimerID?
     private(set) var isStopped = false
+    private var isWatching = false
 
     /// The request timeout: the maximum wait on the leader plus a margin.
     private var answerTimeout: Interval {
@@ -102,6 +103,15 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         }
     }
 
+    /// Keeps the connection in use while there is no partition to fetch. Thread-safe.
+    func watch() {
+        self.loop.execute {
+            guard !self.isWatching else { return }
+            self.isWatching = true
+            self.keepAlive()
+        }
+    }
+
     /// Closes the connection permanently. Thread-safe.
     func stop() {
         self.loop.execute {
@@ -130,6 +140,25 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         channel.send(self.message(), timeout: self.answerTimeout) { [weak self] result in
             self?.answered(result)
         }
+    }
+
+    /// A connection that the peer closes as idle would make it suspected.
+    private func keepAlive() {
+        guard !self.isStopped else { return }
+        self.fetchNothing()
+        let idleMax = self.services.configuration.network.connectionIdleMax ?? .seconds(600)
+        let pause = Interval.milliseconds(min(max(idleMax.milliseconds / 2, 100), 60_000))
+        _ = self.loop.schedule(after: pause) { [weak self] in self?.keepAlive() }
+    }
+
+    /// A dying broker closes the connections on which a follower has fetched before those of its clients.
+    private func fetchNothing() {
+        guard self.isWatching, self.partitions.isEmpty, let channel = self.channel, channel.pendingCount == 0 else {
+            return
+        }
+        var message = FetchRequest()
+        message.replicaState.replicaId = self.services.configuration.nodeID
+        channel.send(message, timeout: self.answerTimeout) { _ in }
     }
 
     private func cancelWakeUp() {
@@ -466,6 +495,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
 extension ReplicaFetcher {
     func channelOpened(_ channel: RequestChannel) {
         self.services.suspicions.connected(to: channel.peer, probe: channel.closeProbe)
+        self.fetchNothing()
         self.fetchNext()
     }
 
