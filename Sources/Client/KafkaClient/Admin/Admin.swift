@@ -158,7 +158,7 @@ package struct Admin: Sendable {
                 case .proceed:
                     found[partition] = ListedOffset(offset: answer.offset, timestamp: answer.timestamp)
                     left[partition] = nil
-                case .retry, .findLeader: break
+                case .retry, .findLeader, .awaitTakeover: break
                 case .reset, .fail: throw .refused(answer.errorCode, nil, "listing offsets of \(partition)")
                 }
             }

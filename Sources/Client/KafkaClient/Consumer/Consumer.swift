@@ -117,7 +117,8 @@ package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked S
     ) -> Bool {
         let now = self.loop.now
         partition.retryAt = nil
-        switch FetchErrorAction(code) {
+        let epoch = self.cluster.metadata.partition(partition.topic, partition.index)?.leaderEpoch
+        switch FetchErrorAction(code, askedEpoch: epoch, hint: hint) {
         case .proceed:
             partition.refusedEpoch = nil
             return true
@@ -128,6 +129,11 @@ package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked S
             partition.preferred = nil
         case .reset:
             self.reset(partition)
+        case .awaitTakeover:
+            partition.preferred = nil
+            partition.retryAt = now + self.configuration.retryBackoff
+            partition.refusedEpoch = nil
+            self.cluster.requestRefresh()
         case .findLeader:
             let wasFollower = partition.preferred != nil
             partition.preferred = nil
@@ -137,9 +143,7 @@ package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked S
                 break
             }
             partition.retryAt = now + self.configuration.retryBackoff
-            if !wasFollower {
-                partition.refusedEpoch = self.cluster.metadata.partition(partition.topic, partition.index)?.leaderEpoch
-            }
+            if !wasFollower { partition.refusedEpoch = epoch }
             self.cluster.requestRefresh()
         case .fail:
             self.fail(partition, .refused(code, nil, "reading \(partition.topic)-\(partition.index)"))
@@ -183,13 +187,18 @@ package enum FetchErrorAction: Hashable, Sendable {
     case retry
     /// Retry after a metadata update.
     case findLeader
+    /// Retry after the backoff, also without a new epoch: the broker knows of its election, but does not serve yet.
+    case awaitTakeover
     /// The position is out of range.
     case reset
     /// The error is permanent.
     case fail
 
-    package init(_ code: ErrorCode) {
+    /// - Parameter hint: the current leader in the response (KIP-951).
+    package init(_ code: ErrorCode, askedEpoch: LeaderEpoch? = nil, hint: (leader: NodeID, epoch: LeaderEpoch)? = nil) {
+        let isElected = hint.map { $0.leader == .none && $0.epoch >= 0 && $0.epoch == askedEpoch } ?? false
         switch code {
+        case .notLeaderOrFollower where isElected: self = .awaitTakeover
         case .noError: self = .proceed
         case .offsetOutOfRange: self = .reset
         case .notLeaderOrFollower, .fencedLeaderEpoch, .unknownLeaderEpoch, .leaderNotAvailable, .replicaNotAvailable,
