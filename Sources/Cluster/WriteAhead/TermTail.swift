@@ -20,6 +20,8 @@ struct TermTail: Sendable {
     var mustCarry = false
     /// Whether an upload was requested and no manifest was confirmed since.
     var isUploading = false
+    /// Whether the term continues an earlier one and has no chunk yet. Its producers have waited for the takeover.
+    private(set) var followsPause: Bool
 
     struct Hold: Sendable {
         let object: Int64
@@ -29,10 +31,12 @@ struct TermTail: Sendable {
 
     init(at offset: Offset) {
         (self.manifestEnd, self.confirmedEnd, self.writtenEnd) = (offset, offset, offset)
+        self.followsPause = offset > 0
     }
 
     mutating func add(_ hold: Hold, isCarried: Bool) {
         self.holds.append(hold)
+        self.followsPause = false
         self.byteCount = hold.byteCount + (isCarried ? 0 : self.byteCount)
         if isCarried { self.carried = hold }
     }

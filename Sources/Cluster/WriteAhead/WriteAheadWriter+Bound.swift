@@ -2,6 +2,8 @@ import ApusCore
 
 /// The bound of a write-ahead log. At three quarters of a limit, the writer frees all but the newest three eighths. At
 /// the limit, appends wait.
+///
+/// A takeover sends a request for each object. So the writer frees small objects much earlier, because carrying them is cheap.
 extension WriteAheadWriter {
     var isFull: Bool { self.load.byteCount >= self.limits.logBytes || self.load.count >= self.limits.objectCount }
 
@@ -10,9 +12,10 @@ extension WriteAheadWriter {
     mutating func freeOldObjects() -> [Effect] {
         guard self.mustCheckBound, self.carryCount == 0 else { return [] }
         self.mustCheckBound = false
-        guard
-            self.load.byteCount > self.limits.logBytes / 4 * 3 || self.load.count > self.limits.objectCount * 3 / 4,
-            let newest = self.newestToFree()
+        let areSmall = self.load.byteCount < self.load.count * self.limits.smallObjectBytes
+        let countMax = min(self.limits.objectCount * 3 / 4, areSmall ? self.limits.smallObjectCount : .max)
+        guard self.load.byteCount > self.limits.logBytes / 4 * 3 || self.load.count > countMax,
+            let newest = self.newestToFree(keptCount: max(1, countMax / 2))
         else { return [] }
         // All carried chunks together stay below what is kept, so that they do not push each other out again and again.
         var room = self.limits.logBytes / 4
@@ -44,12 +47,11 @@ extension WriteAheadWriter {
     }
 
     /// The newest confirmed object that does not fit into the part of the write-ahead log that is kept.
-    private func newestToFree() -> Int64? {
+    private func newestToFree(keptCount: Int) -> Int64? {
         var kept = (byteCount: 0, count: 0)
         for (number, object) in self.objects.filter({ $1.ledHolds > 0 }).sorted(by: { $0.key > $1.key }) {
             kept = (kept.byteCount + object.byteCount, kept.count + 1)
-            let isBeyond =
-                kept.byteCount > self.limits.logBytes / 8 * 3 || kept.count > max(1, self.limits.objectCount * 3 / 8)
+            let isBeyond = kept.byteCount > self.limits.logBytes / 8 * 3 || kept.count > keptCount
             if isBeyond, number < self.confirmedEnd { return number }
         }
         return nil

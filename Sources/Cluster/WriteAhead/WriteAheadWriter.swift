@@ -6,7 +6,7 @@ package import ApusCore
 ///
 /// | From | To | Cause |
 /// |---|---|---|
-/// | (none) | putting | records wait, and they fill an object or the linger has passed |
+/// | (none) | putting | records wait, and they fill an object or the linger has passed, or a part of it after `hurry` |
 /// | putting | stored | `stored` |
 /// | stored | confirmed | `looked`, for a look that began when it and all earlier objects were stored |
 /// | confirmed | (deleted) | all of its chunks are released |
@@ -37,14 +37,21 @@ package struct WriteAheadWriter: Sendable {
     var mustCheckBound = false
     private var lastBegin: Instant?
     private var timer: Instant?
+    /// Whether producers can send nothing more until the waiting records are confirmed, and since when that is known.
+    private var isHurried = false
+    private var hurriedAt: Instant?
 
     package struct Limits: Equatable, Sendable {
-        /// `apus.cloud.linger.ms`: the least time between two objects that are not full.
+        /// `apus.cloud.linger.ms`: the least time between two objects that are neither full nor early.
         package var linger: Interval
         /// `apus.cloud.stream.bytes`. A takeover reads at most about this much.
         package var logBytes: Int
         /// A takeover sends a request for each object.
         package var objectCount = 1000
+        /// Old objects are freed beyond this number, which a takeover reads at once, if the average object is small.
+        package var smallObjectCount = 64
+        /// A put takes hardly longer for this many more bytes.
+        package var smallObjectBytes = 16 << 10
         /// An object of this size is written without waiting for the linger.
         package var objectBytes = 8 << 20
         /// The number of objects that are not confirmed. Each is in memory until it is stored.
@@ -53,6 +60,11 @@ package struct WriteAheadWriter: Sendable {
         package var uploadBytesMin = 1 << 20
         /// A tail of this size is uploaded in any case, so that its partition moves quickly.
         package var tailBytesMax = 32 << 20
+
+        /// The least time between an early object and the one before. It bounds the puts that clients can cause.
+        var earlyLinger: Interval { Interval(nanoseconds: self.linger.nanoseconds / 4) }
+        /// An early object waits this long for the other requests that the same event has released.
+        var gatheringTime: Interval { min(self.earlyLinger, .milliseconds(2)) }
 
         package init(linger: Interval, logBytes: Int) {
             self.linger = linger
@@ -131,7 +143,12 @@ package struct WriteAheadWriter: Sendable {
         let byteCount = appends.reduce(0) { $0 + $1.byteCount }
         self.waitingByteCount += byteCount
         self.pendingByteCount += byteCount
+        if self.tails[term]?.followsPause == true { self.hurry() }
     }
+
+    /// A producer sends nothing more until its records are confirmed, so the waiting ones go into an early object. Call
+    /// `advance` afterwards.
+    package mutating func hurry() { self.isHurried = self.waitingByteCount > 0 }
 
     /// This broker no longer leads the term. Nothing more of it is written or confirmed. Call `advance` afterwards.
     package mutating func ended(_ term: LeaderTerm) {
@@ -176,7 +193,7 @@ package struct WriteAheadWriter: Sendable {
         while self.carryCount > 0 || (self.waitingByteCount > 0 && !self.isFull),
             self.begunEnd - self.confirmedEnd < self.limits.overlap
         {
-            let due = self.lastBegin.map { $0 + self.limits.linger } ?? now
+            let due = self.nextBegin(now: now)
             guard due <= now || self.waitingByteCount >= self.limits.objectBytes else {
                 if self.timer != due { effects.append(.startTimer(due)) }
                 self.timer = due
@@ -187,6 +204,16 @@ package struct WriteAheadWriter: Sendable {
             effects += self.freeOldObjects()
         }
         return effects
+    }
+
+    /// When an object that is not full begins.
+    private mutating func nextBegin(now: Instant) -> Instant {
+        guard let last = self.lastBegin else { return now }
+        guard self.isHurried else { return last + self.limits.linger }
+        let hurriedAt = self.hurriedAt ?? now
+        self.hurriedAt = hurriedAt
+        let early = max(last + self.limits.earlyLinger, hurriedAt + self.limits.gatheringTime)
+        return min(early, last + self.limits.linger)
     }
 
     package mutating func timerFired(now: Instant) -> [Effect] {
@@ -258,6 +285,8 @@ package struct WriteAheadWriter: Sendable {
             self.tails[term] = tail
         }
         self.queue = passed + served
+        self.isHurried = self.isHurried && self.waitingByteCount > 0
+        self.hurriedAt = nil
         guard !chunks.isEmpty else { return [] }
         self.objects[number] = object
         self.load = (self.load.byteCount + object.byteCount, self.load.count + 1)

@@ -78,10 +78,12 @@ final class WriteAheadLog: @unchecked Sendable {
     // MARK: - Writing
 
     private func takeAppends() {
+        let isHurried = self.inbox.takeHurry()
         for id in self.inbox.take() {
             guard let (partition, epoch) = self.led[id] else { continue }
             self.writer.appended(partition.takeAppends(of: epoch), in: LeaderTerm(id, epoch: epoch))
         }
+        if isHurried { self.writer.hurry() }
         self.execute(self.writer.advance(now: self.now))
     }
 

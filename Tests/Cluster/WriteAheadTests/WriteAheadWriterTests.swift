@@ -58,6 +58,46 @@ struct WriteAheadWriterTests {
         #expect(results == expected)
     }
 
+    @Test("An early object waits for a quarter of the linger and for a burst, and the next one lingers again")
+    func earlyObjects() {
+        var writer = WriteAheadWriter(lingerMs: 100)
+        func hurry(now: Int64) -> Effects {
+            writer.hurry()
+            return writer.advance(now: at(now))
+        }
+        writer.append(a, upTo: 1)
+        let results = [
+            hurry(now: 1), writer.append(a, upTo: 2, now: 2), hurry(now: 3), writer.timerFired(now: at(25)),
+            writer.append(a, upTo: 3, now: 60), hurry(now: 60), hurry(now: 61), writer.timerFired(now: at(62)),
+        ]
+        let expected: [Effects] = [
+            [], [.startTimer(at(100))], [.startTimer(at(25))], [put(1, (a, 1..<2, 100))],
+            [.startTimer(at(125))], [.startTimer(at(62))], [], [put(2, (a, 2..<3, 100))],
+        ]
+        #expect(results == expected)
+    }
+
+    @Test("Only the first object of a term that continues an earlier one is early")
+    func afterTakeover() {
+        var writer = WriteAheadWriter(lingerMs: 100)
+        writer.append(a, upTo: 1)
+        writer.began(term(2), at: 7)
+        let results = [
+            writer.append(term(2), upTo: 8), writer.timerFired(now: at(25)), writer.append(term(2), upTo: 9, now: 26),
+        ]
+        #expect(results == [[.startTimer(at(25))], [put(1, (term(2), 7..<8, 100))], [.startTimer(at(125))]])
+    }
+
+    @Test("Objects are freed long before their limit only if they are small", arguments: [100, 16 << 10])
+    func smallObjects(bytes: Int) {
+        var writer = WriteAheadWriter { $0.smallObjectCount = 2 }
+        let results = (0..<3).map { (number: Int64) -> Effects in
+            writer.append(a, upTo: Offset(number + 1), bytes: bytes)
+            return Array(writer.confirm(number).dropFirst())
+        }
+        #expect(results == [[], [], bytes == 100 ? [put(3, (a, 0..<3, 300))] : []])
+    }
+
     @Test("A full object does not wait for the linger, and the partition that got no room is first in the next")
     func fullObjects() {
         var writer = WriteAheadWriter(lingerMs: 10) { $0.objectBytes = 200 }
@@ -188,6 +228,7 @@ private struct Model {
         self.random = SeededRandom(seed: seed)
         var limits = WriteAheadWriter.Limits(linger: .zero, logBytes: seed % 2 == 0 ? 1000 : 100_000)
         (limits.objectCount, limits.objectBytes, limits.overlap, limits.uploadBytesMin) = (12, 300, 3, 150)
+        if seed % 3 == 0 { limits.smallObjectCount = 6 }
         self.writer = WriteAheadWriter(limits: limits)
         for term in self.terms { self.writer.began(term, at: 0) }
     }

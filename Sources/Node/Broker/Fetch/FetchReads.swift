@@ -67,6 +67,7 @@ struct FetchReads {
                 unknownCount += 1
                 continue
             }
+            if self.awaitsTakeover(index) { continue }
             if reply.error != .noError || reply.divergence != nil || reply.preferredReadReplica != .none {
                 return true
             }
@@ -91,6 +92,14 @@ struct FetchReads {
     private func isUnknownToConsumer(_ index: Int) -> Bool {
         guard !self.reader.isFollower, case .missing(let error) = self.replicas[index] else { return false }
         return error == .unknownTopicOrPartition || error == .unknownTopicID || error == .topicAuthorizationFailed
+    }
+
+    /// Whether a partition was refused only because its takeover has not ended. The fetch waits for it as for records.
+    private func awaitsTakeover(_ index: Int) -> Bool {
+        guard self.replies[index].error == .notLeaderOrFollower, case .here(let replica) = self.replicas[index] else {
+            return false
+        }
+        return replica.takeoverDeadline(now: self.loop.now) != nil
     }
 
     /// Returns whether there are pending records.

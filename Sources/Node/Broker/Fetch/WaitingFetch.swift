@@ -229,6 +229,11 @@ final class WaitingFetch: DelayedFetch {
         let watchesHighWatermark = !self.isHurried && self.tellsHighWatermarks
         for (index, lookup) in self.reads.replicas.enumerated() {
             guard case .here(let replica) = lookup else { continue }
+            if self.reads.replies[index].error == .notLeaderOrFollower {
+                guard let token = replica.awaitTakeover(id, now: self.loop.loop.now) else { return false }
+                self.tokens.append((replica, token))
+                continue
+            }
             let end = max(self.reads.replies[index].endOffset, self.reads.partitions[index].request.fetchOffset)
             guard let token = replica.awaitFetch(id, isolation: self.reader.isolation, endOffset: end) else {
                 return false

@@ -104,13 +104,20 @@ struct ProduceHandler: Sendable {
                     produce.refused(place, Self.refusal(denial, topic.partitionData[partitionIndex].index))
                     continue
                 }
-                guard let slow = call.append(topic.partitionData[partitionIndex], of: topic, for: produce, at: place)
-                else { continue }
-                let next = Turn(
-                    first: WaitingProduce.Place(topic: topicIndex, partition: partitionIndex + 1), denial: turn.denial)
-                call.prepare(slow) { batch in
-                    call.append(slow, batch, for: produce)
-                    self.append(message, next, call, for: produce, request)
+                switch call.append(topic.partitionData[partitionIndex], of: topic, for: produce, at: place) {
+                case nil:
+                    continue
+                case .takeover(let wait):
+                    let again = Turn(first: place, denial: turn.denial)
+                    wait.start { self.append(message, again, call, for: produce, request) }
+                case .preparation(let slow):
+                    let next = Turn(
+                        first: WaitingProduce.Place(topic: topicIndex, partition: partitionIndex + 1),
+                        denial: turn.denial)
+                    call.prepare(slow) { batch in
+                        call.append(slow, batch, for: produce)
+                        self.append(message, next, call, for: produce, request)
+                    }
                 }
                 return
             }
@@ -186,13 +193,20 @@ struct ProduceCall {
         }
     }
 
+    /// What a batch waits for before its append. The later batches and requests of its connection wait behind it.
+    enum Delay {
+        /// Another thread must prepare the batch.
+        case preparation(SlowBatch)
+        case takeover(TakeoverWait)
+    }
+
     /// Validates and appends the batch of one partition, and reports the result to `produce`.
     ///
-    /// - Returns: the batch, if another thread must prepare it first; otherwise nil.
+    /// - Returns: nil unless the batch must wait first.
     func append(
         _ data: ProduceRequest.PartitionProduceData, of topic: ProduceRequest.TopicProduceData,
         for produce: WaitingProduce, at place: WaitingProduce.Place
-    ) -> SlowBatch? {
+    ) -> Delay? {
         var outcome = ProduceResponse.PartitionProduceResponse()
         outcome.index = data.index
         outcome.baseOffset = .unknown
@@ -213,6 +227,11 @@ struct ProduceCall {
             produce.refused(place, outcome)
             return nil
         }
+        if self.services.tier != nil, let end = partition.takeoverDeadline(now: self.loop.loop.now),
+            let wait = TakeoverWait(for: partition, on: self.loop, until: min(end, self.deadline))
+        {
+            return .takeover(wait)
+        }
         do throws(RecordError) {
             let time = self.services.clock.wall
             switch try self.checked(data.records, validator: partition.validator, time: time) {
@@ -220,7 +239,7 @@ struct ProduceCall {
             case .empty: produce.refused(place, outcome)
             case .slow(let work):
                 self.expect(unchecked: data.records, in: partition)
-                return SlowBatch(work: work, partition: partition, place: place, outcome: outcome)
+                return .preparation(SlowBatch(work: work, partition: partition, place: place, outcome: outcome))
             }
         } catch {
             self.expect(unchecked: data.records, in: partition)
@@ -363,6 +382,7 @@ struct ProduceCall {
         }
         self.services.storageWork.follow(reply, of: partition)
         produce.pace(reply, to: partition)
+        if reply.isWrittenAhead, batch.header.hasProducerID { produce.hurryIfBlocked(partition) }
         if reply.error != .noError { produce.note(reply.error, of: batch.header, at: place) }
         outcome.errorCode = reply.error
         outcome.baseOffset = reply.baseOffset

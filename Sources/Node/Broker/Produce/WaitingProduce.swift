@@ -26,6 +26,8 @@ final class WaitingProduce: DelayedProduce {
     /// The number of batches that wait for their append.
     private var heldCount = 0
     private var isFilled = false
+    /// The result of `ProducerWindow.began`; nil unless an idempotent batch waits for the store.
+    private var isProducerBlocked: Bool?
     private var timer: TimerID?
     /// The waiting partitions, which must be notified when the request times out.
     private var waiting: [Partition] = []
@@ -88,6 +90,14 @@ final class WaitingProduce: DelayedProduce {
         guard self.services.storageWork.isDiskBehind(reply.cachedByteCount) else { return }
         connection.holdForDisk()
         partition.afterWriteOut { connection.releaseFromDisk() }
+    }
+
+    /// An idempotent batch waits for the store. Shortens the linger if its producer can send no more.
+    func hurryIfBlocked(_ partition: Partition) {
+        if self.isProducerBlocked == nil {
+            self.isProducerBlocked = self.request.connection.served?.producerWindow.began(now: self.request.receivedAt)
+        }
+        if self.isProducerBlocked == true { partition.hurryWriteAhead() }
     }
 
     /// Charges an appended batch to the throughput of the cluster, and keeps it for the ledger.
@@ -188,6 +198,9 @@ final class WaitingProduce: DelayedProduce {
     private func answer() {
         if let timer = self.timer { self.loop.loop.cancel(timer) }
         self.timer = nil
+        if self.isProducerBlocked != nil {
+            self.request.connection.served?.producerWindow.answered(now: self.loop.loop.now)
+        }
         if let (place, batch) = self.firstMetered {
             self.meter(batch, at: place)
             for (place, batch) in self.laterMetered { self.meter(batch, at: place) }

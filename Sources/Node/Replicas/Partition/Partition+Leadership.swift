@@ -13,7 +13,7 @@ extension Partition {
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant
     ) -> AssignmentOutcome {
         self.changeBetweenTruncations { state, effects in
-            state.holdBack(assignment, brokers: brokers, effects: &effects)
+            state.holdBack(assignment, brokers: brokers, now: now, effects: &effects)
                 ?? state.take(assignment, brokers: brokers, now: now, effects: &effects)
         }
     }

@@ -14,6 +14,8 @@ struct LeaderHold: Sendable {
     var brokers: [BrokerStatus]
     /// Whether the log is most likely complete, so that it need not wait for a store that is down.
     var isPrecaution: Bool
+    /// When the replica learned of its leader epoch.
+    var beganAt: Instant
 }
 
 /// The sizes of a replica in both tiers.
@@ -239,7 +241,7 @@ extension Partition.State {
     /// Holds a new leadership back if the store may have more than the log: always for a cloud partition, and for a tiered
     /// one after an unclean election or a restart. Returns nil if the assignment is to be applied.
     mutating func holdBack(
-        _ assignment: PartitionAssignment, brokers: [BrokerStatus], effects: inout ReplicaEffects
+        _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant, effects: inout ReplicaEffects
     ) -> AssignmentOutcome? {
         guard assignment.partitionEpoch >= self.replica.partitionEpoch,
             assignment.leaderEpoch >= self.replica.leaderEpoch
@@ -247,7 +249,8 @@ extension Partition.State {
         let previous = self.hold.take()
         guard assignment.leader == self.replica.localID else { return nil }
         let isNewEpoch = assignment.leaderEpoch > self.replica.leaderEpoch
-        var hold = LeaderHold(assignment: assignment, brokers: brokers, isPrecaution: false)
+        let beganAt = isNewEpoch ? now : previous?.beganAt ?? now
+        var hold = LeaderHold(assignment: assignment, brokers: brokers, isPrecaution: false, beganAt: beganAt)
         switch self.policy.log.storage {
         case .local:
             return nil

@@ -11,6 +11,7 @@ package import WriteAhead
 package final class WriteAheadInbox: Sendable {
     /// Whether `apus.cloud.pending.bytes` wait for the store.
     package let isFull = Atomic(false)
+    private let isHurried = Atomic(false)
     private let partitions = Mutex<[TopicIDPartition]>([])
     private let wake = Mutex<@Sendable () -> Void>({})
 
@@ -26,6 +27,13 @@ package final class WriteAheadInbox: Sendable {
         }
         if wasEmpty { self.wake.withLock { $0 }() }
     }
+
+    fileprivate func hurry() {
+        if !self.isHurried.exchange(true, ordering: .acquiringAndReleasing) { self.wake.withLock { $0 }() }
+    }
+
+    /// Whether an early object was requested since the last call. The next `take` has the records that need it.
+    package func takeHurry() -> Bool { self.isHurried.exchange(false, ordering: .acquiringAndReleasing) }
 
     /// Empties the inbox, and returns the partitions with new records.
     package func take() -> [TopicIDPartition] {
@@ -58,6 +66,9 @@ extension Partition {
 
     /// Whether the replica leads in `epoch` and writes to the write-ahead log.
     package func writesAhead(in epoch: LeaderEpoch) -> Bool { self.withState { $0.writesAhead(in: epoch) } }
+
+    /// Requests an early object for the records that the inbox was told of.
+    package func hurryWriteAhead() { self.withState { $0.writeAhead?.inbox }?.hurry() }
 
     /// The appends since the last call; none if the term has ended.
     package func takeAppends(of epoch: LeaderEpoch) -> [WriteAheadWriter.Append] {

@@ -18,6 +18,7 @@ package final class ServedConnection: @unchecked Sendable {
     /// When the last produce request was received.
     package var producedAt: Instant?
     package var refusedBatches = RefusedBatches()
+    package var producerWindow = ProducerWindow()
     /// The latest fetch that had to wait.
     var fetch: ConnectionFetch?
     /// The client id of the latest request that was the first of its API and version.

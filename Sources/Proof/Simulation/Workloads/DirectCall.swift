@@ -14,20 +14,24 @@ final class DirectCall<Message: KafkaRequest>: RequestChannelObserver, @unchecke
     private let client: SimulatedClient
     private let message: Message
     private let newest: Int16
+    private let copies: Int
     private var completion: ((Message.Response?) -> Void)?
     private var channel: RequestChannel?
     private var timer: TimerID?
 
     private static var timeout: Interval { .seconds(15) }
 
+    /// - Parameter copies: how often the request is in flight at once. The first response counts.
     /// - Parameter completion: called once; with nil if there is no response.
     init(
-        _ message: Message, newest: Int16 = Message.validVersions.upperBound, from client: SimulatedClient,
+        _ message: Message, newest: Int16 = Message.validVersions.upperBound, copies: Int = 1,
+        from client: SimulatedClient,
         completion: @escaping (Message.Response?) -> Void
     ) {
         self.client = client
         self.message = message
         self.newest = newest
+        self.copies = copies
         self.completion = completion
     }
 
@@ -43,8 +47,10 @@ final class DirectCall<Message: KafkaRequest>: RequestChannelObserver, @unchecke
     }
 
     func channelOpened(_ channel: RequestChannel) {
-        channel.send(self.message, newest: self.newest) { [weak self] result in
-            if case .success(let response) = result { self?.end(response) } else { self?.end(nil) }
+        for _ in 0..<self.copies {
+            channel.send(self.message, newest: self.newest) { [weak self] result in
+                if case .success(let response) = result { self?.end(response) } else { self?.end(nil) }
+            }
         }
     }
 

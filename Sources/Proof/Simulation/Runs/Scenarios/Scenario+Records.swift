@@ -63,11 +63,32 @@ extension Scenario {
     }
 
     /// Sends a batch, or a new record, to a broker that need not be the leader.
+    ///
+    /// - Parameter copies: the number of requests with the batch on one connection.
     package func beginWrite(
-        _ batch: ScenarioBatch? = nil, to partition: TopicPartition, at broker: NodeID, acks: Int16 = -1
+        _ batch: ScenarioBatch? = nil, to partition: TopicPartition, at broker: NodeID, acks: Int16 = -1,
+        copies: Int = 1
     ) -> PendingRequest<ErrorCode> {
         let batch = batch ?? ScenarioBatch(value: self.context.makeValue())
-        return self.produce(batch.value, nil, to: partition, at: broker, options: batch.options, acks: acks)
+        return self.produce(
+            batch.value, nil, to: partition, at: broker, options: batch.options, acks: acks, copies: copies)
+    }
+
+    /// Fetches from offset 0 at a broker that need not be the leader. The fetch may wait for ten seconds.
+    package func beginRead(of partition: TopicPartition, at broker: NodeID) -> PendingRequest<ErrorCode> {
+        var entry = FetchRequest.FetchPartition()
+        entry.partition = partition.partition
+        entry.partitionMaxBytes = 1 << 20
+        var topic = FetchRequest.FetchTopic()
+        topic.topic = partition.topic
+        topic.partitions = [entry]
+        var request = FetchRequest()
+        request.maxWaitMs = 10_000
+        request.minBytes = 1
+        request.topics = [topic]
+        return self.send(request, newest: ProduceRequest.versionWithNames, to: broker) {
+            $0?.responses.first?.partitions.first?.errorCode ?? .networkException
+        }
     }
 
     /// Sends a request to the leader, and waits until its log has grown.
@@ -90,7 +111,7 @@ extension Scenario {
 
     private func produce(
         _ value: WrittenValue?, _ key: String?, to partition: TopicPartition, at leader: NodeID,
-        options: RecordBatchBuilder.Options = RecordBatchBuilder.Options(), acks: Int16 = -1
+        options: RecordBatchBuilder.Options = RecordBatchBuilder.Options(), acks: Int16 = -1, copies: Int = 1
     ) -> PendingRequest<ErrorCode> {
         let context = self.context
         var request = ProduceRequest(
@@ -99,7 +120,7 @@ extension Scenario {
         let isFirst = value.map { self.sentValues.insert($0).inserted } ?? false
         let began = context.world.now
         let open = self.start { _ in OpenRequest() }
-        return self.send(request, newest: ProduceRequest.versionWithNames, to: leader) { response in
+        return self.send(request, newest: ProduceRequest.versionWithNames, to: leader, copies: copies) { response in
             open.isQuiet = true
             let result = response?.responses.first?.partitionResponses.first
             let offset = result?.errorCode == .noError ? result?.baseOffset : nil

@@ -112,4 +112,17 @@ extension Scenario {
                 response?.topics.first?.partitions.first.flatMap { $0.errorCode == .noError ? $0.offset : nil }
             })
     }
+
+    /// The brokers and the leader in the response of a broker to a Metadata request.
+    package func metadata(
+        of partition: TopicPartition, at broker: NodeID
+    ) throws(Violation) -> (brokers: [NodeID], leader: NodeID?) {
+        var topic = MetadataRequest.MetadataRequestTopic()
+        topic.name = partition.topic
+        var request = MetadataRequest()
+        request.topics = [topic]
+        let response = try self.result(of: self.send(request, to: broker) { $0 })
+        let state = response?.topics.first?.partitions.first { $0.partitionIndex == partition.partition }
+        return (response?.brokers.map(\.nodeId).sorted() ?? [], state?.leaderId)
+    }
 }

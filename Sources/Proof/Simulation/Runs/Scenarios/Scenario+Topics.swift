@@ -8,7 +8,7 @@ import Replicas
 
 /// A request that was sent and may not have its response yet. `Scenario.result(of:)` waits for it.
 package final class PendingRequest<Value> {
-    var result: Value?
+    package fileprivate(set) var result: Value?
 }
 
 // Requests, and the steps of an operator.
@@ -16,11 +16,11 @@ extension Scenario {
     /// Sends a request once, without waiting. `read` gets the response, or nil if there is none.
     func send<Message: KafkaRequest, Value>(
         _ message: Message, newest: Int16 = Message.validVersions.upperBound, to node: NodeID,
-        port: UInt16 = ClusterShape.clientPort, _ read: @escaping (Message.Response?) -> Value
+        port: UInt16 = ClusterShape.clientPort, copies: Int = 1, _ read: @escaping (Message.Response?) -> Value
     ) -> PendingRequest<Value> {
         let pending = PendingRequest<Value>()
         self.context.world.note(.client, "sending \(Message.self) to \(node)")
-        DirectCall(message, newest: newest, from: self.client) { pending.result = .some(read($0)) }
+        DirectCall(message, newest: newest, copies: copies, from: self.client) { pending.result = .some(read($0)) }
             .send(to: node, port: port)
         return pending
     }

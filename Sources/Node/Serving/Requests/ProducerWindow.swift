@@ -1,0 +1,30 @@
+package import ApusCore
+import LogStorage
+
+/// The requests of one connection whose idempotent batches wait for the object store. It tells when their producer is
+/// blocked, so that a linger would collect nothing more from it.
+///
+/// An idempotent producer has at most five requests in flight. librdkafka can stop earlier, which shows only afterwards: it
+/// sends the next request as soon as it has a response.
+package struct ProducerWindow: Sendable {
+    private var waitingCount = 0
+    private var answeredAt: Instant?
+
+    /// A round trip within a region, and the time of a client to send what it has queued.
+    private static let reactionTime = Interval.milliseconds(10)
+
+    package init() {}
+
+    /// A request begins to wait. Returns whether its producer is blocked.
+    package mutating func began(now: Instant) -> Bool {
+        self.waitingCount += 1
+        let followsResponse = self.answeredAt.map { now - $0 <= Self.reactionTime } ?? false
+        return self.waitingCount >= ProducerEntry.batchCountMax || followsResponse
+    }
+
+    /// Must be called once for each `began`.
+    package mutating func answered(now: Instant) {
+        self.waitingCount -= 1
+        self.answeredAt = now
+    }
+}
