@@ -108,6 +108,21 @@ def puts(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     return {"cloud-puts": per_second[1] / per_second[0]}
 
 
+def idempotent(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    """An idempotent librdkafka with ten partitions in the cluster, and with ten on each broker."""
+    found = {}
+    with stored(make) as store:
+        for name, count in ("cloud-idempotent", 10), ("cloud-idempotent-dense", 10 * NODES):
+            traffic.create_topic(store.cluster, name, count, config=CLOUD)
+            before, begin = store.metric(PUTS), time.monotonic()
+            taken = traffic.latencies(store.cluster, name, count, plan.latency_seconds, rate=1000, warm_up=3, idempotent=True)
+            per_second = (store.metric(PUTS) - before) / (time.monotonic() - begin) / NODES
+            found[name] = percentile(taken)
+            say(f"{kind}: idempotent with {count} partitions: p50 {taken[len(taken) // 2]:.0f} ms, p99 {found[name]:.0f} ms, "
+                f"{per_second:.1f} puts a second for a broker")
+    return found
+
+
 def move_seconds(cluster: Cluster, topic: str) -> float:
     """From the request to reassign the only replica until the next broker serves the partition."""
     target = (cluster.ports.index(wire.leaders(cluster, topic)[0][1]) + 1) % NODES
@@ -150,7 +165,7 @@ def kills(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     """Kafka has local partitions with three replicas.
 
     An idempotent librdkafka sends a request for each partition, and five at a time to a broker. With more partitions than
-    that, some wait for seconds on a healthy cluster, so each producer has four."""
+    that, they take turns even on a healthy cluster, so each producer has four."""
     shares = [range(first, first + 4) for first in range(0, 100, 4)]
     with contextlib.ExitStack() as stack:
         cluster = (stack.enter_context(stored(make, "apus.log.storage=cloud")).cluster if kind == "apus"
@@ -220,5 +235,6 @@ def cold_reads(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
 
 
 #: Those that compare Apus with itself.
-ALONE = {"store-local-cpu": local_cpu, "store-rates": rates, "cloud-puts": puts, "remote-read": cold_reads}
+ALONE = {"store-local-cpu": local_cpu, "store-rates": rates, "cloud-puts": puts, "cloud-idempotent": idempotent,
+         "remote-read": cold_reads}
 MEASUREMENTS = ALONE | {"cloud-move": moves, "cloud-pause": kills}

@@ -146,10 +146,10 @@ def beside_a_neighbour(cluster, seconds):
     return taken, sum(rates) / len(rates), sum(shrunk)
 
 
-def latencies(cluster, topic, partitions, seconds, rate=20_000, warm_up=8):
+def latencies(cluster, topic, partitions, seconds, rate=20_000, warm_up=8, idempotent=False):
     """Milliseconds from produce() to the acknowledgement of each record, at 20 MB/s with acks=all."""
     producer = Producer({
-        **cluster.client, "acks": "all", "linger.ms": 1, "log_level": 0,
+        **cluster.client, "acks": "all", "linger.ms": 1, "log_level": 0, "enable.idempotence": idempotent,
         "queue.buffering.max.messages": 1_000_000})
     payload, taken, begin = bytes(RECORD), [], time.monotonic()
 
