@@ -137,6 +137,8 @@ FIGURES = [
     Figure("cloud-requests", "cloud topic: the same", "/GB", 0, None),
     Figure("tiered-latency", "tiered topic: produce p99 at 5 MB/s", "ms", 0, None),
     Figure("cloud-latency", "cloud topic: the same, with a linger of 250 ms and a store delay of 30 ms", "ms", 0, 250 + 3 * 30),
+    Figure("cloud-idempotent", "the same at 1 MB/s for an idempotent librdkafka with 10 partitions", "ms", 0, 250 + 3 * 30),
+    Figure("cloud-idempotent-dense", "the same with 10 partitions on each broker", "ms", 0, 250 + 3 * 30),
     Figure("cloud-puts", "puts a second with {p.cloud_partitions:,} cloud partitions, compared with 10", "x", 2, 1.1),
     Figure("cloud-move", "moving a cloud partition of {p.moved} GB (Kafka: a local one)", "s", 2, None, 1 / 20),
     Figure("cloud-move-growth", "the same, compared with a 40th of the size", "x", 2, 1.5),
