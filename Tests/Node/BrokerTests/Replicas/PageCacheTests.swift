@@ -68,7 +68,8 @@ struct PageCacheTests {
         try self.read(0..<80)
         #expect(self.use.readAheadBytes > 70_000 && self.use.missedBytes <= 10_000)
         #expect(self.use.cachedBytes < 25_000)
-        #expect(self.metric("apus_log_cache_fetched_bytes_total", ["result": "miss"]) == 3000)
+        // Four batches touch the three blocks before the first read-ahead.
+        #expect(self.metric("apus_log_cache_fetched_bytes_total", ["result": "miss"]) == 4000)
     }
 
     @Test("releases the active segment as it is written to the disk")
