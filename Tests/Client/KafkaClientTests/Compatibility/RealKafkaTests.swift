@@ -25,8 +25,9 @@ struct RealKafkaTests {
         defer {
             do { try FileManager.default.removeItem(atPath: folder) } catch { Issue.record("\(error)") }
         }
+        // Below the ports of outgoing connections, which other tests could take while Kafka starts.
         let layout = ClusterLayout(
-            nodeCount: 1, firstPort: 44_000 + Int(getpid() % 90), clusterID: "Q2xpZW50VGVzdENsdXN0ZQ")
+            nodeCount: 1, firstPort: 32_300 + Int(getpid() % 90), clusterID: "Q2xpZW50VGVzdENsdXN0ZQ")
         let node = try LocalCluster(creating: layout, in: folder, program: program)
         try node.start(0)
         defer { node.stop([0]) }
