@@ -170,16 +170,7 @@ extension Transaction {
 
     /// The position of the partition, or the position to insert it at.
     private func position(of partition: TopicPartition) -> Int {
-        var range = 0..<self.partitions.count
-        while !range.isEmpty {
-            let middle = range.lowerBound + range.count / 2
-            if self.partitions[middle] < partition {
-                range = middle + 1..<range.upperBound
-            } else {
-                range = range.lowerBound..<middle
-            }
-        }
-        return range.lowerBound
+        self.partitions.partitioningIndex { $0 >= partition }
     }
 
     private func changed(to state: State, at time: Timestamp) -> Transaction {

@@ -72,12 +72,7 @@ package struct Manifest: Hashable, Sendable {
 
     /// The index of the first segment that ends after `offset`; the number of segments if there is none.
     package func segmentIndex(endingAfter offset: Offset) -> Int {
-        var (low, high) = (0, self.segments.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self.segments[middle].endOffset <= offset { low = middle + 1 } else { high = middle }
-        }
-        return low
+        self.segments.partitioningIndex { $0.endOffset > offset }
     }
 
     /// The object, in the order of the properties. The entries that are in pages are left out.

@@ -68,12 +68,7 @@ package final class SimulatedObjectStore: Sendable {
 
         /// The position of the first key that is not less than `key`.
         func position(of key: String) -> Int {
-            var range = self.keys.indices
-            while !range.isEmpty {
-                let middle = range.lowerBound + range.count / 2
-                range = self.keys[middle] < key ? middle + 1..<range.upperBound : range.lowerBound..<middle
-            }
-            return range.lowerBound
+            self.keys.partitioningIndex { $0 >= key }
         }
 
         func entries(prefix: String, after: String) -> [ObjectEntry] {

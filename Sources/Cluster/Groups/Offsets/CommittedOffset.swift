@@ -90,15 +90,6 @@ struct PartitionOffsets: Equatable, Sendable {
         let guess = Int(partition.rawValue)
         if guess >= 0, self.holds(partition, at: guess) { return guess }
         if let last = self.entries.last, last.partition < partition { return self.entries.count }
-        var range = 0..<self.entries.count
-        while !range.isEmpty {
-            let middle = range.lowerBound + range.count / 2
-            if self.entries[middle].partition < partition {
-                range = middle + 1..<range.upperBound
-            } else {
-                range = range.lowerBound..<middle
-            }
-        }
-        return range.lowerBound
+        return self.entries.partitioningIndex { $0.partition >= partition }
     }
 }

@@ -122,15 +122,7 @@ package struct GroupsView: Sendable {
 
     /// The groups whose ids begin with `prefix`.
     package func groups(withPrefix prefix: String) -> some Sequence<Group> {
-        var (low, high) = (0, self.groups.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self.groups[middle].id.utf8.lexicographicallyPrecedes(prefix.utf8) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return self.groups[low...].lazy.prefix { $0.id.utf8.starts(with: prefix.utf8) }
+        let first = self.groups.partitioningIndex { !$0.id.utf8.lexicographicallyPrecedes(prefix.utf8) }
+        return self.groups[first...].lazy.prefix { $0.id.utf8.starts(with: prefix.utf8) }
     }
 }

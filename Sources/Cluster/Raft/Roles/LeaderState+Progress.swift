@@ -41,15 +41,3 @@ extension LeaderState {
         if let silentLongest { self.observers.remove(at: silentLongest) }
     }
 }
-
-extension Array {
-    /// The index of the first element that `belongsInSecondPartition`. All such elements must be at the end.
-    fileprivate func partitioningIndex(where belongsInSecondPartition: (Element) -> Bool) -> Int {
-        var (low, high) = (0, self.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if belongsInSecondPartition(self[middle]) { high = middle } else { low = middle + 1 }
-        }
-        return low
-    }
-}

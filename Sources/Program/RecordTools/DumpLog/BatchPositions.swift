@@ -62,17 +62,3 @@ struct BatchPositions {
         return index < self.batches.count && self.batches[index].position == position ? self.batches[index] : nil
     }
 }
-
-extension Array {
-    /// The first index whose element satisfies `isSecond`, given that all later elements do; the end index if there is
-    /// none.
-    fileprivate func partitioningIndex(_ isSecond: (Element) -> Bool) -> Int {
-        var low = 0
-        var high = self.count
-        while low < high {
-            let middle = (low + high) / 2
-            if isSecond(self[middle]) { high = middle } else { low = middle + 1 }
-        }
-        return low
-    }
-}

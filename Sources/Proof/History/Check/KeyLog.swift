@@ -55,12 +55,8 @@ struct KeyLog {
         // If no offsets are missing, the index can be calculated.
         let guess = offset - first
         if guess >= 0, guess < Int64(self.offsets.count), self.offsets[Int(guess)] == offset { return Int(guess) }
-        var (low, high) = (0, self.offsets.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self.offsets[middle] < offset { low = middle + 1 } else { high = middle }
-        }
-        return low < self.offsets.count && self.offsets[low] == offset ? low : nil
+        let index = self.offsets.partitioningIndex { $0 >= offset }
+        return index < self.offsets.count && self.offsets[index] == offset ? index : nil
     }
 
     /// The first index of a value.

@@ -37,12 +37,7 @@ package struct BatchList: Hashable, Sendable {
 
     /// The index of the first batch that ends after `offset`.
     package func index(after offset: Offset) -> Int {
-        var (low, high) = (0, self.batches.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self.batches[middle].endOffset <= offset { low = middle + 1 } else { high = middle }
-        }
-        return low
+        self.batches.partitioningIndex { $0.endOffset > offset }
     }
 
     /// The batch that contains `offset`.

@@ -15,17 +15,8 @@ struct AbortedRecords: Sendable {
     /// The aborted transaction of a batch or marker; nil if there is none.
     func transaction(of header: RecordBatchHeader) -> AbortedTransaction? {
         guard header.isTransactional, let candidates = self.transactions[header.producerID] else { return nil }
-        var low = 0
-        var high = candidates.count
-        while low < high {
-            let middle = (low + high) / 2
-            if candidates[middle].lastOffset < header.baseOffset {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        guard low < candidates.count, candidates[low].firstOffset <= header.baseOffset else { return nil }
-        return candidates[low]
+        let index = candidates.partitioningIndex { $0.lastOffset >= header.baseOffset }
+        guard index < candidates.count, candidates[index].firstOffset <= header.baseOffset else { return nil }
+        return candidates[index]
     }
 }

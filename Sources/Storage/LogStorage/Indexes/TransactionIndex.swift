@@ -120,16 +120,6 @@ struct TransactionIndex: Sendable {
 
     /// The index of the first transaction that ends at or after `offset`, or the end index.
     private func firstIndex(endingFrom offset: Offset) -> Int {
-        var low = 0
-        var high = self.entries.count
-        while low < high {
-            let middle = (low + high) / 2
-            if self.entries[middle].lastOffset < offset {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low
+        self.entries.partitioningIndex { $0.lastOffset >= offset }
     }
 }

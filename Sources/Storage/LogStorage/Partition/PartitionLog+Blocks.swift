@@ -104,12 +104,7 @@ extension PartitionLog {
     }
 
     private func segmentIndex(ofBlock block: Int) -> Int {
-        var rest = self.segments.indices
-        while rest.count > 1 {
-            let middle = rest.lowerBound + rest.count / 2
-            rest = self.block(0, inSegment: middle) <= block ? rest[middle...] : rest[..<middle]
-        }
-        return rest.lowerBound
+        max(0, self.segments.indices.partitioningIndex { self.block(0, inSegment: $0) > block } - 1)
     }
 
     private func block(_ position: Int, inSegment index: Int) -> Int {

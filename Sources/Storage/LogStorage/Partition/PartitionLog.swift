@@ -140,17 +140,8 @@ package final class PartitionLog {
     /// The index of the segment that contains `offset` or would contain it.
     func segmentIndex(for offset: Offset) -> Int? {
         if self.active.baseOffset <= offset { return self.segments.count - 1 }
-        var low = 0
-        var high = self.segments.count
-        while low < high {
-            let middle = (low + high) / 2
-            if self.segments[middle].baseOffset <= offset {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low > 0 ? low - 1 : nil
+        let next = self.segments.partitioningIndex { $0.baseOffset > offset }
+        return next > 0 ? next - 1 : nil
     }
 
     /// The offset after the last record of the segment at `index`.

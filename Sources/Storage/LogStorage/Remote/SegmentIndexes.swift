@@ -43,16 +43,9 @@ package struct SegmentIndexes: Sendable {
 
     private static func last<Entry: IndexEntry>(in index: ByteSlice, where isNotAfter: (Entry) -> Bool) -> Entry? {
         defer { withExtendedLifetime(index) {} }
-        var (low, high) = (0, index.count / Entry.size)
-        while low < high {
-            let middle = (low + high) / 2
-            if isNotAfter(Entry(reading: index.pointer + middle * Entry.size)) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low > 0 ? Entry(reading: index.pointer + (low - 1) * Entry.size) : nil
+        func entry(_ number: Int) -> Entry { Entry(reading: index.pointer + number * Entry.size) }
+        let next = (0..<index.count / Entry.size).partitioningIndex { !isNotAfter(entry($0)) }
+        return next > 0 ? entry(next - 1) : nil
     }
 
     private static func ascends<Entry: IndexEntry>(_ index: ByteSlice, while isValid: (Entry) -> Bool) -> Bool {

@@ -31,16 +31,7 @@ struct TailPositions: Sendable {
     /// The first batch whose last offset is at least `offset`; nil if it is not among the latest.
     func first(atOrAfter offset: Offset) -> Place? {
         guard let oldest = self.places.first, offset >= oldest.baseOffset else { return nil }
-        var low = 0
-        var high = self.places.count
-        while low < high {
-            let middle = (low + high) / 2
-            if self.places[middle].lastOffset < offset {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low < self.places.count ? self.places[low] : nil
+        let index = self.places.partitioningIndex { $0.lastOffset >= offset }
+        return index < self.places.count ? self.places[index] : nil
     }
 }
