@@ -227,7 +227,8 @@ package final class FutureLog: Sendable {
             try copy.flush()
             self.publish(copy)
             let position = copy.position
-            guard position.logStartOffset > position.firstOffset else { return }
+            // The first segment does not tell the start of a log that has records in the object store.
+            guard position.logStartOffset > 0 else { return }
             try store.write(logStartOffset: position.logStartOffset, of: self.folder.partition, in: self.target)
         }
     }

@@ -78,8 +78,10 @@ package final class LogCopy {
             if let common, try self.log.byteCount(of: common.offsets) == common.byteCount {
                 _ = try self.log.truncate(to: common.offsets.upperBound)
             } else {
+                let start = min(original.logStartOffset, original.firstOffset)
+                try self.log.writeRestartOffset(start)
                 try self.restart(at: original.firstOffset, producers: producers, now: now)
-                self.log.logStartOffset = min(original.logStartOffset, original.firstOffset)
+                self.log.logStartOffset = start
             }
             self.truncations = original.truncations
             return 0

@@ -2,7 +2,7 @@ import ApusCore
 import FileSystem
 import KafkaPrimitives
 
-/// Records that a tiered follower was restarted at its leader's log start offset.
+/// Records that a tiered follower or future log was restarted at the log start offset of its source.
 ///
 /// A tiered log may start before its first segment, and the checkpoint has the new offset only seconds later. Without this
 /// file, which Kafka ignores, a crash in between would leave a log that claims records which the store may never have had.
@@ -22,16 +22,20 @@ enum RestartOffset {
 extension PartitionLog {
     /// Like `truncateFully`. The new log start offset survives a power loss also if the log is tiered.
     func restart(atLeaderStart offset: Offset) throws(LogError) {
-        if self.configuration.storage != .local || self.storeMark != nil {
-            try self.changing { () throws(LogError) in
-                try LogError.storage { () throws(FileSystemError) in
-                    try self.fileSystem.replaceContents(
-                        of: "\(self.folder)/\(RestartOffset.name)", with: CheckpointText.encode(["\(offset)"]))
-                }
-            }
-        }
+        try self.writeRestartOffset(offset)
         try self.truncateFully(startingAt: offset)
         try self.forgetEpochs()
+    }
+
+    /// Survives a power loss when it returns. A local log needs no file, because it starts with its first segment.
+    func writeRestartOffset(_ offset: Offset) throws(LogError) {
+        guard self.configuration.storage != .local || self.storeMark != nil else { return }
+        try self.changing { () throws(LogError) in
+            try LogError.storage { () throws(FileSystemError) in
+                try self.fileSystem.replaceContents(
+                    of: "\(self.folder)/\(RestartOffset.name)", with: CheckpointText.encode(["\(offset)"]))
+            }
+        }
     }
 
     /// For a log that has skipped records: its last epoch would seem to last until the new start, and contradict the leader

@@ -22,6 +22,7 @@ private final class TwoDisks {
     let disk = SimulatedFileSystem()
     let name: TopicPartition
     var random = SeededRandom(seed: 1)
+    var isTiered = false
     /// The number of records that were appended, and of those that were flushed.
     private(set) var counts = (appended: Offset(0), flushed: Offset(0))
 
@@ -72,6 +73,7 @@ private final class TwoDisks {
     func open(in store: LogStore, epoch: LeaderEpoch = 1) throws -> Partition {
         var log = LogConfiguration()
         log.segmentBytes = 300
+        if self.isTiered { log.storage = .tiered }
         let policy = TopicPolicy(
             log: log, replica: ReplicaPolicy(minInSyncReplicas: 1),
             validation: BatchValidator(rules: TopicRecordRules()))
@@ -162,6 +164,29 @@ struct FutureLogTests {
         #expect(store.usage(by: [partition]).map { $0.replicas.map(\.isFuture) } == [[], [false]])
         try disks.append(1, to: partition, flushing: false)
         #expect(try disks.open(in: disks.start().store).figures.logEndOffset == 8)
+    }
+
+    @Test("of a tiered topic keeps its log start through a crash", arguments: [false, true])
+    func tieredStart(losesOriginal: Bool) throws {
+        let disks = try TwoDisks()
+        disks.isTiered = true
+        let store = try disks.start().store
+        let partition = try disks.open(in: store)
+        try disks.append(6, to: partition, flushing: true)
+        func deleteFirstSegment() throws {
+            #expect(partition.deleteRecords(before: 4).error == .noError)
+            try partition.withState { (state) throws(LogError) in try state.log.deleteSegments(1, now: TwoDisks.time) }
+            #expect(partition.withState { $0.log.segmentBaseOffsets } == [4])
+        }
+        if losesOriginal { try deleteFirstSegment() }
+        let future = try store.createFuture(of: partition, in: 1, random: &disks.random)
+        try disks.catchUp(future, in: store)
+        if !losesOriginal {
+            try deleteFirstSegment()
+            try disks.catchUp(future, in: store)
+            try disks.finish(future, in: store)
+        }
+        #expect(try disks.open(in: disks.start(["/b"], named: 1).store).figures.logStartOffset == 4)
     }
 
     /// - Parameter seed: that of a power loss; nil for `kill -9`.
