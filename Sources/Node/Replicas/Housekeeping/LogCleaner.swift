@@ -172,7 +172,7 @@ final class LogCleaner: Sendable {
         self.state.running[partition.id] = run
         run.pool.submit {
             do throws(LogError) {
-                try partition.flush()
+                try self.services.storageWork.flushNow(partition)
                 self.loop.execute { self.prepare(run) }
             } catch {
                 self.loop.execute { self.ended(run, error) }

@@ -13,13 +13,18 @@ package final class PageCache: Sendable {
     /// How often the budgets are divided. Until then, the replicas together may exceed them by what they read and write.
     static let divisionInterval = Interval.seconds(1)
 
-    private enum Cause { case read, write }
+    private struct Cause: OptionSet {
+        let rawValue: UInt8
+
+        static let read = Cause(rawValue: 1)
+        static let write = Cause(rawValue: 2)
+    }
 
     private struct Entry {
         var partition: Partition
         var limit: CacheSizes
         /// The trims that wait for their thread.
-        var queued: Set<Cause> = []
+        var queued: Cause = []
     }
 
     private struct State {

@@ -1,6 +1,6 @@
 import ApusCore
 package import EventLoop
-import LogStorage
+package import LogStorage
 import Replication
 import Synchronization
 package import Telemetry
@@ -111,11 +111,16 @@ package final class StorageWork: Sendable {
     func flush(_ partition: Partition) {
         self.perform {
             do {
-                try partition.flush()
-                self.pageCache.written(partition)
+                try self.flushNow(partition)
             } catch {
                 self.failed("cannot flush log", partition, error)
             }
         }
+    }
+
+    /// Flushes on the calling thread, and lets the page cache release what is on the disk then.
+    package func flushNow(_ partition: Partition) throws(LogError) {
+        try partition.flush()
+        self.pageCache.written(partition)
     }
 }
