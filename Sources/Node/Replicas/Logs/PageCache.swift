@@ -11,7 +11,7 @@ package import Telemetry
 /// Internal topics are left to the system, because a new coordinator reads a whole log without warning.
 package final class PageCache: Sendable {
     /// How often the budgets are divided. Until then, the replicas together may exceed them by what they read and write.
-    static let divisionInterval = Interval.seconds(1)
+    package static let divisionInterval = Interval.seconds(1)
 
     private struct Cause: OptionSet {
         let rawValue: UInt8

@@ -102,6 +102,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case exactSnapshot = "exact-snapshot"
     /// An object or a local segment is deleted only if the store has its records elsewhere, or they have expired.
     case justifiedDeletion = "justified-deletion"
+    /// After each division of the page cache, the replicas of a broker keep no more than its budgets.
+    case boundedCache = "bounded-cache"
     /// The cluster recovers in time after all faults have ended.
     case convergence = "convergence"
     /// The history of the clients has no anomalies.

@@ -7,6 +7,7 @@ import LogStorage
 import NodeAssembly
 import Raft
 import Replicas
+import Telemetry
 
 /// Observes a cluster: after every event it inspects the affected node, updates `ClusterMemory` and calls the checks.
 ///
@@ -25,6 +26,7 @@ package final class ClusterWatch {
     /// The value of `SimulatedNode.emptiedCount` at the start of each node's process.
     private var emptied: [NodeID: Int] = [:]
     private var replicaChanges: [NodeID: Int] = [:]
+    private var nextCacheChecks: [NodeID: Instant] = [:]
     private var metadata = CommittedMetadata()
 
     package init(_ cluster: SimulatedCluster, checks: [any Check] = ClusterWatch.allChecks()) {
@@ -80,6 +82,7 @@ package final class ClusterWatch {
         self.memory.brokerEpochs[node.id] = process.brokerEpoch
         self.lookAtQuorum(of: node.id, process)
         self.lookAtReplicas(of: node.id, process)
+        self.lookAtPageCache(of: node.id, process)
     }
 
     /// Adds an observation of a client.
@@ -106,6 +109,17 @@ package final class ClusterWatch {
         self.memory.quorumLogs[node] = nil
         self.replicaChanges[node] = nil
         self.show(.ended(node))
+    }
+
+    private func lookAtPageCache(of id: NodeID, _ process: Node) {
+        let now = self.cluster.world.now
+        guard now >= self.nextCacheChecks[id] ?? now else { return }
+        self.nextCacheChecks[id] = now + PageCache.divisionInterval
+        let budgets = process.metrics.samples(of: "apus_log_cache_budget_bytes")
+        for (kept, budget) in zip(process.metrics.samples(of: "apus_log_cache_bytes"), budgets)
+        where kept.value > budget.value {
+            self.report(Violation(.boundedCache, "node \(id) keeps \(kept), but its budget is \(budget.value)"))
+        }
     }
 
     // MARK: - The quorum
