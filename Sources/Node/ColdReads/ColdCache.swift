@@ -23,10 +23,11 @@ final class ColdCache: Sendable {
         let tier: any ReplicaTier
     }
 
-    /// The segment of a block, and how to find out whether it still exists.
+    /// The segment of a block, how to find out whether it still exists, and who reads it.
     struct Origin: Sendable {
         let partition: Partition
         let segment: RemoteSegment
+        let account: Account
 
         var indexes: SegmentBlock {
             SegmentBlock(partition: self.partition.id, segment: self.segment.id, range: self.segment.indexRange)
@@ -87,9 +88,10 @@ final class ColdCache: Sendable {
             for case .unusable(let error) in contents { throw .failed(error) }
             return contents
         }
+        let account = wanted[0].origin.account
         let signal = self.change { state, effects -> ColdSignal? in
             if let known = state.demands[blocks] { return known.signal }
-            guard state.cache.demand(blocks, now: self.now, effects: &effects) else { return nil }
+            guard state.cache.demand(blocks, for: account, now: self.now, effects: &effects) else { return nil }
             state.demands[blocks] = (ColdSignal(), wanted)
             for (block, origin) in wanted { state.origins[block, default: (origin, 0)].count += 1 }
             return state.demands[blocks]?.signal

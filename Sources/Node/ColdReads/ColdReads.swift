@@ -118,7 +118,7 @@ package final class ColdReads: Sendable {
         }
         var window = place?.window ?? 0
         while index < manifest.segments.count {
-            let origin = ColdCache.Origin(partition: partition, segment: manifest.segments[index])
+            let origin = ColdCache.Origin(partition: partition, segment: manifest.segments[index], account: account)
             guard origin.segment.baseOffset < read.endOffset else { return .records(nil, aborted: []) }
             let start =
                 if let position { position } else {
@@ -151,7 +151,7 @@ package final class ColdReads: Sendable {
             let end = start + last.range.upperBound
             if end == slice.range.upperBound { self.cache.spent(origin.block(slice.range)) }
             let hasRoom = self.readAhead(
-                window, in: manifest.segments[index...], from: slice.range.upperBound, of: partition)
+                window, in: manifest.segments[index...], from: slice.range.upperBound, of: partition, for: account)
             self.readers.withLock { readers in
                 window = readers.window(after: window, isMemoryShort: !hasRoom)
                 readers[partition.id, last.lastOffset + 1] = .init(origin.segment, position: end, window: window)
@@ -178,7 +178,9 @@ package final class ColdReads: Sendable {
     {
         guard let range = try self.indexes(of: origin).slices.slices(from: position).first, range.contains(position)
         else { throw .failed(.corruptMessage) }
-        let origins = [origin] + others.map { ColdCache.Origin(partition: origin.partition, segment: $0) }
+        let origins =
+            [origin]
+            + others.map { ColdCache.Origin(partition: origin.partition, segment: $0, account: origin.account) }
         let blocks = try self.cache.blocks([(origin.block(range), origin)] + origins.map { ($0.indexes, $0) })
         guard case .batches(let valid) = blocks[0] else { preconditionFailure("the range of a slice has batches") }
         return Slice(
@@ -209,11 +211,12 @@ package final class ColdReads: Sendable {
     ///
     /// - Returns: false if memory is short.
     private func readAhead(
-        _ window: Int, in segments: ArraySlice<RemoteSegment>, from position: Int, of partition: Partition
+        _ window: Int, in segments: ArraySlice<RemoteSegment>, from position: Int, of partition: Partition,
+        for account: Account
     ) -> Bool {
         var (left, position) = (window, position)
         for segment in segments.prefix(Self.aheadCountMax) where left > 0 {
-            let origin = ColdCache.Origin(partition: partition, segment: segment)
+            let origin = ColdCache.Origin(partition: partition, segment: segment, account: account)
             defer { position = 0 }
             guard position < segment.batchBytes else { continue }
             guard self.cache.readAhead(origin.indexes, from: origin) else { return false }

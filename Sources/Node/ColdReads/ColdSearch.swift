@@ -19,10 +19,10 @@ extension ColdReads {
     ///
     /// `completion` runs once, on any thread: after `timeout` with REQUEST_TIMED_OUT.
     package func search(
-        _ target: SearchTarget, in partition: Partition, timeout: Interval,
+        _ target: SearchTarget, in partition: Partition, for account: Account, timeout: Interval,
         completion: @escaping @Sendable (SearchOutcome) -> Void
     ) {
-        let search = ColdSearch(target, in: partition, reads: self, completion: completion)
+        let search = ColdSearch(target, in: partition, for: account, reads: self, completion: completion)
         self.cache.after(timeout) { search.finish(.failure(OffsetQueryError(code: .requestTimedOut))) }
         search.resume(from: ColdSearch.Progress())
     }
@@ -46,15 +46,17 @@ private final class ColdSearch: Sendable {
 
     private let target: ColdReads.SearchTarget
     private let partition: Partition
+    private let account: Account
     private let reads: ColdReads
     private let state: Mutex<State>
 
     init(
-        _ target: ColdReads.SearchTarget, in partition: Partition, reads: ColdReads,
+        _ target: ColdReads.SearchTarget, in partition: Partition, for account: Account, reads: ColdReads,
         completion: @escaping @Sendable (ColdReads.SearchOutcome) -> Void
     ) {
         self.target = target
         self.partition = partition
+        self.account = account
         self.reads = reads
         self.state = Mutex(State(completion: completion))
     }
@@ -101,7 +103,7 @@ private final class ColdSearch: Sendable {
             wanted = max(0, manifest.segments.filter { $0.baseOffset >= logStart }.map(\.maxTimestamp).max() ?? 0)
         }
         for segment in manifest.segments[manifest.segmentIndex(endingAfter: progress.offset)...] {
-            let origin = ColdCache.Origin(partition: self.partition, segment: segment)
+            let origin = ColdCache.Origin(partition: self.partition, segment: segment, account: self.account)
             while segment.maxTimestamp >= wanted, self.mayImprove(progress.best, with: segment.maxTimestamp) {
                 var position = progress.place.flatMap { $0.segment == segment.id ? $0.position : nil }
                 if position == nil {

@@ -8,6 +8,7 @@ struct BlockCacheTests {
     private typealias Cache = BlockCache<Int>
 
     private static let partition = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0)
+    private static let account = Account(of: "acme")
     private static let start = Instant(nanoseconds: 0)
 
     private static func block(_ number: Int, size: Int = 100) -> SegmentBlock {
@@ -24,7 +25,7 @@ struct BlockCacheTests {
     private static func full() -> Cache {
         var (cache, effects) = (Cache(capacity: 200), Cache.Effects())
         for number in 0..<2 {
-            _ = cache.demand([Self.block(number)], now: Self.start, effects: &effects)
+            _ = cache.demand([Self.block(number)], for: Self.account, now: Self.start, effects: &effects)
             cache.arrived(Self.block(number), content: number, now: Self.start, effects: &effects)
         }
         return cache
@@ -35,8 +36,8 @@ struct BlockCacheTests {
         var cache = Cache(capacity: 200)
         let (first, second) = (Self.block(0), Self.block(1))
         let steps = [
-            Self.effects { _ = cache.demand([first], now: Self.start, effects: &$0) },
-            Self.effects { _ = cache.demand([first, second], now: Self.start, effects: &$0) },
+            Self.effects { _ = cache.demand([first], for: Self.account, now: Self.start, effects: &$0) },
+            Self.effects { _ = cache.demand([first, second], for: Self.account, now: Self.start, effects: &$0) },
             Self.effects { cache.arrived(first, content: 0, now: Self.start, effects: &$0) },
             Self.effects { cache.arrived(second, content: 1, now: Self.start, effects: &$0) },
         ]
@@ -47,10 +48,24 @@ struct BlockCacheTests {
     @Test("a block that has just arrived is not evicted before its reader has had time for it")
     func holding() {
         var cache = Self.full()
-        let waiting = Self.effects { _ = cache.demand([Self.block(2)], now: Self.start, effects: &$0) }
+        let waiting = Self.effects {
+            _ = cache.demand([Self.block(2)], for: Self.account, now: Self.start, effects: &$0)
+        }
         #expect(waiting.downloads == [] && waiting.timer == Self.start + Cache.holdTime)
         let later = Self.effects { cache.timerFired(now: Self.start + Cache.holdTime, effects: &$0) }
         #expect(later.downloads == [Self.block(2)] && cache.byteCount == 200)
+    }
+
+    @Test("an account that has asked for all it may is not served before another one")
+    func turns() {
+        var (cache, effects) = (Self.full(), Cache.Effects())
+        let refused = (3..<20_000).first {
+            !cache.demand([Self.block($0)], for: Self.account, now: Self.start, effects: &effects)
+        }
+        #expect(refused == 10_003)
+        _ = cache.demand([Self.block(2)], for: Account(of: "other"), now: Self.start, effects: &effects)
+        cache.timerFired(now: Self.start + Cache.holdTime, effects: &effects)
+        #expect(effects.downloads == [Self.block(3), Self.block(2)])
     }
 
     @Test("reading ahead evicts only what was read to its end")
@@ -68,7 +83,7 @@ struct BlockCacheTests {
     func oversize() {
         var cache = Self.full()
         let (large, now) = (Self.block(2, size: 500), Self.start + Cache.holdTime)
-        let admitted = Self.effects { _ = cache.demand([large], now: now, effects: &$0) }
+        let admitted = Self.effects { _ = cache.demand([large], for: Self.account, now: now, effects: &$0) }
         #expect(admitted.downloads == [large] && cache.byteCount == 500)
         let failed = Self.effects { cache.drop(large, now: now, effects: &$0) }
         #expect(failed.ended == [[large]] && cache.byteCount == 0)
@@ -87,7 +102,7 @@ struct BlockCacheTests {
             for reader in positions.indices.shuffled(using: &random) where positions[reader] < 5 {
                 let blocks = [Self.block(reader * 10 + 9), Self.block(reader * 10 + positions[reader])]
                 if cache.contents(of: blocks, now: now) == nil {
-                    _ = cache.demand(blocks, now: now, effects: &effects)
+                    _ = cache.demand(blocks, for: Self.account, now: now, effects: &effects)
                 } else {
                     positions[reader] += 1
                     cache.spent(blocks[1], now: now, effects: &effects)

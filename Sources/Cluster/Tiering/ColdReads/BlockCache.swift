@@ -18,9 +18,9 @@ package struct SegmentBlock: Hashable, Sendable {
 
 /// Decides which blocks are downloaded and which stay in memory. Downloads count from their start.
 ///
-/// A *demand* is all the blocks that one read needs. Demands get their memory whole and in order of arrival, and a block is
-/// *held* for a moment after it has arrived. So every reader makes progress, however many share the cache. Only a demand
-/// that is larger than the cache exceeds it, and is then alone in it.
+/// A *demand* is all the blocks that one read needs. Demands get their memory whole: accounts take turns, each with its
+/// oldest one. A block is *held* for a moment after it has arrived. So every reader makes progress, however many share the
+/// cache. Only a demand that is larger than the cache exceeds it, and is then alone in it.
 package struct BlockCache<Content: Sendable>: Sendable {
     package typealias Demand = [SegmentBlock]
 
@@ -51,15 +51,17 @@ package struct BlockCache<Content: Sendable>: Sendable {
     package static var holdTime: Interval { .seconds(1) }
     /// Reading ahead evicts a block that was not read to its end only after it has been unused for this long.
     package static var idleTime: Interval { .seconds(10) }
-    /// More than the partitions that a broker serves from the store at once.
+    /// More than the partitions that a broker serves from the store to one account at once.
     private static var queuedCountMax: Int { 10_000 }
 
     package let capacity: Int
     package private(set) var byteCount = 0
     private var entries: [SegmentBlock: Entry] = [:]
     /// The demands that wait for memory, and those that wait for downloads, each in order.
-    private var queued: [Demand] = []
+    private var queued: [Account: [Demand]] = [:]
     private var loading: [Demand] = []
+    /// The keys of `queued`, the next one first.
+    private var turns: [Account] = []
     private var open: Set<Demand> = []
     private var useCount: UInt64 = 0
 
@@ -79,17 +81,19 @@ package struct BlockCache<Content: Sendable>: Sendable {
 
     /// A read needs these distinct blocks. The demand ends when all are here, or when the download of one has failed.
     ///
-    /// - Returns: false if too many demands wait.
-    package mutating func demand(_ blocks: Demand, now: Instant, effects: inout Effects) -> Bool {
+    /// - Returns: false if too many demands of the account wait.
+    package mutating func demand(_ blocks: Demand, for account: Account, now: Instant, effects: inout Effects) -> Bool {
         guard !self.open.contains(blocks) else { return true }
-        guard self.queued.count < Self.queuedCountMax else { return false }
+        guard self.queued[account, default: []].count < Self.queuedCountMax else { return false }
         self.open.insert(blocks)
         if blocks.allSatisfy({ self.entries[$0] != nil }) {
             self.admit(blocks, now: now, effects: &effects)
         } else {
-            self.queued.append(blocks)
+            let isFirst = self.queued.isEmpty
+            if self.queued[account] == nil { self.turns.append(account) }
+            self.queued[account, default: []].append(blocks)
             // A longer queue already waits for a timer or a download.
-            if self.queued.count == 1 { self.advance(now: now, effects: &effects) }
+            if isFirst { self.advance(now: now, effects: &effects) }
         }
         return true
     }
@@ -136,7 +140,7 @@ package struct BlockCache<Content: Sendable>: Sendable {
     private func isComplete(_ demand: Demand) -> Bool { demand.allSatisfy { self.entries[$0]?.content != nil } }
 
     private mutating func advance(now: Instant, effects: inout Effects) {
-        while let next = self.queued.first {
+        while let account = self.turns.first, let next = self.queued[account]?.first {
             let missing = next.filter { self.entries[$0] == nil }.reduce(0) { $0 + self.cost(of: $1) }
             let excess = max(0, next.reduce(0) { $0 + self.cost(of: $1) } - self.capacity)
             guard
@@ -146,7 +150,10 @@ package struct BlockCache<Content: Sendable>: Sendable {
                 effects.timer = self.entries.values.map(\.heldUntil).filter { $0 > now }.min()
                 return
             }
-            self.admit(self.queued.removeFirst(), now: now, effects: &effects)
+            self.turns.removeFirst()
+            self.queued[account]?.removeFirst()
+            if self.queued[account]?.isEmpty == true { self.queued[account] = nil } else { self.turns.append(account) }
+            self.admit(next, now: now, effects: &effects)
         }
     }
 

@@ -99,7 +99,7 @@ struct ListOffsetsHandler: Sendable {
         for search in searches {
             let target: ColdReads.SearchTarget =
                 search.query.timestamp >= 0 ? .notOlderThan(search.query.timestamp) : .newest
-            coldReads.search(target, in: search.partition, timeout: timeout) { outcome in
+            coldReads.search(target, in: search.partition, for: request.caller.account, timeout: timeout) { outcome in
                 let result = outcome.flatMap {
                     search.partition.offset(for: search.query, local: search.local, remote: $0)
                 }
