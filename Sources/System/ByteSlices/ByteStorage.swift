@@ -1,3 +1,5 @@
+import Glibc
+
 /// A block of raw memory that several slices share.
 ///
 /// Only the owner of the only reference may write to it. Once a slice of a part is handed out, that part never changes.
@@ -8,10 +10,22 @@ public final class ByteStorage: @unchecked Sendable {
     /// The size of the memory in bytes.
     public let capacity: Int
 
+    private static let largePageBytes = 2 << 20
+
     public init(capacity: Int) {
         precondition(capacity >= 0)
         self.base = .allocate(byteCount: max(capacity, 1), alignment: 16)
         self.capacity = capacity
+    }
+
+    /// Memory that is about to be written to its end. It gets large pages if it can: faults of small ones cost more than the
+    /// copy that fills them.
+    public init(toFill capacity: Int) {
+        precondition(capacity >= 0)
+        let largeBytes = capacity - capacity % Self.largePageBytes
+        self.base = .allocate(byteCount: max(capacity, 1), alignment: largeBytes > 0 ? Self.largePageBytes : 16)
+        self.capacity = capacity
+        if largeBytes > 0 { _ = madvise(self.base, largeBytes, MADV_HUGEPAGE) }
     }
 
     deinit {

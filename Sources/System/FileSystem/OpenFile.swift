@@ -96,7 +96,7 @@ extension OpenFile {
 
     /// Reads `count` bytes at `offset`, or fewer at the end of the file. The caller must limit `count`.
     public func readSlice(at offset: Int64, count: Int) throws(FileSystemError) -> ByteSlice {
-        let storage = ByteStorage(capacity: count)
+        let storage = ByteStorage(toFill: count)
         let length = try self.read(
             into: UnsafeMutableRawBufferPointer(start: storage.base, count: count), at: offset)
         return ByteSlice(storage: storage, start: 0, count: length)

@@ -199,7 +199,7 @@ final class Transfer {
             // With the announced length, the body is written once and never moved.
             let announced = self.headers["content-length"].flatMap { Int($0) } ?? 0
             let larger = ByteStorage(
-                capacity: min(announced >= needed ? announced : needed * 2, self.request.responseBytesMax))
+                toFill: min(announced >= needed ? announced : needed * 2, self.request.responseBytesMax))
             larger.base.copyMemory(from: self.body.base, byteCount: self.bodyCount)
             self.body = larger
         }

@@ -55,6 +55,20 @@ struct ObjectDirectoryTests {
         #expect(try listed(.folders(prefix: "a/")) == ["a/d/"])
     }
 
+    @Test("a range has exactly its bytes, wherever it begins and ends in the blocks of the disk")
+    func unalignedRanges() throws {
+        let (store, bytes) = (self.open(), (0..<9000).map { UInt8($0 % 251) })
+        _ = try store.perform(.put(key: "a", parts: [ByteSlice(bytes)])).get()
+        let edges = [0, 1, 4095, 4096, 4097, 8192, 8999, 9000]
+        for start in edges {
+            for end in edges where end > start {
+                #expect(
+                    try store.perform(.get(key: "a", range: start..<end)).get().bytes.array == Array(bytes[start..<end])
+                )
+            }
+        }
+    }
+
     @Test("an unmounted directory is refused and never passes for an empty store")
     func unmounted() throws {
         let store = self.open(anchor: "identity/")

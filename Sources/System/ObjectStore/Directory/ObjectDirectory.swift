@@ -210,13 +210,16 @@ package final class ObjectDirectory: Sendable {
         guard wanted.count <= ObjectStore.readBytesMax else {
             throw FileSystemError(.read, errno: EFBIG, path: file.path)
         }
-        // An aligned read bypasses the page cache.
-        let storage = ByteStorage(capacity: wanted.count + OpenFile.blockBytes)
-        let start = OpenFile.blockBytes - Int(bitPattern: storage.base) % OpenFile.blockBytes
-        let room = UnsafeMutableRawBufferPointer(start: storage.base + start, count: wanted.count)
-        let count = try file.readUncached(into: room, at: Int64(wanted.lowerBound))
+        // Only whole blocks at an aligned address bypass the page cache.
+        let block = OpenFile.blockBytes
+        let skipped = wanted.lowerBound % block
+        let length = (skipped + wanted.count + block - 1) / block * block
+        let storage = ByteStorage(toFill: length + block)
+        let start = block - Int(bitPattern: storage.base) % block
+        let room = UnsafeMutableRawBufferPointer(start: storage.base + start, count: length)
+        let count = try file.readUncached(into: room, at: Int64(wanted.lowerBound - skipped))
         file.evict()
-        return ByteSlice(storage: storage, start: start, count: count)
+        return ByteSlice(storage: storage, start: start + skipped, count: min(max(0, count - skipped), wanted.count))
     }
 
     /// A directory is not read in the order of its names, so one scan can miss both a key that is deleted and the higher
