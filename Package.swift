@@ -642,7 +642,7 @@ let targets: [Target] =
                 name: "StoreScenarioTests",
                 dependencies: [
                     "ApusCore", "KafkaPrimitives", "ObjectStore", "Replicas", "SimulatedStorage", "Simulation",
-                    "StoredObjects", "NodeAssembly", "KafkaRecords",
+                    "StoredObjects", "NodeAssembly", "KafkaRecords", "Telemetry",
                 ], swiftSettings: settings),
             tests(
                 "Simulation",

@@ -11,7 +11,7 @@ package protocol DelayedRequests: AnyObject, Sendable {
     /// so it only schedules the work.
     func wake(_ effects: borrowing ReplicaEffects)
 
-    /// Responds to all delayed fetches of followers soon, because leaders are about to change.
+    /// Responds to all delayed fetches of followers soon, because leaders change.
     func releaseFollowers()
 }
 
@@ -41,6 +41,7 @@ package final class ReplicaServices: Sendable {
     let moveThrottle: MoveThrottle
     let producerTally = ProducerTally()
     package let suspicions = PeerSuspicions()
+    package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()
     /// The loops for the connections to leaders.
     let dataLoops: [EventLoop]

@@ -1,9 +1,11 @@
 import ApusCore
+import NodeAssembly
 import ObjectStore
 import Replicas
 import SimulatedStorage
 import Simulation
 import StoredObjects
+import Telemetry
 import Testing
 
 /// What the clients of cloud partitions wait for, and what they need not wait for.
@@ -60,6 +62,21 @@ struct CloudPauseScenarios {
             try s.inflict(.kill(1))
             let told = try s.metadata(of: events, at: 3)
             #expect(try told == ([1, 2, 3], s.leader(of: events)))
+        }
+    }
+
+    @Test("The connections to an owner are not closed as idle, which would make it suspected")
+    func idleOwner() throws {
+        try Scenario.run(self.cluster.with("connections.max.idle.ms", "2000")) { s in
+            _ = try s.topic("events", on: [1], self.cloud)
+            func handshakes() -> Double? {
+                s.node(1).node?.metrics.samples(of: "apus_requests_total").filter { $0.labels["api"] == "ApiVersions" }
+                    .reduce(0) { $0 + $1.value }
+            }
+            try s.pass(.seconds(1))
+            let before = try #require(handshakes())
+            try s.pass(.seconds(6))
+            #expect(before >= 2 && handshakes() == before)
         }
     }
 

@@ -164,7 +164,7 @@ final class WaitingFetch: DelayedFetch {
         return zip(self.reads.replies, self.reads.partitions).contains { $0.highWatermark > $1.toldHighWatermark }
     }
 
-    /// The maximum wait. It is shorter while a broker is suspected to have failed: leaders will change soon, and a
+    /// The maximum wait. It is shorter while a broker is suspected to have failed, and after an election: a
     /// follower can add a partition to its fetch session only after its request in flight has returned.
     private var waitMax: Interval {
         guard self.reads.cold.signals.isEmpty else {
@@ -172,10 +172,10 @@ final class WaitingFetch: DelayedFetch {
             guard self.reads.replies.allSatisfy({ $0.byteCount == 0 }) else { return self.reader.maxWait }
             return max(self.reader.maxWait, self.services.replication.dynamic.withLock { $0.remoteFetchWaitMax })
         }
-        guard self.reader.isFollower, !self.services.replication.suspicions.current(now: self.loop.loop.now).isEmpty
-        else {
-            return self.reader.maxWait
-        }
+        let (replication, now) = (self.services.replication, self.loop.loop.now)
+        guard self.reader.isFollower,
+            replication.recentElections.exist(at: now) || !replication.suspicions.current(now: now).isEmpty
+        else { return self.reader.maxWait }
         return min(self.reader.maxWait, Self.unsettledWaitMax)
     }
 

@@ -267,6 +267,11 @@ package final class ReplicaAssigner: Sendable {
         let brokers = state.replicas.map { round.status(of: $0, in: state) }
         let outcome = partition.apply(assignment, brokers: brokers, now: self.loop.clock.monotonic)
         guard outcome == .newEpoch else { return }
+        if state.leader == self.localID, state.replicas.count > 1,
+            self.services.recentElections.add(now: self.loop.clock.monotonic)
+        {
+            self.services.delayedRequests.releaseFollowers()
+        }
         self.observers[partition.topicPartition.topic]?.leadershipChanged(
             of: partition, isLeader: state.leader == self.localID, epoch: state.leaderEpoch)
         self.services.recordDeletions.wake(partition.id)
