@@ -83,6 +83,7 @@ private final class TwoDisks {
         _ = partition.apply(
             PartitionAssignment(leader: 1, leaderEpoch: epoch, partitionEpoch: 1, replicas: [1], isr: [1]),
             brokers: [BrokerStatus(id: 1, epoch: 10)], now: Instant(nanoseconds: 0))
+        if self.isTiered { try #require(partition.release(epoch, now: Instant(nanoseconds: 0))) }
         return partition
     }
 
