@@ -42,14 +42,15 @@ struct CloudPauseScenarios {
         }
     }
 
-    @Test("A takeover that is stuck refuses the write that has waited, and lets no further request wait")
+    @Test("A takeover that is stuck refuses the requests that have waited, and lets no further request wait")
     func stuckTakeover() throws {
         try Scenario.run(self.cluster) { s in
             let (events, notice) = try self.beginTakeover(s)
-            #expect(try s.result(of: s.beginWrite(to: events, at: 2)) == .notLeaderOrFollower)
-            let requests = [s.beginWrite(to: events, at: 2), s.beginRead(of: events, at: 2)]
-            try s.pass(.milliseconds(200))
-            #expect(requests.map(\.result) == [.notLeaderOrFollower, .notLeaderOrFollower])
+            for time in [Interval.milliseconds(2200), .milliseconds(200)] {
+                let requests = [s.beginWrite(to: events, at: 2), s.beginRead(of: events, at: 2)]
+                try s.pass(time)
+                #expect(requests.map(\.result) == [.notLeaderOrFollower, .notLeaderOrFollower])
+            }
             try s.release(notice)
         }
     }

@@ -29,6 +29,7 @@ final class WaitingFetch: DelayedFetch {
     private var tokens: [(partition: Partition, token: FetchWaitToken)] = []
     private var signals: [ColdSignal] = []
     private var timer: TimerID?
+    private var deadline = Instant.distantFuture
     private var lastRound: UInt64?
     /// Whether the response will be sent soon to report a new high watermark to the follower.
     private var isHurried = false
@@ -125,6 +126,7 @@ final class WaitingFetch: DelayedFetch {
     private func schedule(after interval: Interval) {
         if let timer = self.timer { self.loop.loop.cancel(timer) }
         let deadline = self.loop.loop.now + interval
+        self.deadline = deadline
         self.timer = self.loop.loop.schedule(at: interval < Self.longWaitMin ? deadline : Self.rounded(deadline)) {
             self.timer = nil
             self.answerSoon()
@@ -230,7 +232,10 @@ final class WaitingFetch: DelayedFetch {
         for (index, lookup) in self.reads.replicas.enumerated() {
             guard case .here(let replica) = lookup else { continue }
             if self.reads.replies[index].error == .notLeaderOrFollower {
-                guard let token = replica.awaitTakeover(id, now: self.loop.loop.now) else { return false }
+                let now = self.loop.loop.now
+                guard let end = replica.takeoverDeadline(now: now), let token = replica.awaitTakeover(id, now: now)
+                else { return false }
+                if end < self.deadline { self.schedule(after: end - now) }
                 self.tokens.append((replica, token))
                 continue
             }
