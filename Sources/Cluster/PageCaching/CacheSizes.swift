@@ -24,13 +24,17 @@ package struct CacheSizes: Hashable, Sendable {
     /// not need goes to the others. The tail serves no account, so all replicas share it.
     package func divided(among demands: [CacheDemand]) -> [CacheSizes] {
         let accounts = Dictionary(grouping: demands.indices) { demands[$0].account }.values.sorted { $0[0] < $1[0] }
-        var limits = Self.limits(for: demands.map(\.sizes.tail), within: self.tail).map { CacheSizes(tail: $0) }
-        for cache in [\CacheSizes.hot, \.cold] {
-            let sizes = accounts.map { $0.map { demands[$0].sizes[keyPath: cache] } }
+        var limits = demands.map { _ in CacheSizes() }
+        // A replica tries to keep in the later budgets what does not fit into an earlier one.
+        var excess = demands.map { _ in 0 }
+        for (cache, groups) in [(\CacheSizes.cold, accounts), (\.hot, accounts), (\.tail, [Array(demands.indices)])] {
+            let wanted = demands.indices.map { demands[$0].sizes[keyPath: cache] + excess[$0] }
+            let sizes = groups.map { $0.map { wanted[$0] } }
             let shares = Self.limits(for: sizes.map { $0.reduce(0, +) }, within: self[keyPath: cache])
-            for (account, replicas) in accounts.enumerated() {
-                for (replica, limit) in zip(replicas, Self.limits(for: sizes[account], within: shares[account])) {
+            for (group, replicas) in groups.enumerated() {
+                for (replica, limit) in zip(replicas, Self.limits(for: sizes[group], within: shares[group])) {
                     limits[replica][keyPath: cache] = limit
+                    excess[replica] += max(0, demands[replica].sizes[keyPath: cache] - limit)
                 }
             }
         }

@@ -21,6 +21,9 @@ package struct CachedLog: Sendable {
     private var blocks: Range<Int>
     private var upload: Int?
     private var readers: [Reader] = []
+    /// Absent blocks that the system may have nevertheless: those for the next sweep, and those for the one after it.
+    private var doubtful = (due: RangeSet<Int>(), later: RangeSet<Int>())
+    private var nextSweep = Instant(nanoseconds: .min)
 
     /// A reader counts for this long after its last records, which outlasts a restart or a rebalance of its group.
     private static let readerLifetime = Interval.seconds(60)
@@ -28,6 +31,10 @@ package struct CachedLog: Sendable {
     private static let readerCountMax = 32
     /// More would not make a disk faster.
     private static let readAheadMax = 8
+    /// The blocks of a response of the usual size need no budget.
+    private static let exemptCountMax = 2
+    /// Long enough for most responses to be sent.
+    private static let sweepInterval = Interval.seconds(10)
 
     private struct Reader {
         let id: LogReader
@@ -117,7 +124,8 @@ package struct CachedLog: Sendable {
     /// Nil if no block could be released, so that the log needs no attention before its next read or write.
     package mutating func demand(in log: Extent, budget: CacheSizes, now: Instant) -> CacheDemand? {
         self.update(log, now: now)
-        guard let oldest = self.cached.ranges.first, oldest.lowerBound < log.writtenEnd else { return nil }
+        let hasWritten = self.cached.ranges.first?.lowerBound ?? .max < log.writtenEnd
+        guard hasWritten || !self.doubtful.due.isEmpty || !self.doubtful.later.isEmpty else { return nil }
         let last = self.readers.filter { $0.id.account != nil }.min { $0.blocks.lowerBound < $1.blocks.lowerBound }
         return CacheDemand(self.selection(in: log, limit: budget, reach: budget.hot).sizes, for: last?.id.account)
     }
@@ -129,10 +137,22 @@ package struct CachedLog: Sendable {
         self.update(log, now: now)
         let (wanted, sizes) = self.selection(in: log, limit: limit, reach: budget.hot)
         let kept = readsAhead ? wanted : wanted.intersection(self.cached)
-        defer { self.cached = kept }
-        return OnTrim(
-            release: Array(self.cached.subtracting(kept).ranges), load: Array(kept.subtracting(self.cached).ranges),
-            kept: sizes)
+        let (release, load) = (self.cached.subtracting(kept), kept.subtracting(self.cached))
+        self.cached = kept
+        // A response that is not sent yet holds its pages, or reads them again.
+        if !self.readers.isEmpty { self.doubtful.later.formUnion(release) }
+        return OnTrim(release: Array(release.ranges), load: Array(load.ranges), kept: sizes)
+    }
+
+    /// A search has read some of these blocks.
+    package mutating func searched(_ blocks: Range<Int>) { self.doubtful.later.insert(contentsOf: blocks) }
+
+    /// The absent blocks to release once more. To be called after `trim`.
+    package mutating func sweep(now: Instant) -> [Range<Int>] {
+        guard now >= self.nextSweep else { return [] }
+        self.nextSweep = now + Self.sweepInterval
+        defer { self.doubtful = (self.doubtful.later, RangeSet()) }
+        return Array(self.doubtful.due.intersection(RangeSet(self.blocks)).subtracting(self.cached).ranges)
     }
 
     /// The blocks that should be cached.
@@ -141,21 +161,25 @@ package struct CachedLog: Sendable {
     private func selection(in log: Extent, limit: CacheSizes, reach: Int) -> (blocks: RangeSet<Int>, sizes: CacheSizes)
     {
         var kept = self.cached.intersection(RangeSet(log.writtenEnd..<log.blocks.upperBound))
-        for reader in self.readers { kept.formUnion(self.cached.intersection(RangeSet(reader.blocks))) }
+        for reader in self.readers {
+            kept.formUnion(self.cached.intersection(RangeSet(reader.blocks.suffix(Self.exemptCountMax))))
+        }
         func next(_ count: Int, from start: Int) -> RangeSet<Int> {
             RangeSet((start..<start + min(count, log.blocks.count)).clamped(to: log.blocks))
         }
         var sizes = CacheSizes()
         // The block after its window tells whether a reader is cold, because the window may be loaded already.
         let cold = self.readers.filter { !next($0.readAhead + 1, from: $0.blocks.upperBound).isSubset(of: self.cached) }
-        for (index, reader) in cold.enumerated() {
-            let window = next(min(reader.readAhead, (limit.cold + index) / cold.count), from: reader.blocks.upperBound)
-            sizes.cold += kept.add(first: .max, of: window)
+        for depth in 0..<Self.readAheadMax {
+            for reader in cold where depth < reader.readAhead {
+                sizes.cold += kept.add(
+                    first: limit.cold - sizes.cold, of: next(1, from: reader.blocks.upperBound + depth))
+            }
         }
         let positions = self.readers.map(\.blocks.upperBound) + [log.upload].compactMap(\.self)
-        for position in positions.sorted(by: >) {
-            sizes.hot += kept.add(
-                first: limit.hot - sizes.hot, of: next(reach, from: position).intersection(self.cached))
+        let responses = RangeSet(self.readers.map(\.blocks))
+        for needed in [responses] + positions.sorted(by: >).map({ next(reach, from: $0) }) {
+            sizes.hot += kept.add(first: limit.hot - sizes.hot, of: needed.intersection(self.cached))
         }
         for range in self.cached.subtracting(kept).ranges.reversed() {
             let newest = range.suffix(limit.tail - sizes.tail)
@@ -170,7 +194,8 @@ package struct CachedLog: Sendable {
         self.readers.append(reader)
         guard self.readers.count > Self.readerCountMax else { return }
         var closest = (index: self.readers.count - 1, gap: Int.max)
-        for (index, ahead) in self.readers.enumerated() where closest.gap > 0 && ahead.id.account != nil {
+        // Among equals the newest goes, so that the others keep their read-ahead.
+        for (index, ahead) in self.readers.enumerated().reversed() where closest.gap > 0 && ahead.id.account != nil {
             for other in self.readers.indices where other != index {
                 let gap = ahead.blocks.lowerBound - self.readers[other].blocks.lowerBound
                 if gap >= 0, gap < closest.gap { closest = (index, gap) }

@@ -38,7 +38,7 @@ package struct ControlGroups {
 
     /// The limit of memory, in which the page cache counts; nil if there is none.
     package var memoryBytes: Int? {
-        self.words(of: "memory", unified: ["memory.max"], separate: ["memory.limit_in_bytes"])
+        self.words(of: "memory", unified: ["memory.max", "memory.high"], separate: ["memory.limit_in_bytes"])
             .joined().compactMap { Int($0) }.filter { $0 > 0 }.min()
     }
 

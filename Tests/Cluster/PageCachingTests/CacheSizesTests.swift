@@ -30,4 +30,27 @@ struct CacheSizesTests {
         let limits = self.limits(Array(repeating: ("a", 8), count: 200))
         #expect(limits.reduce(into: CacheSizes(), +=) == CacheSizes(hot: 120, cold: 120, tail: 120))
     }
+
+    @Test("All logs together stay within each budget, wherever their readers are", arguments: 0..<20 as Range<UInt64>)
+    func wholeBroker(seed: UInt64) {
+        var random = SeededRandom(seed: seed)
+        func any(below end: Int) -> Int { Int.random(in: 0..<end, using: &random) }
+        let budget = CacheSizes(hot: any(below: 120), cold: any(below: 30), tail: any(below: 30))
+        let (extent, now) = (CachedLog.Extent(blocks: 0..<61, writtenEnd: 60), Instant(nanoseconds: 0))
+        var logs = (0..<4).map { _ in CachedLog(blocks: 0..<1 + any(below: 60)) }
+        let starts = (0..<8).map { _ in any(below: 2) * any(below: 40) }
+        for step in 0..<12 {
+            for (reader, start) in starts.enumerated() {
+                let id = LogReader.consumer(connection: UInt64(reader), Account(of: "u\(reader % 3)"))
+                _ = logs[reader / 2].read(start + step..<start + step + 1 + any(below: 5), of: 0..<61, by: id, now: now)
+            }
+            let demands = logs.indices.compactMap { logs[$0].demand(in: extent, budget: budget, now: now) }
+            var kept = CacheSizes()
+            for (index, limit) in budget.divided(among: demands).enumerated() {
+                kept += logs[index].trim(extent, to: limit, of: budget, readsAhead: true, now: now).kept
+            }
+            #expect(
+                demands.count == 4 && kept.hot <= budget.hot && kept.cold <= budget.cold && kept.tail <= budget.tail)
+        }
+    }
 }

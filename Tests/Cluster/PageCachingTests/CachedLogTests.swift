@@ -90,6 +90,36 @@ struct CachedLogTests {
         }
     }
 
+    @Test("Readers at the same place share one whole window", arguments: [8, 40] as [UInt64])
+    mutating func sharedWindow(count: UInt64) {
+        self.cache = CachedLog(blocks: self.blocks)
+        for block in 0..<5 {
+            for reader in 1...count { self.read(block, by: reader) }
+        }
+        #expect(self.trim().load == [5..<13])
+    }
+
+    @Test("A large response counts as hot, before what any reader needs later")
+    mutating func largeResponse() {
+        _ = self.cache.read(0..<25, of: self.blocks, by: .follower(2), now: self.now)
+        self.read(50)
+        #expect(
+            self.trim(to: CacheSizes(hot: 10))
+                == .init(release: [10..<23, 25..<50, 51..<100], kept: CacheSizes(hot: 10)))
+    }
+
+    @Test("What a late response may have read again is released once more, unless a reader needs it")
+    mutating func sweeps() {
+        self.read(100)
+        self.trim(to: CacheSizes())
+        #expect(self.demand() != nil)
+        self.read(50)
+        for expected in [[], [], [0..<50, 51..<100], [], []] {
+            #expect(self.cache.sweep(now: self.now) == expected)
+            self.now = self.now + .seconds(5)
+        }
+    }
+
     @Test("What is not uploaded stays, and what an upload has read from the disk goes")
     mutating func uploads() {
         self.budget.tail = 0

@@ -48,6 +48,7 @@ struct ControlGroupsTests {
         let files = ["/cg/a/memory.max": "4096\n", "/cg/a/b/memory.max": "max\n", "/cg/memory.max": "8192\n"]
         #expect(self.limits("0::/a/b", Self.unified, files).memoryBytes == 4096)
         #expect(self.limits("0::/", Self.unified, ["/cg/memory.max": "max\n"]).memoryBytes == nil)
+        #expect(self.limits("0::/a/b", Self.unified, ["/cg/a/memory.high": "2048\n"]).memoryBytes == 2048)
         let mount = "31 20 0:27 /pod /cg/memory rw - cgroup cgroup rw,memory"
         #expect(self.limits("5:memory:/pod", mount, ["/cg/memory/memory.limit_in_bytes": "512\n"]).memoryBytes == 512)
     }

@@ -175,6 +175,9 @@ struct ListOffsetsHandler: Sendable {
                 leaderOnly: !isDebug)
             if version == 0 { return self.segmentOffsets(partition, wanted, query) }
             let local = partition.offset(for: query)
+            if case .success(let found) = local, found.timestamp >= 0 {
+                self.services.storageWork.pageCache.searched(partition, inSegmentWith: found.offset)
+            }
             if partition.needsRemoteSearch(for: query, local: local) {
                 searches.append(RemoteSearch(name: name, partition: partition, query: query, local: local))
                 // A broker without a store cannot search.

@@ -1,6 +1,7 @@
 package import ApusCore
 import Configuration
 package import EventLoop
+import LogStorage
 package import PageCaching
 import Synchronization
 package import Telemetry
@@ -73,6 +74,14 @@ package final class PageCache: Sendable {
         if outcome.isTrimDue { self.trimSoon(partition, after: .read) }
     }
 
+    /// To be called when a search by timestamp has found a record.
+    package func searched(_ partition: Partition, inSegmentWith offset: Offset) {
+        let keepsAll = self.state.withLock { $0.budget.tail } >= self.memoryBytes / self.blockBytes
+        guard !partition.isInternal, !keepsAll else { return }
+        partition.noteSearch(inSegmentWith: offset)
+        self.trimSoon(partition, after: .read)
+    }
+
     /// To be called when records have reached the disk.
     func written(_ partition: Partition) {
         if !partition.isInternal { self.trimSoon(partition, after: .write) }
@@ -128,12 +137,16 @@ package final class PageCache: Sendable {
     private func trim(_ partition: Partition, to limit: CacheSizes, of budget: CacheSizes, readsAhead: Bool)
         -> CacheSizes
     {
-        guard let trim = partition.trimCache(to: limit, of: budget, readsAhead: readsAhead, now: self.clock.monotonic)
+        guard let trim = partition.planTrim(to: limit, of: budget, readsAhead: readsAhead, now: self.clock.monotonic)
         else {
             return CacheSizes()
         }
-        for range in trim.release { self.releasedBytes.increment(by: range.count * self.blockBytes) }
-        for range in trim.load { self.loadedBytes.increment(by: range.count * self.blockBytes) }
+        // In this order, the system uses the same memory again.
+        trim.swept.release()
+        trim.released.release()
+        trim.loaded.load()
+        self.releasedBytes.increment(by: trim.released.byteCount)
+        self.loadedBytes.increment(by: trim.loaded.byteCount)
         return trim.kept
     }
 

@@ -4,6 +4,14 @@ import PageCaching
 import Replication
 import StoredObjects
 
+/// What a `CachedLog` has decided, to be done without the partition's lock.
+struct CacheTrim: Sendable {
+    let kept: CacheSizes
+    let released: LogPages
+    let swept: LogPages
+    let loaded: LogPages
+}
+
 /// The inputs of the replica's `CachedLog`.
 extension Partition {
     /// Nil unless the records of the reply are in the local log.
@@ -23,17 +31,20 @@ extension Partition {
         }
     }
 
-    /// Nil if the log is closed. Blocks on the disk if it reads ahead.
-    func trimCache(to limit: CacheSizes, of budget: CacheSizes, readsAhead: Bool, now: Instant) -> CachedLog.OnTrim? {
-        let work = self.withState { state -> (trim: CachedLog.OnTrim, released: LogPages, loaded: LogPages)? in
+    func noteSearch(inSegmentWith offset: Offset) {
+        self.withState { state in state.cache.searched(state.log.blocks(ofSegmentWith: offset)) }
+    }
+
+    /// Nil if the log is closed.
+    func planTrim(to limit: CacheSizes, of budget: CacheSizes, readsAhead: Bool, now: Instant) -> CacheTrim? {
+        self.withState { state in
             guard let extent = state.cacheExtent else { return nil }
             let trim = state.cache.trim(extent, to: limit, of: budget, readsAhead: readsAhead, now: now)
-            return (trim, state.log.pages(of: trim.release), state.log.pages(of: trim.load))
+            let swept = state.cache.sweep(now: now)
+            return CacheTrim(
+                kept: trim.kept, released: state.log.pages(of: trim.release), swept: state.log.pages(of: swept),
+                loaded: state.log.pages(of: trim.load))
         }
-        // In this order, the system uses the same memory again.
-        work?.released.release()
-        work?.loaded.load()
-        return work?.trim
     }
 }
 

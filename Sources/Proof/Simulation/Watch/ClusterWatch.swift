@@ -115,10 +115,13 @@ package final class ClusterWatch {
         let now = self.cluster.world.now
         guard now >= self.nextCacheChecks[id] ?? now else { return }
         self.nextCacheChecks[id] = now + PageCache.divisionInterval
-        let budgets = process.metrics.samples(of: "apus_log_cache_budget_bytes")
-        for (kept, budget) in zip(process.metrics.samples(of: "apus_log_cache_bytes"), budgets)
-        where kept.value > budget.value {
-            self.report(Violation(.boundedCache, "node \(id) keeps \(kept), but its budget is \(budget.value)"))
+        for cache in ["hot", "cold", "tail"] {
+            func bytes(_ name: MetricName) -> Double {
+                process.metrics.samples(of: name).first { $0.labels["cache"] == cache }?.value ?? 0
+            }
+            let (kept, budget) = (bytes("apus_log_cache_bytes"), bytes("apus_log_cache_budget_bytes"))
+            guard kept > budget else { continue }
+            self.report(Violation(.boundedCache, "node \(id) keeps \(kept) \(cache) bytes, but may keep \(budget)"))
         }
     }
 

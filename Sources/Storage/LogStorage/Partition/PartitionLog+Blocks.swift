@@ -33,6 +33,8 @@ struct BlockNumbers {
 /// Parts of log files, to be moved into or out of the page cache without the log's lock.
 package struct LogPages: Sendable {
     fileprivate var parts: [(file: FileSlot, positions: Range<Int>)] = []
+    /// Without the empty rest of the last block of each segment.
+    package fileprivate(set) var byteCount = 0
 
     /// Blocks on the disk.
     package func load() { self.forEach { $0.load(at: $1, count: $2) } }
@@ -68,6 +70,10 @@ extension PartitionLog {
         return self.block(position.positionInSegment, inSegment: index)..<self.block(end - 1, inSegment: index) + 1
     }
 
+    package func blocks(ofSegmentWith offset: Offset) -> Range<Int> {
+        self.blocks(ofSegment: self.segmentIndex(for: offset) ?? 0)
+    }
+
     /// The first block that may not be on the disk.
     ///
     /// - Parameter byteCount: that of the `WriteOutTicket` in progress.
@@ -93,14 +99,19 @@ extension PartitionLog {
         let blockBytes = self.fileSystem.cacheBlockBytes
         for range in ranges {
             for index in self.segmentIndex(ofBlock: range.lowerBound)..<self.segments.count {
-                let first = self.block(0, inSegment: index)
-                let part = range.clamped(to: first..<first + self.segments[index].size / blockBytes + 1)
+                let blocks = self.blocks(ofSegment: index)
+                let (first, part) = (blocks.lowerBound, range.clamped(to: blocks))
                 guard !part.isEmpty else { break }
                 let positions = (part.lowerBound - first) * blockBytes..<(part.upperBound - first) * blockBytes
                 pages.parts.append((self.segments[index].log, positions))
+                pages.byteCount += positions.clamped(to: 0..<self.segments[index].size).count
             }
         }
         return pages
+    }
+
+    private func blocks(ofSegment index: Int) -> Range<Int> {
+        self.block(0, inSegment: index)..<self.block(self.segments[index].size, inSegment: index) + 1
     }
 
     private func segmentIndex(ofBlock block: Int) -> Int {

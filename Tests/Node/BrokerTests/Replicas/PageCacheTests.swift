@@ -72,6 +72,30 @@ struct PageCacheTests {
         #expect(self.metric("apus_log_cache_fetched_bytes_total", ["result": "miss"]) == 4000)
     }
 
+    @Test("counts the bytes that it has released, not whole blocks")
+    func releasedBytes() throws {
+        try self.write(101)
+        self.pass(.seconds(2))
+        #expect(self.metric("apus_log_cache_released_bytes_total") == Double(101_000 - self.use.cachedBytes))
+    }
+
+    @Test("releases what a search by timestamp has read")
+    func search() throws {
+        try self.write(31)
+        self.pass(.seconds(2))
+        let before = self.use.cachedBytes
+        var request = ListOffsetsRequest()
+        request.replicaId = -1
+        request.topics = [ListOffsetsRequest.ListOffsetsTopic()]
+        request.topics[0].name = "t"
+        request.topics[0].partitions = [ListOffsetsRequest.ListOffsetsPartition()]
+        request.topics[0].partitions[0].timestamp = 0
+        #expect(try self.node.ask(request).topics.first?.partitions.first?.offset == 0)
+        #expect(self.use.cachedBytes > before)
+        self.pass(.seconds(22))
+        #expect(self.use.cachedBytes == before)
+    }
+
     @Test("releases the active segment as it is written to the disk")
     func activeSegment() throws {
         try #require(try self.node.createTopic("large") == .noError)

@@ -95,6 +95,7 @@ import Testing
             return [Int(try #require(partition).offset.rawValue), self.node.machine.jobCount - start]
         }
         #expect(try search(-1) == [1, 0])
-        #expect(try search(1) == [0, 1])
+        // The second job is that of the page cache.
+        #expect(try search(1) == [0, 2])
     }
 }
