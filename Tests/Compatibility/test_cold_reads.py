@@ -7,7 +7,7 @@ import threading
 
 import kafka
 import pytest
-from cluster import PATIENCE, wait_until
+from cluster import PATIENCE, alter_broker, wait_until
 from cold_topics import (
     CACHE,
     CLOUD,
@@ -284,3 +284,13 @@ def test_a_new_cluster_is_restored_from_the_store_alone(apus, tmp_path, request,
             assert (fenced.flush(0), outcomes) == (1, [])
             fenced.purge()
             old.lose_disk()
+
+
+def test_a_read_that_waits_for_the_download_rate_goes_on_when_that_is_raised(apus, tmp_path):
+    rate, values = "remote.log.manager.fetch.max.bytes.per.second", numbered(100)
+    with new_node(apus, tmp_path, None, f"{rate}=1").start() as node, reader(node, cold_topic(node, values)) as consumer:
+        wait_until(lambda: consumer.poll(0) is None and node.metric("apus_cloud_cache_bytes") > 0, 20, "a download waits")
+        assert consumer.poll(0.5) is None
+        alter_broker(node, rate, "1000000000")
+        wait_until(lambda: consumer.poll(0.1), 8, "the first record arrives")
+        assert until_end(consumer) == (values[1:], None)

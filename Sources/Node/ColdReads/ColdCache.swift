@@ -55,7 +55,8 @@ final class ColdCache: Sendable {
         var refreshes: [TopicIDPartition: ColdSignal] = [:]
         var timer: Instant?
         var failuresInRow = 0
-        var rate = ByteRateLimit()
+        /// It starts anew when its limit changes, and the waiting downloads count again.
+        var rate = (limit: Double.infinity, pauses: ByteRateLimit())
     }
 
     /// A damaged or missing block is requested again after this time, because an operator may have restored it.
@@ -176,17 +177,28 @@ final class ColdCache: Sendable {
     }
 
     private func download(_ block: SegmentBlock, from origin: Origin) {
-        @Sendable func begin() {
-            self.dependencies.store.get(block.key, range: block.range, lane: .read, on: self.dependencies.loop) {
-                result in
-                self.downloaded(block, from: origin, result)
-            }
+        let limit = self.rateLimit
+        let rest = self.state.withLock { state in
+            if state.rate.limit != limit { state.rate = (limit, ByteRateLimit()) }
+            return state.rate.pauses.rest(after: block.range.count, perSecond: limit, now: self.now)
         }
-        guard let limit = self.dependencies.services.dynamic.withLock({ $0.remoteFetchRate }) else { return begin() }
-        let rest = self.state.withLock {
-            $0.rate.rest(after: block.range.count, perSecond: Double(limit), now: self.now)
+        self.download(block, from: origin, at: self.now + rest, limit: limit)
+    }
+
+    /// Waits in steps, because the operator may change the limit.
+    private func download(_ block: SegmentBlock, from origin: Origin, at start: Instant, limit: Double) {
+        guard limit == self.rateLimit else { return self.download(block, from: origin) }
+        let rest = start - self.now
+        guard rest <= .zero else {
+            return self.after(min(rest, .seconds(1))) { self.download(block, from: origin, at: start, limit: limit) }
         }
-        self.after(rest, begin)
+        self.dependencies.store.get(block.key, range: block.range, lane: .read, on: self.dependencies.loop) {
+            self.downloaded(block, from: origin, $0)
+        }
+    }
+
+    private var rateLimit: Double {
+        self.dependencies.services.dynamic.withLock { $0.remoteFetchRate }.map { Double($0) } ?? .infinity
     }
 
     private func downloaded(_ block: SegmentBlock, from origin: Origin, _ result: Result<ByteSlice, ObjectStoreError>) {

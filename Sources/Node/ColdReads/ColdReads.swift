@@ -110,6 +110,8 @@ package final class ColdReads: Sendable {
         _ read: ColdRead, of partition: Partition, for account: Account, budget: FetchBudget
     ) throws(ColdDelay) -> Outcome {
         guard let manifest = read.manifest else { throw .waiting(self.cache.refreshing(partition)) }
+        let response = ResponseMemory.Start(partition: partition.id, offset: read.offset)
+        try self.responses.checkRoom(for: account, at: response)
         let place = self.readers.withLock { $0[partition.id, read.offset] }
         var (index, position) = (manifest.segmentIndex(endingAfter: read.offset), Int?.none)
         if let place {
@@ -144,7 +146,7 @@ package final class ColdReads: Sendable {
                 return .records(nil, aborted: [])
             }
             let bytes = slice.batches[first.range.lowerBound..<last.range.upperBound]
-            let region = try self.responses.hold(bytes, for: account).get()
+            let region = try self.responses.hold(bytes, at: response, for: account).get()
             precondition(
                 first.lastOffset >= read.offset && last.lastOffset < read.endOffset,
                 "a response has only batches that the consumer may see")
