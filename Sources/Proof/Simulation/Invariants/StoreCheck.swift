@@ -219,7 +219,14 @@ final class StoreCheck: Check {
             let lastOffset = entry?.batches.last?.lastOffset
             let isLastRight =
                 state.last.map { lastOffset == $0.endOffset - 1 } ?? (lastOffset ?? 0 < manifest.endOffset)
-            guard !isLastRight || entry?.transactionFirstOffset != state.transactionStart else { continue }
+            // A compaction before the upload keeps only the last batch of a producer, which may come after the manifest.
+            let lastStart: Offset = state.last?.baseOffset ?? 0
+            let isSuperseded =
+                memory.mayCompact(manifest.partition) && lastOffset ?? 0 < lastStart
+                && log.batches[batches.endIndex...].contains { $0.producer == producer }
+            guard !(isLastRight || isSuperseded) || entry?.transactionFirstOffset != state.transactionStart else {
+                continue
+            }
             throw Violation(
                 .exactSnapshot,
                 "\(manifest.key) has producer \(producer) as \(entry.map { "\($0)" } ?? "nothing"), but its last batch is "
