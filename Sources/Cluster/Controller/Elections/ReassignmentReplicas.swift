@@ -36,8 +36,10 @@ package struct ReassignmentReplicas: Equatable, Sendable {
         let newISR = isr.filter { !self.removing.contains($0) }
         let newReplicas = self.replicas.filter { !self.removing.contains($0) }
         if !self.removing.isEmpty, newISR.isEmpty || newReplicas.isEmpty { return nil }
-        guard self.adding.allSatisfy({ newISR.contains($0) }) else { return nil }
-        if self.adding.count < self.removing.count, !newReplicas.allSatisfy({ newISR.contains($0) }) { return nil }
+        // A replica of a replaced reassignment can be in both lists.
+        let awaited = self.adding.filter { !self.removing.contains($0) }
+        guard awaited.allSatisfy({ newISR.contains($0) }) else { return nil }
+        if awaited.count < self.removing.count, !newReplicas.allSatisfy({ newISR.contains($0) }) { return nil }
         return (newReplicas, newISR)
     }
 }

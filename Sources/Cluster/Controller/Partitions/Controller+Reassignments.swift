@@ -70,20 +70,21 @@ extension Controller {
                     .invalidReplicationFactor,
                     "The replication factor is changed from \(before) to \(target.count)")
             }
-            Self.move(&change, to: target)
+            Self.move(&change, to: target, keepsFactor: !mayChangeReplicationFactor)
         } else {
             try self.revert(&change, of: name)
         }
         if let record = change.record() { draft.append(.partitionChange(record)) }
     }
 
-    private static func move(_ change: inout PartitionChange, to target: [NodeID]) {
+    private static func move(_ change: inout PartitionChange, to target: [NodeID], keepsFactor: Bool) {
         let before = change.before
         let reassignment = ReassignmentReplicas(from: before.replicas, to: target)
         change.targetReplicas = reassignment.replicas
         change.targetRemoving = reassignment.removing
         // Replicas that a previous reassignment is adding and that remain must still join the ISR.
-        let pending = before.addingReplicas.filter { target.contains($0) }
+        // Kafka counts the others as original ones, so that a cancellation would raise the replication factor.
+        let pending = before.addingReplicas.filter { keepsFactor || target.contains($0) }
         change.targetAdding = (reassignment.adding + pending).sorted()
     }
 

@@ -192,4 +192,23 @@ struct ReassignmentTests {
             #expect(result.response.responses[0].partitions.map(\.errorMessage) == [message])
         }
     }
+
+    @Test("A replaced reassignment keeps a fixed replication factor, however it ends", arguments: [false, true])
+    func replacedWithFixedFactor(isCancelled: Bool) throws {
+        var test = try TestController(minInsyncReplicas: 1)
+        try test.start([0, 1, 2, 3])
+        let topic = try test.createTopic("t", replicas: [[0, 1]])
+        let targets: [[NodeID]?] = isCancelled ? [[0, 2], [0, 3], nil] : [[0, 2], [0, 3]]
+        for target in targets {
+            var asked = self.request("t", to: target)
+            asked.allowReplicationFactorChange = false
+            try test.run { $0.alterPartitionReassignments(asked, context: $1) }
+        }
+        if !isCancelled {
+            let inSync = try test.alterPartition(topic, isr: [0, 1, 3])
+            try test.run { $0.alterPartition(inSync, context: $1) }
+        }
+        let expected: [NodeID] = isCancelled ? [0, 1] : [0, 3]
+        #expect(test.image.partition(TopicPartition(topic: "t", partition: 0))?.replicas == expected)
+    }
 }
