@@ -81,6 +81,9 @@ package struct ClusterLoad: Equatable, Sendable {
         }
 
         package var isReassigning: Bool { !self.adding.isEmpty || !self.removing.isEmpty }
+
+        /// See `PartitionState.awaitedReplicas`.
+        var awaited: [NodeID] { self.adding.filter { !self.removing.contains($0) } }
     }
 
     /// - Parameters:
@@ -148,7 +151,7 @@ package struct ClusterLoad: Equatable, Sendable {
                 let partition = self.topics[topic].partitions[index]
                 func size(on broker: NodeID) -> Int64? { reports[broker]?.sizes[key] }
                 let bytes = size(on: partition.leader) ?? partition.replicas.compactMap(size).max() ?? 0
-                let copied = partition.adding.filter { !partition.isr.contains($0) }.map { size(on: $0) ?? 0 }.min()
+                let copied = partition.awaited.filter { !partition.isr.contains($0) }.map { size(on: $0) ?? 0 }.min()
                 self.topics[topic].partitions[index].bytes = bytes
                 self.topics[topic].partitions[index].missingBytes = max(0, bytes - (copied ?? bytes))
                 guard partition.isReassigning else { continue }

@@ -247,7 +247,7 @@ package struct BalancerMachine: Sendable {
         let leaving = Set(load.brokers.filter { $0.isDecommissioned || isOn && $0.isDead }.map(\.id))
         var load = load
         let waiting = load.revertReassignments {
-            !leaving.isDisjoint(with: $0.removing) && !down.isDisjoint(with: $0.adding)
+            !leaving.isDisjoint(with: $0.removing) && !down.isDisjoint(with: $0.awaited)
         }
         guard !waiting.isEmpty else { return [] }
         let plan = BalancePlan(

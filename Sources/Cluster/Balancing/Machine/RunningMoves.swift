@@ -31,7 +31,7 @@ struct RunningMoves: Sendable {
             guard let state = publication.image.partition(id) else { continue }
             let known = self.running[id]
             if state.isReassigning {
-                if known?.adding != state.addingReplicas { self.set(id, Running(adding: state.addingReplicas)) }
+                if known?.adding != state.awaitedReplicas { self.set(id, Running(adding: state.awaitedReplicas)) }
             } else if let known {
                 self.set(id, nil)
                 ended.append(id)

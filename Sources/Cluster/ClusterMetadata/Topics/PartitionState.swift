@@ -51,6 +51,9 @@ package struct PartitionState: Hashable, Sendable {
 
     package var isReassigning: Bool { !self.removingReplicas.isEmpty || !self.addingReplicas.isEmpty }
 
+    /// The added replicas that will stay. One of a replaced reassignment can also be among those being removed.
+    package var awaitedReplicas: [NodeID] { self.addingReplicas.filter { !self.removingReplicas.contains($0) } }
+
     /// The number of replicas without those that a reassignment is adding.
     package var replicationFactor: Int { self.replicas.count - self.addingReplicas.count }
 

@@ -116,4 +116,17 @@ struct ReassignmentTests {
         #expect(progress.bytes == (25, 100))
         #expect(progress.otherMoveCount == 1)
     }
+
+    @Test("the dead target of a replaced move is not an obstacle, but a dead replica that stays is")
+    func replacedMove() {
+        let move = RunningMove(
+            TopicPartition(topic: "t", partition: 0), replicas: [0, 3, 1, 2], adding: [2, 3], removing: [1, 2])
+        func obstacle(down: NodeID) -> MoveObstacle? {
+            MoveObstacle(of: move, leader: 1, isr: [1]) {
+                $0 == down ? nil : .init(hasReplica: true, hasOfflineDirectory: false)
+            }
+        }
+        #expect(obstacle(down: 2) == nil)
+        #expect(obstacle(down: 0) == .brokerDown(0))
+    }
 }

@@ -29,8 +29,10 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
             self = .noLeader
             return
         }
-        // A move that lowers the replication factor ends only when all remaining replicas are in sync.
-        let awaited = (move.adding.count < move.removing.count ? move.target : move.adding).filter { !isr.contains($0) }
+        // A move that removes more replicas than it awaits ends only when all remaining replicas are in sync.
+        let awaited = (move.awaited.count < move.removing.count ? move.target : move.awaited).filter {
+            !isr.contains($0)
+        }
         let lacking = awaited.filter { report($0)?.hasReplica != true }
         if let broker = lacking.first(where: { report($0) == nil }) {
             self = .brokerDown(broker)

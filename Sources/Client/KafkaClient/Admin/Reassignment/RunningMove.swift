@@ -30,13 +30,16 @@ package struct RunningMove: Hashable, Sendable {
     /// The replicas after the move.
     package var target: [NodeID] { self.replicas.filter { !self.removing.contains($0) } }
 
+    /// The added replicas that will stay. One of a replaced move can also be among those being removed.
+    var awaited: [NodeID] { self.adding.filter { !self.removing.contains($0) } }
+
     /// The move with its progress. The largest of the old replicas tells the size of the partition.
     package func measured(by disks: [NodeID: BrokerDisks]) -> RunningMove {
         func size(_ node: NodeID) -> Int64? { disks[node]?.replicas[self.partition]?.bytes }
         guard let full = self.source.compactMap(size).max() else { return self }
         var move = self
-        move.totalBytes = self.adding.reduce(0) { sum, _ in sum.addingClamped(full) }
-        move.copiedBytes = self.adding.reduce(0) { $0.addingClamped(min(size($1) ?? 0, full)) }
+        move.totalBytes = self.awaited.reduce(0) { sum, _ in sum.addingClamped(full) }
+        move.copiedBytes = self.awaited.reduce(0) { $0.addingClamped(min(size($1) ?? 0, full)) }
         return move
     }
 

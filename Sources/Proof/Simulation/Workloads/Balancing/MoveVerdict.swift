@@ -51,8 +51,8 @@ struct MoveVerdict {
 
     /// Whether only an operator can let a move end. An offline log directory does not hold up an added replica.
     private func isHeldUp(_ state: PartitionState) -> Bool {
-        guard state.hasLeader, state.addingReplicas.allSatisfy(self.isRunning) else { return true }
-        guard state.addingReplicas.count < state.removingReplicas.count else { return false }
+        guard state.hasLeader, state.awaitedReplicas.allSatisfy(self.isRunning) else { return true }
+        guard state.awaitedReplicas.count < state.removingReplicas.count else { return false }
         let kept = state.replicas.filter { !state.removingReplicas.contains($0) && !state.addingReplicas.contains($0) }
         return kept.contains { !self.isRunning($0) || $0 == self.offlineBroker }
     }
@@ -62,7 +62,7 @@ struct MoveVerdict {
         let decommissioned = self.image.brokers(in: .decommissioned)
         guard state.hasLeader, !state.isr.contains(where: state.addingReplicas.contains),
             !decommissioned.isDisjoint(with: state.removingReplicas),
-            state.addingReplicas.contains(where: { !self.isRunning($0) })
+            state.awaitedReplicas.contains(where: { !self.isRunning($0) })
         else { return nil }
         let before = state.replicas.filter { !state.addingReplicas.contains($0) }
         let zones = before.filter { !decommissioned.contains($0) }.map { self.cluster.node($0).shape.zone }
