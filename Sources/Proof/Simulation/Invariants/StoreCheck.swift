@@ -122,7 +122,7 @@ final class StoreCheck: Check {
             manifest.id != self.current[id]?.id
         else { return }
         let before = self.current.updateValue(manifest, forKey: id)
-        try self.checkSegments(of: manifest, after: before, memory)
+        let uploaded = try self.checkSegments(of: manifest, after: before, memory)
         guard let committed = memory.committed[id] else { return }
         for (node, replicas) in memory.replicas.sorted(by: { $0.key < $1.key })
         where !memory.isCloud(id) && memory.metadata.partition(id)?.replicas.contains(node) == true {
@@ -138,23 +138,28 @@ final class StoreCheck: Check {
             throw Violation(.wholeManifest, "\(manifest.key) ends at \(manifest.endOffset), committed is \(end)")
         }
         try self.checkDurable(id, since: manifest.endOffset, memory)
-        if manifest.endOffset <= committed.endOffset { try Self.checkState(of: manifest, committed, memory) }
+        guard manifest.endOffset <= committed.endOffset else { return }
+        try Self.checkState(of: manifest, committed, uploaded: uploaded, memory)
     }
 
     /// The segments exist, cover the manifest's range, and have the committed batches.
+    ///
+    /// - Returns: the base offsets of the batches that this manifest appends to the one before it.
     private func checkSegments(of manifest: Manifest, after before: Manifest?, _ memory: ClusterMemory)
-        throws(Violation)
+        throws(Violation) -> Set<Offset>
     {
         let id = manifest.partition
         let known = Set(before?.segments.map(\.id) ?? [])
         var covered = manifest.logStartOffset
         var records: [KeyedLog.Record] = []
+        var uploaded: Set<Offset> = []
         let keyed = manifest.compactedEnd > 0 && memory.committed[id] != nil ? memory.keyed[id] : nil
         for entry in manifest.segments {
             let segment = try Self.read { () throws(DamagedObject) in try self.store.segment(entry, of: id) }
             for batch in segment.batches where batch.baseOffset <= covered { covered = max(covered, batch.endOffset) }
             if !known.contains(entry.id) {
                 try Self.compare(segment.batches[...], of: manifest, .wholeManifest, memory)
+                uploaded.formUnion(segment.batches.map(\.baseOffset).filter { $0 >= before?.endOffset ?? 0 })
             }
             guard keyed != nil else { continue }
             do {
@@ -172,6 +177,7 @@ final class StoreCheck: Check {
             of: records, from: manifest.logStartOffset, to: manifest.endOffset,
             mayLackTombstones: memory.mayDeleteTombstones(of: id))
         if let difference { throw Violation(.keptNewest, "\(manifest.key) \(difference)") }
+        return uploaded
     }
 
     private static func compare(
@@ -190,7 +196,9 @@ final class StoreCheck: Check {
     // MARK: - Epochs and producers
 
     /// The leader epochs and the producers are those of the committed log at the manifest's end.
-    private static func checkState(of manifest: Manifest, _ log: BatchList, _ memory: ClusterMemory) throws(Violation) {
+    private static func checkState(
+        of manifest: Manifest, _ log: BatchList, uploaded: Set<Offset>, _ memory: ClusterMemory
+    ) throws(Violation) {
         let batches = log.batches[..<log.index(after: manifest.endOffset)]
         guard zip(batches, batches.dropFirst()).allSatisfy({ $0.endOffset == $1.baseOffset }),
             batches.first?.baseOffset == 0, batches.last?.endOffset == manifest.endOffset
@@ -220,9 +228,10 @@ final class StoreCheck: Check {
             let isLastRight =
                 state.last.map { lastOffset == $0.endOffset - 1 } ?? (lastOffset ?? 0 < manifest.endOffset)
             // A compaction before the upload keeps only the last batch of a producer, which may come after the manifest.
+            // A leader that uploads the batch still has it, and must know its producer.
             let lastStart: Offset = state.last?.baseOffset ?? 0
             let isSuperseded =
-                memory.mayCompact(manifest.partition) && lastOffset ?? 0 < lastStart
+                memory.mayCompact(manifest.partition) && lastOffset ?? 0 < lastStart && !uploaded.contains(lastStart)
                 && log.batches[batches.endIndex...].contains { $0.producer == producer }
             guard !(isLastRight || isSuperseded) || entry?.transactionFirstOffset != state.transactionStart else {
                 continue
