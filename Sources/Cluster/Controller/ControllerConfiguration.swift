@@ -24,7 +24,8 @@ package struct ControllerConfiguration: Sendable {
     /// The maximum time that a broker needs to find the new leader of the quorum: the timeout of the old leader plus
     /// that of a request to another node.
     package var leaderDiscoveryTime: Interval = .seconds(4)
-    /// `apus.broker.disconnect.fencing.ms`: a broker is fenced if it does not reconnect within this time.
+    /// `apus.broker.disconnect.fencing.ms`: a broker is fenced if it does not reconnect within this time. With
+    /// zero, only the session timeout counts.
     package var disconnectGrace: Interval = .milliseconds(200)
     /// `metadata.max.idle.interval.ms`: the interval of no-op records in an idle log; zero for none.
     package var idleIntervalMax: Interval = .milliseconds(500)

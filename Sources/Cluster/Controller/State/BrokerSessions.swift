@@ -67,13 +67,13 @@ struct BrokerSessions: Sendable {
 
     /// The connection was lost. A delay that is already running is not extended.
     mutating func connectionLost(to broker: NodeID, now: Instant) {
-        guard let session = self.sessions[broker], session.graceEnd == nil else { return }
+        guard self.disconnectGrace > .zero, let session = self.sessions[broker], session.graceEnd == nil else { return }
         self.sessions[broker]?.graceEnd = now + self.disconnectGrace
     }
 
     /// The port of the broker refuses connections.
     mutating func connectionRefused(by broker: NodeID, now: Instant) {
-        self.sessions[broker]?.graceEnd = now
+        if self.disconnectGrace > .zero { self.sessions[broker]?.graceEnd = now }
     }
 
     mutating func connectionRestored(to broker: NodeID) {

@@ -61,6 +61,15 @@ struct FencingTests {
         #expect(try test.tick(after: .zero) == [brokerChange(0, epoch: epoch, fenced: 1)])
     }
 
+    @Test("With apus.broker.disconnect.fencing.ms=0, only the session timeout fences a broker")
+    func withoutGrace() throws {
+        var test = try TestController { ($0.idleIntervalMax, $0.disconnectGrace) = (.zero, .zero) }
+        try test.start([0])
+        test.controller.brokerConnectionLost(0, now: test.now)
+        test.controller.brokerConnectionRefused(0, now: test.now)
+        #expect(test.controller.nextDeadline == test.now + .seconds(9))
+    }
+
     @Test("A new process of a fenced broker is registered immediately")
     func replacedProcess() throws {
         var test = try TestController { $0.idleIntervalMax = .zero }
