@@ -89,6 +89,16 @@ struct StartVerdictTests {
         whole.compactedEnd = 120
         #expect([self.verdict(whole), self.verdict(whole, wasLocal: true)] == ["resume 150", "upload again"])
     }
+
+    @Test("An epoch that may have begun anywhere in a copied gap does not contradict the store")
+    func copiedGaps() {
+        var copy = log(0..<200, [0: 0, 2: 10, 4: 40])
+        copy.copiedGapsEnd = 99
+        #expect(self.verdict(copy, wasLocal: true) == "diverged")
+        copy.copiedGapsEnd = 120
+        #expect(self.verdict(copy, wasLocal: true) == "upload again")
+        #expect(PurgeVerdict(log: copy, manifest: self.manifest, policy: TierPolicy()) == .purge)
+    }
 }
 
 struct LossTests {

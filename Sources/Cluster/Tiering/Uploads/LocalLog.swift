@@ -25,6 +25,9 @@ package struct LocalLog: Equatable, Sendable {
     package var unverifiedOffset: Offset?
     /// The records below were compacted on the disk.
     package var compactedEnd: Offset = 0
+    /// The records below were compacted before the replica copied them. An epoch that began in one of their gaps is
+    /// listed too early, at the start of the gap.
+    package var copiedGapsEnd: Offset = 0
 
     package init(segments: [Segment], logStartOffset: Offset, committedEnd: Offset, epochs: [Manifest.EpochStart]) {
         precondition(!segments.isEmpty, "a log has an active segment")
@@ -71,7 +74,7 @@ package struct LocalLog: Equatable, Sendable {
         guard self.endOffset >= end else { return "the log ends at offset \(self.endOffset), but the store at \(end)" }
         guard let stored = manifest.epochs.last?.epoch,
             let own = self.epochs.last(where: { $0.startOffset < end })?.epoch,
-            own != stored
+            own < stored || (own > stored && self.copiedGapsEnd < end)
         else { return nil }
         return "offset \(end - 1) has leader epoch \(own) in the log, but \(stored) in the store"
     }

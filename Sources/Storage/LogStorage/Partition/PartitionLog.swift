@@ -63,7 +63,7 @@ package final class PartitionLog {
     /// Set if the recovery point in the checkpoint is not valid.
     var lowered: LoweredRecoveryPoint?
     /// Batches up to here may follow gaps that were copied from the leader; see `CompactionGaps`.
-    var copiedGapsEnd: Offset = -1
+    package internal(set) var copiedGapsEnd: Offset = -1
     /// Whether the file with them has changed since it was last synchronized.
     var areCopiedGapsChanged = false
     /// Reads below this offset may meet `SpareHeaders`.
