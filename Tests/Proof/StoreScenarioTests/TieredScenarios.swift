@@ -94,6 +94,29 @@ struct TieredScenarios {
         }
     }
 
+    @Test("The leader keeps its segments until a follower that it has sent to the store is in sync")
+    func slowSkip() throws {
+        try Scenario.run(self.cluster.with("replica.lag.time.max.ms", "500")) { s in
+            let events = try s.topic("events", on: [1, 2, 3], self.tiered())
+            try s.write(3, to: events)
+            try s.inflict(.kill(3))
+            try s.write(20, to: events)
+            try s.waitForLocalDeletion(of: events, on: 1)
+            let reading = s.hold(.list, s.folder(.manifest, of: events), of: 3)
+            try s.heal()
+            try s.wait(for: reading)
+            // The high watermark waits for a follower that was in sync within the lag time.
+            try s.pass(.seconds(1))
+            let start = try #require(s.replica(of: events, on: 1)?.localStartOffset)
+            try s.write(40, to: events)
+            try s.waitForLocalDeletion(of: events, on: 2, beyond: start)
+            #expect(s.replica(of: events, on: 1)?.localStartOffset == start)
+            try s.release(reading)
+            try s.waitForLocalDeletion(of: events, on: 1, beyond: start)
+            #expect(s.replica(of: events, on: 1)?.isr == [1, 2, 3])
+        }
+    }
+
     @Test("An unclean leader continues at the end of the store, and serves only after its own manifest")
     func uncleanLeader() throws {
         try Scenario.run(self.cluster.with("replica.lag.time.max.ms", "500")) { s in

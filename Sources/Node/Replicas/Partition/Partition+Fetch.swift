@@ -3,6 +3,7 @@ import KafkaPrimitives
 package import LogStorage
 package import Replication
 package import StoredObjects
+import Tiering
 
 /// The result of a fetch from one partition.
 package struct FetchReply: Sendable {
@@ -103,7 +104,9 @@ extension Partition {
         self.change { state, effects in
             let decision = state.replica.followerFetched(
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch), now: now, effects: &effects)
-            return state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
+            let reply = state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
+            if reply.error == .offsetMovedToTieredStorage { state.skipping.sentToStore(fetch.replicaID) }
+            return reply
         }.completed()
     }
 

@@ -209,6 +209,7 @@ extension Partition.State {
     func localLog(in store: KafkaUUID) -> LocalLog {
         var log = self.localLog
         log.compactedEnd = self.log.compactedEnd
+        log.copiedGapsEnd = self.log.copiedGapsEnd
         guard let mark = self.log.storeMark, !mark.isOfOtherStore(than: store) else { return log }
         log.storedEnd = mark.endOffset
         log.unverifiedOffset = mark.unverifiedOffset
@@ -309,6 +310,9 @@ extension Partition.State {
             try log.noteStored(remote, in: self.storeID)
         }
         try log.expireWithoutUpload(now: time, highWatermark: highWatermark)
+        let leader = self.replica.leaderRole
+        let outOfSync = leader?.replicas.map(\.id).filter { leader?.isr.contains($0) == false } ?? []
+        guard !self.skipping.needSegments(outOfSync: outOfSync, at: time) else { return 0 }
         let count =
             log.configuration.storage == .local
             ? log.expiredSegmentCount(now: time, highWatermark: highWatermark)

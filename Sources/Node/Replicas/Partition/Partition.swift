@@ -6,6 +6,7 @@ import Quotas
 package import Replication
 import StoredObjects
 import Synchronization
+import Tiering
 import Transactions
 
 /// Executes the effects of partitions outside of them: completes delayed requests, proposes ISR changes, and reports
@@ -59,6 +60,7 @@ package final class Partition: Sendable {
         var remote: Manifest?
         /// The identity of its store.
         var storeID = KafkaUUID.zero
+        var skipping = SkippingFollowers()
         var hold: LeaderHold?
         /// The leader epoch in which the log contradicts the store, so that new records could be dropped later.
         var disputedEpoch: LeaderEpoch?

@@ -66,7 +66,8 @@ final class ScalingStep {
         self.attempt { admin throws(ClientError) in
             let status = BalancerStatus(try await ScalingSample.take(admin))
             let plan = status.sample.plan()
-            return status.isIdle && plan.isEmpty && plan.isComplete
+            // Elections remain if a broker is killed after the last move.
+            return status.isIdle && plan.moves.isEmpty && plan.leaderChanges.isEmpty && plan.isComplete
                 && brokers.isSubset(of: status.sample.load.holdings.keys)
         }
     }
