@@ -158,11 +158,12 @@ let targets: [Target] =
             target("Authorization", ["ApusCore"]),
             target("ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"]),
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
+            target("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives"]),
             target(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Quotas",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas",
                 ]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
@@ -180,7 +181,7 @@ let targets: [Target] =
             target("PageCaching", ["ApusCore"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
-            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones"]),
+            target("Inspection", ["ApusCore", "ClusterMetadata", "Liveness", "TimeZones"]),
             target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
     + room(
@@ -248,6 +249,7 @@ let targets: [Target] =
                     "CoordinatorRuntime", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaStoredMessages", "LogStorage", "Logins", "Networking", "Quorum", "Quotas", "Raft",
                     "Replicas", "RequestChannels", "SASL", "Serving", "StateMachine", "StorageFormat", "Telemetry",
+                    "Liveness",
                 ]),
             target(
                 "Coordinators",
@@ -273,6 +275,13 @@ let targets: [Target] =
                     "RequestChannels", "Serving", "Telemetry",
                 ]),
             target(
+                "Failover",
+                [
+                    "ApusCore", "Broker", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives",
+                    "KafkaProtocol", "Liveness", "LogStorage", "Networking", "ObjectStore", "Replicas",
+                    "RequestChannels", "Serving", "StoredObjects", "Telemetry",
+                ]),
+            target(
                 "Reporting",
                 [
                     "ApusCore", "Authorization", "Broker", "BrokerReports", "ClusterMetadata", "Coordinators",
@@ -292,7 +301,7 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier",
+                    "RemoteTier", "Failover",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -384,7 +393,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
-                    "StateMachine", "StorageFormat", "StoredObjects",
+                    "StateMachine", "StorageFormat", "StoredObjects", "Liveness",
                 ]),
         ])
     + room(
@@ -522,11 +531,12 @@ let targets: [Target] =
             tests("Authorization", ["ApusCore", "TestSupport"]),
             tests("ClusterMetadata", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),
+            tests("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Quotas", "TestSupport",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "TestSupport",
                 ],
                 resources: [.copy("Golden")]),
             tests(

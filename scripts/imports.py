@@ -18,7 +18,7 @@ PURE = {
     "ApusCore", "Configuration", "StateMachine", "Raft", "Authorization", "ClusterMetadata", "Controller",
     "Replication", "Groups", "Transactions", "Balancing", "Lag", "BrokerReports",
     "TimeZones", "Tiering", "Inspection", "Alerts", "Throughput", "Metering",
-    "FaultTruth", "PageCaching", "WriteAhead", "Quotas",
+    "FaultTruth", "PageCaching", "WriteAhead", "Quotas", "Liveness",
 }
 WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch"}
 IMPORT = re.compile(r"^(?:@\w+(?:\(\w+\))? )?(?:(?:public|package|internal|fileprivate|private) )?import (?:\w+ )?(\w+)", re.M)

@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 package import KafkaStoredMessages
+package import Liveness
 package import StateMachine
 
 extension Controller {
@@ -8,29 +9,38 @@ extension Controller {
     static let electionsMax = 1000
 
     package var nextDeadline: Instant {
-        var deadline = self.schedule.nextDeadline
+        var deadline = self.awaited.values.reduce(min(self.schedule.nextDeadline, self.judge.nextReview), min)
         for (id, broker) in self.image.brokers where !broker.isFenced {
             deadline = min(deadline, self.sessions.deadline(of: id))
         }
         return deadline
     }
 
-    package mutating func tick(_ context: MachineContext) -> CommandResult<MetadataRecord, [Never]> {
-        self.tick(now: context.now, time: context.time, appendOffset: context.appendOffset).replacing(response: [])
+    package mutating func tick(_ context: MachineContext) -> CommandResult<MetadataRecord, [Verdict]> {
+        self.tick(now: context.now, time: context.time, appendOffset: context.appendOffset)
     }
 
-    /// Does one of the tasks that are due: fences a failed broker, or elects leaders, or moves leaders, or removes
+    /// Does one of the tasks that are due: fences a failed broker, or judges the others, or elects leaders, or moves leaders, or removes
     /// expired delegation tokens, or writes a no-op record so that followers can distinguish an idle leader from a
     /// failed one.
     ///
     /// - Parameter time: the wall clock, for delegation tokens.
     package mutating func tick(
         now: Instant, time: Timestamp, appendOffset: Offset
-    ) -> CommandResult<MetadataRecord, NoResponse> {
+    ) -> CommandResult<MetadataRecord, [Verdict]> {
         var draft = self.draft(at: appendOffset)
+        var verdict: Verdict?
+        for (broker, end) in self.awaited where end <= now { self.endWait(for: broker) }
         if let gone = self.brokerToFence(now: now) {
+            verdict = self.sessions.verdict(on: gone, now: now)
             draft.fence(gone, policy: self.policy)
             self.sessions.ended(gone)
+        } else if self.schedule.demotionDeadline <= now {
+            let isOver = self.image.brokers(in: .demoted).isEmpty
+            let isComplete = isOver || self.demoteBrokers(&draft)
+            self.schedule.demoted(now: now, isComplete: isComplete, isOver: isOver)
+        } else if self.judge.nextReview <= now {
+            verdict = self.reviewBrokers(&draft, now: now)
         } else if self.schedule.uncleanElectionDeadline <= now {
             let isComplete = self.electUncleanly(&draft)
             self.schedule.electedUncleanly(now: now, isComplete: isComplete)
@@ -51,7 +61,7 @@ extension Controller {
         } else if self.schedule.idleDeadline <= now {
             draft.append(.noOp(NoOpRecord()))
         }
-        return self.finish(draft, NoResponse(), now: now, isAtomic: false)
+        return self.finish(draft, verdict.map { [$0] } ?? [], now: now, isAtomic: false)
     }
 
     /// Ends a command: records that the log is not idle, and returns the records.

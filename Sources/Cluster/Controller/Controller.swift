@@ -1,6 +1,7 @@
 package import ApusCore
 package import ClusterMetadata
 package import KafkaStoredMessages
+import Liveness
 package import Quotas
 import StateMachine
 
@@ -21,6 +22,9 @@ package struct Controller: ReplicatedStateMachine {
     package private(set) var image: MetadataImage
 
     var sessions: BrokerSessions
+    var judge: FailoverJudge
+    /// The brokers that were fenced early, and when their sessions would have expired.
+    var awaited: [NodeID: Instant] = [:]
     var schedule: Schedule
     var random: SeededRandom
     let rules: any ConfigurationRules
@@ -48,6 +52,9 @@ package struct Controller: ReplicatedStateMachine {
         self.sessions = BrokerSessions(
             sessionTimeout: configuration.sessionTimeout, disconnectGrace: configuration.disconnectGrace,
             startTime: configuration.sessionStart(leaderHeardAt: leaderHeardAt, now: now))
+        self.judge = FailoverJudge(
+            threshold: configuration.failoverThreshold, sessionTimeout: configuration.sessionTimeout, image: image,
+            now: now)
         self.schedule = Schedule(configuration, now: now)
         self.partitionChanges = PartitionChangeUsage(
             limits: ClientQuotaLimits(image.clientQuotas), windows: configuration.quotaWindows)
@@ -56,6 +63,10 @@ package struct Controller: ReplicatedStateMachine {
             self.sessions.registered(id, epoch: broker.epoch, at: Offset(broker.epoch.rawValue))
             if broker.isFenced { self.sessions.fenced(id, at: image.lastOffset) }
         }
+        for id in image.suspectedBrokers where image.brokers[id]?.isFenced == true {
+            self.awaited[id] = self.sessions.deadline(of: id)
+        }
+        if !image.brokers(in: .demoted).isEmpty { self.schedule.demote() }
         image.topics.forEach { _, topic in self.noteName(topic.name) }
         for (_, token) in image.delegationTokens { self.tokenCounts.replace(nil, by: token) }
         if !image.drainedZones.isEmpty { self.schedule.relocate() }
@@ -82,6 +93,7 @@ package struct Controller: ReplicatedStateMachine {
         case .unregisterBroker(let record): self.sessions.unregistered(record.brokerId)
         case .brokerRegistrationChange(let record):
             if record.fenced == 1 { self.sessions.fenced(record.brokerId, at: offset) }
+            if record.fenced == -1, self.awaited[record.brokerId] != nil { self.endWait(for: record.brokerId) }
             self.reviewCloudOwners()
         case .topic(let record): self.noteName(record.name)
         case .clientQuota(let record):
@@ -96,6 +108,11 @@ package struct Controller: ReplicatedStateMachine {
             self.schedule.balance()
             self.reviewCloudOwners()
         case .config(let record) where record.name == BrokerListConfig.decommissioned.rawValue:
+            self.reviewCloudOwners()
+        case .config(let record)
+        where record.name == BrokerListConfig.suspected.rawValue || record.name == BrokerListConfig.demoted.rawValue:
+            self.judge.listsChanged(self.image)
+            self.schedule.demote()
             self.reviewCloudOwners()
         case .config(let record) where record.name == ZoneConfigKey.leaders:
             if self.image.isCloudTopic(record.resourceName), self.concerns(record, partitionsWhere: { _ in true }) {
@@ -117,11 +134,18 @@ package struct Controller: ReplicatedStateMachine {
         if self.image.brokers.values.contains(where: \.hasObjectStore) { self.schedule.placeCloudPartitions() }
     }
 
+    /// Unclean elections no longer wait for a broker that was fenced early.
+    mutating func endWait(for broker: NodeID) {
+        self.awaited[broker] = nil
+        self.schedule.electUncleanly()
+    }
+
     /// The configs that affect elections.
     var policy: PartitionPolicy {
         PartitionPolicy(
             nodeID: self.configuration.nodeID, minInsyncReplicas: self.configuration.minInsyncReplicas,
-            isUncleanLeaderElectionEnabled: self.configuration.isUncleanLeaderElectionEnabled)
+            isUncleanLeaderElectionEnabled: self.configuration.isUncleanLeaderElectionEnabled,
+            awaited: Set(self.awaited.keys), suspected: self.image.suspectedBrokers)
     }
 
     func draft(at offset: Offset) -> RecordDraft {

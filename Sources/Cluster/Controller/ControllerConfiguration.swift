@@ -1,5 +1,6 @@
 package import ApusCore
 package import ClusterMetadata
+package import Liveness
 package import Quotas
 
 /// The configuration of the controller.
@@ -27,6 +28,8 @@ package struct ControllerConfiguration: Sendable {
     /// `apus.broker.disconnect.fencing.ms`: a broker is fenced if it does not reconnect within this time. With
     /// zero, only the session timeout counts.
     package var disconnectGrace: Interval = .milliseconds(200)
+    /// `apus.failover.silence.ms` when the controller begins; nil if only sessions count.
+    package var failoverThreshold: Threshold?
     /// `metadata.max.idle.interval.ms`: the interval of no-op records in an idle log; zero for none.
     package var idleIntervalMax: Interval = .milliseconds(500)
     /// `auto.leader.rebalance.enable`.

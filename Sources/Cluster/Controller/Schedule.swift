@@ -14,6 +14,8 @@ struct Schedule: Sendable {
     private(set) var relocationDeadline: Instant = .distantFuture
     /// When to check the owners of cloud partitions.
     private(set) var cloudDeadline: Instant = .distantFuture
+    /// When to check for demoted brokers that lead or are in sync.
+    private(set) var demotionDeadline: Instant = .distantFuture
 
     init(_ configuration: ControllerConfiguration, now: Instant) {
         self.idleInterval = configuration.idleIntervalMax > .zero ? configuration.idleIntervalMax : nil
@@ -30,7 +32,7 @@ struct Schedule: Sendable {
     var nextDeadline: Instant {
         min(
             self.idleDeadline, self.balanceDeadline, self.uncleanElectionDeadline, self.relocationDeadline,
-            self.tokenSweepDeadline, self.cloudDeadline)
+            self.tokenSweepDeadline, self.cloudDeadline, self.demotionDeadline)
     }
 
     /// Records were written, so the log is not idle.
@@ -67,6 +69,16 @@ struct Schedule: Sendable {
     /// Checks the zones of leaders with the next tick, because the preferred zones have changed.
     mutating func relocate() {
         self.relocationDeadline = Instant(nanoseconds: .min)
+    }
+
+    /// Checks the partitions of demoted brokers with the next tick.
+    mutating func demote() {
+        self.demotionDeadline = Instant(nanoseconds: .min)
+    }
+
+    /// - Parameter isOver: true if no broker is demoted. Until then, others may catch up and stand in.
+    mutating func demoted(now: Instant, isComplete: Bool, isOver: Bool) {
+        self.demotionDeadline = isOver ? .distantFuture : isComplete ? now + Self.drainCheckInterval : now
     }
 
     /// Checks the owners of cloud partitions with the next tick.

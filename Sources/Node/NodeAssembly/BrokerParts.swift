@@ -4,6 +4,7 @@ import Broker
 import Configuration
 package import Coordinators
 import EventLoop
+import Failover
 import FileSystem
 import LogStorage
 import Logins
@@ -101,7 +102,21 @@ package struct BrokerParts: Sendable {
                 BalancerDriver(
                     configuration: configuration, loop: platform.largeRequests, access: access,
                     log: logs.logger("balancer"), metrics: node.metrics),
-            ] + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter) + [self.listeners]
+            ] + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter)
+            + Self.ofFailover(node, self.services, store, access, self.calls, channel) + [self.listeners]
+    }
+
+    private static func ofFailover(
+        _ node: SharedParts, _ services: BrokerServices, _ store: LogStore, _ peers: PeerAccess, _ calls: NodeCalls,
+        _ controller: ControllerChannel
+    ) -> [any NodeComponent] {
+        let channel = controller.another(for: "liveness")
+        return [
+            ControllerLink(channel), ClientNudger(services: services, storage: node.platform.storage),
+            LivenessReporter(
+                services: services, store: store, platform: node.platform, peers: peers, calls: calls,
+                controller: channel, log: node.logs.logger("broker")),
+        ]
     }
 
     /// The components for the object store; none without one.

@@ -89,7 +89,8 @@ package struct NodeBuilder {
                 ControllerRuntime(
                     configuration: self.configuration, clusterID: disks.clusterID, platform: self.platform,
                     quorum: quorum, follower: follower, channel: channel, metadata: metadata, tokens: node.tokens,
-                    configs: node.configChanges, log: self.logs.logger("controller"), seeds: &seeds))
+                    configs: node.configChanges, log: self.logs.logger("controller"), metrics: self.metrics,
+                    seeds: &seeds))
         }
         var broker: BrokerParts?
         if self.configuration.roles.contains(.broker) {
@@ -101,9 +102,12 @@ package struct NodeBuilder {
         for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
         let services =
             if let broker { try self.services(ServiceHost(node, broker, quorum: quorum)) } else {
-                try self.servicesOfController(node, location)
+                try self.servicesOfController(node, controller, location)
             }
-        if let broker { node.configChanges.connect(broker.calls) }
+        if let broker {
+            node.configChanges.connect(broker.calls)
+            controller?.serve(broker.calls)
+        }
         for service in services { components.add(service) }
 
         if let broker { try broker.listeners.bind(throttle: broker.throttle) }
@@ -116,13 +120,14 @@ package struct NodeBuilder {
     }
 
     /// The services of a node without the broker role, and the calls through which brokers reach them.
-    private func servicesOfController(_ node: SharedParts, _ location: ControllerLocation) throws(StartError)
-        -> [any NodeComponent]
-    {
+    private func servicesOfController(
+        _ node: SharedParts, _ controller: ControllerRuntime?, _ location: ControllerLocation
+    ) throws(StartError) -> [any NodeComponent] {
         let calls = NodeCalls(
             localID: self.configuration.nodeID, metadata: node.metadata, brokers: nil,
             controllers: self.access(to: location))
         node.configChanges.connect(calls)
+        controller?.serve(calls)
         guard let assemble = self.controllerServices else { return [calls] }
         let host = ControllerHost(
             configuration: self.configuration, platform: self.platform, metrics: self.metrics, calls: calls)

@@ -52,6 +52,14 @@ package struct DisturbanceLog: Sendable {
         self.observed[kind] = nodes.isEmpty ? nil : self.begin(kind, on: nodes, at: now)
     }
 
+    /// Whether a fault can have made a node look silent or grey: one of its own, or one that slows others down.
+    package func mayDelay(_ node: NodeID, at time: Instant, recovery: Interval) -> Bool {
+        self.all.contains { fault in
+            !fault.kind.isEffect && fault.kind != .wrongClock && time <= (fault.end ?? time) + recovery
+                && (fault.nodes.contains(node) || fault.kind == .impaired)
+        }
+    }
+
     /// The disturbances since the cluster was last left alone for `recovery`. One that has ended long ago can be among
     /// them, because later ones may have kept its nodes from recovering.
     package func unhealed(at time: Instant, recovery: Interval) -> [Disturbance] {

@@ -17,7 +17,7 @@ package struct FindingJudge: Sendable {
     private let voters: Set<NodeID>
     private let tolerance: Tolerance
 
-    /// The check `isr` counts the events of this time.
+    /// The check `isr` counts the events of this time, and no probation of `failover` is longer.
     private static let shrinkWindow = Interval.seconds(660)
     /// The remedies of these checks are about their subject alone.
     private static let localChecks: Set = ["broker", "disk", "compaction", "descriptors", "connections", "memory"]
@@ -33,7 +33,8 @@ package struct FindingJudge: Sendable {
 
     /// Why a finding that fires at `time` is false; nil if it may be true, or is not about faults.
     package func objection(to seen: Observation, at time: Instant, after log: DisturbanceLog) -> String? {
-        let unhealed = log.unhealed(at: time, recovery: seen.check == "isr" ? Self.shrinkWindow : self.recovery)
+        let remembers = seen.check == "isr" || seen.check == "failover"
+        let unhealed = log.unhealed(at: time, recovery: remembers ? Self.shrinkWindow : self.recovery)
             .filter { self.tolerance > .strict || !$0.kind.isEffect }
         let named = Self.nodes(in: seen.cause).union(Self.nodes(in: seen.remedy))
         let finding = "\(seen.check) of \(seen.subject): \(seen.value). \(seen.cause) \(seen.remedy)"
@@ -61,7 +62,7 @@ package struct FindingJudge: Sendable {
             // Without its heartbeats, the quorum fences a broker that runs. Samples of real processes can miss that.
             let isQuorumImpaired = 2 * hit(by: .impaired).intersection(self.voters).count >= self.voters.count
             return subject.isSubset(of: ill) || isShared && isQuorumImpaired
-        case "broker":
+        case "broker", "failover":
             return subject.isSubset(of: ill) || hasDelays || isShared
         case "partitions", "isr":
             return subject.isEmpty || !blamed.isDisjoint(with: ill) || subject.isSubset(of: hit(by: .outOfSync))

@@ -3,6 +3,7 @@ import ClusterMetadata
 import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
+import Liveness
 import StateMachine
 package import StoredObjects
 
@@ -110,7 +111,7 @@ package struct RestorePlanner {
 
     /// Features, users, ACLs, quotas and configs stay. Nodes register again.
     private func clusterRecords(at time: Timestamp) -> [MetadataRecord] {
-        let dropped = BrokerListConfig.allCases.map(\.rawValue) + [CloudConfigKey.firstProducerID]
+        let dropped = BrokerListConfig.allCases.map(\.rawValue) + [CloudConfigKey.firstProducerID, SuspicionCauses.key]
         let names = Set(self.brokers.map { ConfigResource.broker($0).name } + [ConfigResource.defaultBroker.name])
         let kept = self.old.snapshotRecords().filter { record in
             switch record {

@@ -6,6 +6,10 @@ package enum BrokerListConfig: String, Sendable, CaseIterable {
     case decommissioned = "apus.brokers.decommissioned"
     /// Brokers that joined or left since the balancer last evened out the cluster.
     case pending = "apus.balancer.pending.brokers"
+    /// Brokers that were silent or grey lately. They are the last choice as leaders.
+    case suspected = "apus.brokers.suspected"
+    /// Grey brokers, which lead and stay in an ISR only where no other broker can stand in.
+    case demoted = "apus.brokers.demoted"
 
     /// Parses a value. Entries that are not broker ids are ignored.
     package static func brokers(in text: String?) -> Set<NodeID> {
@@ -23,4 +27,7 @@ extension MetadataImage {
     package func brokers(in list: BrokerListConfig) -> Set<NodeID> {
         BrokerListConfig.brokers(in: self.configurations[.defaultBroker]?[list.rawValue])
     }
+
+    /// The suspected brokers, including the demoted ones.
+    package var suspectedBrokers: Set<NodeID> { self.brokers(in: .suspected).union(self.brokers(in: .demoted)) }
 }

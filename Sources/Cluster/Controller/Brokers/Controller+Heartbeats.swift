@@ -38,7 +38,9 @@ extension Controller {
         }
         let state = BrokerState(registration)
         // A broker that has begun to shut down stays in that state until it registers again.
-        let mayUnfence = response.isCaughtUp && !registration.isInControlledShutdown
+        let mayUnfence =
+            state == .fenced && response.isCaughtUp && !registration.isInControlledShutdown
+            && !self.holds(registration, now: context.now)
         let next = self.nextState(after: state, request, mayUnfence: mayUnfence)
         var draft = self.draft(at: context.appendOffset)
         if next != state { self.move(broker, to: next, in: &draft) }

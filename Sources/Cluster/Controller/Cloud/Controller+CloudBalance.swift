@@ -3,7 +3,7 @@ import ClusterMetadata
 import KafkaProtocol
 
 extension Controller {
-    /// Gives cloud partitions to other brokers if they have no owner, or one that is decommissioned or in a drained zone.
+    /// Gives cloud partitions to other brokers if they have no owner, or one that is avoided or in a drained zone.
     /// With `auto.leader.rebalance.enable`, it also moves them into the preferred zones and evens out the brokers.
     ///
     /// - Returns: false if a partition has moved, because that can make room for other moves.
@@ -35,12 +35,12 @@ extension Controller {
         _ topic: TopicImage, to candidates: [NodeID], _ preference: LeaderPreference, _ draft: inout RecordDraft
     ) {
         guard let best = candidates.first.flatMap({ self.image.brokers[$0] }) else { return }
-        let decommissioned = self.image.brokers(in: .decommissioned)
-        let isBestOpen = !best.isCordoned && !decommissioned.contains(best.id)
+        let avoided = self.image.brokersAvoidedAsOwners
+        let isBestOpen = !best.isCordoned && !avoided.contains(best.id)
         func mustLeave(_ id: NodeID) -> Bool {
             guard let owner = self.image.brokers[id] else { return true }
             guard isBestOpen else { return false }
-            if decommissioned.contains(id) { return true }
+            if avoided.contains(id) { return true }
             let isDrained = owner.rack.map { preference.drainedZones.contains($0) } ?? false
             return (isDrained || self.configuration.isLeaderBalancingEnabled)
                 && preference.rank(ofZone: best.rack) < preference.rank(ofZone: owner.rack)

@@ -19,6 +19,8 @@ struct PartitionChange {
     let preference: LeaderPreference
 
     var election = Election.online
+    /// Brokers that are the last choice as leaders.
+    var suspected: Set<NodeID> = []
     var targetISR: [NodeID]
     var targetReplicas: [NodeID]
     var targetRemoving: [NodeID]
@@ -123,10 +125,10 @@ struct PartitionChange {
     }
 
     private func preferredLeader() -> (leader: NodeID, isUnclean: Bool) {
-        let candidates = self.candidates
-        guard let best = candidates.first(where: { self.isValidLeader($0) }) else { return (.none, false) }
+        guard let best = self.candidates.first(where: { self.isValidLeader($0) }) else { return (.none, false) }
+        let preferred = self.preference.preferredLeader(of: self.targetReplicas, brokers: self.eligibility.brokers)
         // If the preferred leader is not available, change the leader only for one with a better rank.
-        if best != candidates.first, self.isValidLeader(self.before.leader),
+        if best != preferred || self.suspected.contains(best), self.isValidLeader(self.before.leader),
             self.rank(of: self.before.leader) <= self.rank(of: best)
         {
             return (self.before.leader, false)
@@ -149,11 +151,13 @@ struct PartitionChange {
 
     /// The replicas in order of preference.
     private var candidates: [NodeID] {
-        self.preference.ordered(self.targetReplicas, brokers: self.eligibility.brokers)
+        let ordered = self.preference.ordered(self.targetReplicas, brokers: self.eligibility.brokers)
+        guard !self.suspected.isEmpty else { return ordered }
+        return ordered.filter { !self.suspected.contains($0) } + ordered.filter(self.suspected.contains)
     }
 
-    private func rank(of replica: NodeID) -> Int {
-        self.preference.rank(of: replica, in: self.eligibility.brokers)
+    private func rank(of replica: NodeID) -> (Int, Int) {
+        (self.suspected.contains(replica) ? 1 : 0, self.preference.rank(of: replica, in: self.eligibility.brokers))
     }
 
     private func isValidLeader(_ replica: NodeID) -> Bool {

@@ -19,7 +19,12 @@ extension RecordDraft {
             minInsyncReplicas: policy.minInsyncReplicas(of: topic, in: self.image),
             isELREnabled: self.image.isELREnabled,
             preference: self.image.leaderPreference(ofTopic: topic.name))
-        if policy.allowsUncleanElection(of: topic.name, in: self.image) { change.election = .unclean }
+        change.suspected = policy.suspected
+        if policy.allowsUncleanElection(of: topic.name, in: self.image),
+            policy.awaited.isDisjoint(with: before.isr + before.eligibleLeaders)
+        {
+            change.election = .unclean
+        }
         return change
     }
 

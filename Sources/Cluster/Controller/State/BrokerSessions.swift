@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import Liveness
 
 /// The sessions of brokers. They are not replicated, so each new controller creates them again.
 ///
@@ -91,6 +92,14 @@ struct BrokerSessions: Sendable {
         guard let session = self.sessions[broker] else { return self.startTime + self.sessionTimeout }
         let timeout = (session.contactTime ?? self.startTime) + self.sessionTimeout
         return min(timeout, session.graceEnd ?? .distantFuture)
+    }
+
+    /// Why a broker counts as failed after its deadline.
+    func verdict(on broker: NodeID, now: Instant) -> Verdict {
+        let silence = now - (self.sessions[broker]?.contactTime ?? self.startTime)
+        return silence >= self.sessionTimeout
+            ? Verdict(broker, .sessionExpired, evidence: "no heartbeat for \(silence.milliseconds) ms")
+            : Verdict(broker, .disconnected, evidence: "its connection to the controller is lost")
     }
 
     /// Whether a process with this epoch has sent a heartbeat and does not count as failed.

@@ -8,11 +8,11 @@ import ClusterMetadata
 struct CloudOwners {
     private var totals: [NodeID: Int] = [:]
     private var counts: [TopicID: [NodeID: Int]] = [:]
-    private let decommissioned: Set<NodeID>
+    private let avoided: Set<NodeID>
 
     /// How suitable a broker is, apart from what it owns. Lower is better.
     struct Rank: Comparable {
-        /// A decommissioned or cordoned broker gets a partition only if no other broker can take it.
+        /// A decommissioned, suspected or cordoned broker gets a partition only if no other broker can take it.
         let isClosed: Bool
         let zoneRank: Int
 
@@ -23,7 +23,7 @@ struct CloudOwners {
 
     /// Visits all topics.
     init(_ image: MetadataImage) {
-        self.decommissioned = image.brokers(in: .decommissioned)
+        self.avoided = image.brokersAvoidedAsOwners
         image.topics.forEach { id, topic in
             guard image.isCloudTopic(topic.name) else { return }
             for state in topic.partitions { self.count(1, of: id, for: state.leader) }
@@ -38,7 +38,7 @@ struct CloudOwners {
 
     func rank(of broker: BrokerRegistration, _ preference: LeaderPreference) -> Rank {
         Rank(
-            isClosed: broker.isCordoned || self.decommissioned.contains(broker.id),
+            isClosed: broker.isCordoned || self.avoided.contains(broker.id),
             zoneRank: preference.rank(ofZone: broker.rack))
     }
 
@@ -68,6 +68,11 @@ struct CloudOwners {
     private func load(of broker: NodeID, _ topic: TopicID) -> (count: Int, total: Int) {
         (self.counts[topic]?[broker] ?? 0, self.totals[broker] ?? 0)
     }
+}
+
+extension MetadataImage {
+    /// The brokers that own a cloud partition only if no other broker can.
+    var brokersAvoidedAsOwners: Set<NodeID> { self.brokers(in: .decommissioned).union(self.suspectedBrokers) }
 }
 
 extension LeaderEligibility {

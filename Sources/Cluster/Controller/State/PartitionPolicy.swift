@@ -7,6 +7,10 @@ struct PartitionPolicy: Sendable {
     let nodeID: NodeID
     let minInsyncReplicas: Int
     let isUncleanLeaderElectionEnabled: Bool
+    /// Fenced brokers whose sessions have not expired. No unclean election gives up what they have.
+    var awaited: Set<NodeID> = []
+    /// Brokers that are the last choice as leaders.
+    var suspected: Set<NodeID> = []
 
     static let minInsyncReplicasKey = "min.insync.replicas"
     static let uncleanLeaderElectionKey = "unclean.leader.election.enable"

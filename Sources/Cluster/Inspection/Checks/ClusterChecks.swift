@@ -11,7 +11,7 @@ package struct ClusterChecks {
     package static let names = [
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
-        "event-loops", "transaction", "certificate", "clock", "group",
+        "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name,
     ]
 
     /// The checks that see a node which is down, or its effects.
@@ -61,7 +61,7 @@ package struct ClusterChecks {
                 self.shrinks(of: broker),
             ].compactMap(\.self)
         }
-        results.observations += self.clocks + [self.zoneRisk].compactMap(\.self)
+        results.observations += self.clocks + FailoverCheck.observations(in: image) + [self.zoneRisk].compactMap(\.self)
         results.add(self.controllers)
         if self.view.voters == nil { self.blameQuorum(in: &results) }
         // Nodes come back one by one.

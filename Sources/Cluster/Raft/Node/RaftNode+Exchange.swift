@@ -59,6 +59,8 @@ extension RaftNode {
             // The new role does not expect responses to requests of the previous one.
             if self.epoch != epochBefore || self.leaderID != leaderBefore { return }
         }
+        // An observer has asked another voter about its silent leader.
+        if case .follower(let state) = self.role, request.peer != state.leaderID { return }
         switch response {
         case .vote(let header, let isGranted)
         where self.isStanding && (header.epoch == self.epoch || header.error != .noError):
@@ -102,6 +104,7 @@ extension RaftNode {
         case .prospective, .candidate:
             self.record(self.openVote(now), of: request.peer, now, &effects)
         case .follower(let state):
+            guard request.peer == state.leaderID else { break }
             self.retryFetch(state, isLeaderGone: failure == .unreachable, now, &effects)
         case .leader where request.peer == Self.ownAddressID:
             self.noteOwnAddress(answers: false, now, &effects)

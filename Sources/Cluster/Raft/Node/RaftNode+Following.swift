@@ -87,10 +87,12 @@ extension RaftNode {
         guard case .follower(var state) = self.role else { return }
         switch state.fetching {
         case .due(let due) where due <= now:
-            var request = RaftRequest.fetch(self.fetch(maxWait: self.configuration.fetchMaxWait))
+            var request = RaftRequest.fetch(self.fetch(maxWait: self.fetchMaxWait))
             if let voterRequest = self.voterRequest(of: state, now) {
                 request = .changeVoters(voterRequest)
                 state.nextVoterRequest = now + self.configuration.fetchTimeout
+            } else {
+                state.silenceDeadline = self.silenceDeadline(of: state, now)
             }
             state.fetching = .waitingForResponse
             self.role = .follower(state)
@@ -108,7 +110,7 @@ extension RaftNode {
         }
     }
 
-    private func fetch(maxWait: Interval) -> RaftRequest.Fetch {
+    func fetch(maxWait: Interval) -> RaftRequest.Fetch {
         RaftRequest.Fetch(
             epoch: self.epoch, replica: self.fetchingKey, position: self.log.end, maxWait: maxWait,
             highWatermark: self.highWatermark ?? .unknown)
@@ -122,13 +124,13 @@ extension RaftNode {
         guard case .unattached(var state) = self.role, var discovery = state.discovery,
             discovery.nextAttempt <= now, self.maySendDiscovery
         else { return }
-        let target = discovery.targets[discovery.targetIndex % discovery.targets.count]
+        var target: NodeID { discovery.targets[discovery.targetIndex % discovery.targets.count] }
+        if target == self.silentVoter(now) { discovery.targetIndex += 1 }
+        let next = target
         discovery.targetIndex += 1
         state.discovery = discovery
         self.role = .unattached(state)
-        self.send(
-            .fetch(self.fetch(maxWait: .zero)), to: target, timeout: self.configuration.requestTimeout, now,
-            &effects)
+        self.send(.fetch(self.fetch(maxWait: .zero)), to: next, timeout: self.discoveryTimeout(now), now, &effects)
     }
 
     // MARK: Fetch responses
@@ -213,12 +215,17 @@ extension RaftNode {
             }
             return
         }
+        self.giveUpLeader(&state, now)
+        self.role = .follower(state)
+    }
+
+    /// A voter starts an election soon, and no longer rejects those of others.
+    mutating func giveUpLeader(_ state: inout FollowerState, _ now: Instant) {
         let range = RaftConfiguration.leaderLossDelay
         let delay = range.lowerBound + self.randomInterval(below: range.upperBound - range.lowerBound)
         state.isLeaderUnreachable = true
         state.isHearingLeader = false
         state.electionDeadline = min(state.electionDeadline, now + delay)
-        self.role = .follower(state)
     }
 
     /// Advances the high watermark to the leader's, limited by the local log end offset.
@@ -234,6 +241,7 @@ extension RaftNode {
     mutating func noteHeard(_ state: inout FollowerState, _ now: Instant) {
         state.isHearingLeader = true
         state.isLeaderUnreachable = false
+        state.silenceDeadline = .distantFuture
         state.electionDeadline = now + self.configuration.fetchTimeout
         self.electionsLost = 0
         self.leaderHeardAt = now

@@ -28,7 +28,11 @@ extension RaftNode {
                 self.becomeProspective(lostLeader: nil, now, &effects)
             }
         case .follower(let state):
-            if state.electionDeadline <= now { self.leaveLeader(now, &effects) }
+            if state.electionDeadline <= now {
+                self.leaveLeader(now, &effects)
+            } else if state.silenceDeadline <= now {
+                self.noteSilence(state, now, &effects)
+            }
         case .leader(let state):
             if self.checkQuorumDeadline(of: state) <= now {
                 self.becomeResigned(now, &effects)
@@ -78,7 +82,7 @@ extension RaftNode {
         case .candidate(let state):
             next = min(next, state.electionDeadline, self.nextRequest(of: state.tally))
         case .follower(let state):
-            next = min(next, state.electionDeadline, state.fetching.due ?? .distantFuture)
+            next = min(next, state.electionDeadline, state.silenceDeadline, state.fetching.due ?? .distantFuture)
         case .leader(let state):
             next = min(next, self.checkQuorumDeadline(of: state), state.change?.deadline ?? .distantFuture)
             next = min(next, self.ownAddressCheckDue(state))

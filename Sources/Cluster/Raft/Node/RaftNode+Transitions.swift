@@ -37,7 +37,7 @@ extension RaftNode {
         precondition(self.mayStand && !self.isShuttingDown)
         _ = self.leaveRole(now, &effects)
         let state = ProspectiveState(
-            tally: VoteTally(voters: self.voters, local: self.localID, now: now),
+            tally: VoteTally(voters: self.voters, local: self.localID, silent: self.silentVoter(now), now: now),
             electionDeadline: now + self.randomElectionTimeout(), lostLeader: lostLeader)
         self.role = .prospective(state)
         if state.tally.isWon { self.becomeCandidate(now, &effects) }
@@ -50,7 +50,7 @@ extension RaftNode {
         self.election = ElectionState(epoch: self.epoch + 1, voted: self.configuration.local)
         effects.persist(self.election)
         if hadLeader { effects.append(.leaderLost(self.epoch)) }
-        let tally = VoteTally(voters: self.voters, local: self.localID, now: now)
+        let tally = VoteTally(voters: self.voters, local: self.localID, silent: self.silentVoter(now), now: now)
         self.role = .candidate(
             CandidateState(tally: tally, electionDeadline: now + self.randomElectionTimeout()))
         if tally.isWon { self.becomeLeader(elected: tally.grantingVoters, now, &effects) }

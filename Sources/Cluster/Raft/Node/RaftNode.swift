@@ -31,16 +31,25 @@ package struct RaftNode: Equatable, Sendable {
     package internal(set) var leaderHeardAt: Instant?
     /// Set by `shutdown`. The replica no longer starts elections.
     package internal(set) var isShuttingDown = false
+    /// How long the leader may leave a fetch unanswered before it counts as lost; nil to wait for the fetch timeout. A
+    /// change applies from the next fetch on.
+    package var silenceMax: Interval?
 
     /// Requests in flight: at most one for each replica, all sent by the current role.
     var outstanding: [OutstandingRequest] = []
     /// The number of consecutive lost elections since the last contact with a leader.
     var electionsLost = 0
     var announced: AnnouncedLeader?
+    var silent: SilentVoter?
     var truncationCount = 0
     var nextRequestID: OutboundRequestID = 1
     var random: SeededRandom
     var armedTimer: Instant?
+
+    struct SilentVoter: Hashable, Sendable {
+        var id: NodeID
+        var until: Instant
+    }
 
     struct OutstandingRequest: Hashable, Sendable {
         var id: OutboundRequestID

@@ -15,7 +15,7 @@ package import ApusCore
 /// | candidate | prospective | the election was lost or timed out |
 /// | candidate | unattached | a higher epoch is received |
 /// | candidate | follower | a leader is found in this epoch or a higher one |
-/// | follower | prospective | the fetch timeout has expired, or the connection to the leader was lost (voters) |
+/// | follower | prospective | the fetch timeout has expired, or the leader is unreachable or silent (voters) |
 /// | follower | unattached | a higher epoch is received; observers: the connection to the leader was lost |
 /// | follower | follower | a leader is found in a higher epoch |
 /// | leader | resigned | shutdown, a request to resign, no fetches from a majority, or its removal is committed |
@@ -100,6 +100,8 @@ package struct FollowerState: Hashable, Sendable {
     /// When the replica starts an election: one fetch timeout after the last contact with the leader, or earlier if the
     /// connection was lost.
     var electionDeadline: Instant
+    /// When the leader counts as silent; afterwards, when an observer asks the other voters again.
+    var silenceDeadline = Instant.distantFuture
     /// Whether the leader responded to the last fetch. If so, pre-votes are rejected.
     package internal(set) var isHearingLeader = false
     /// Whether the connection to the leader was lost since the last contact.

@@ -18,10 +18,12 @@ package struct VoteTally: Hashable, Sendable {
     }
 
     /// Creates a tally in which only `local` has voted, for itself. Its vote does not count if it is not a voter.
-    init(voters: VoterSet, local: NodeID, now: Instant) {
+    ///
+    /// - Parameter silent: a voter from which no answer is expected.
+    init(voters: VoterSet, local: NodeID, silent: NodeID? = nil, now: Instant) {
         self.majority = voters.majority
         self.ballots = voters.voters.map { voter in
-            Ballot(voter: voter, vote: voter.id == local ? .granted : .open(due: now, hasFailed: false))
+            Ballot(voter: voter, vote: voter.id == local ? .granted : .open(due: now, hasFailed: voter.id == silent))
         }
     }
 

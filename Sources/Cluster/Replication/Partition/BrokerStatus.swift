@@ -8,6 +8,8 @@ package struct BrokerStatus: Equatable, Sendable {
     package var isFenced: Bool
     /// Whether it is in controlled shutdown. It must then not join the ISR.
     package var isShuttingDown: Bool
+    /// Whether it is grey. It then joins only an ISR that is too small, and nothing waits for it outside.
+    package var isDemoted = false
 
     package init(id: NodeID, epoch: BrokerEpoch?, isFenced: Bool = false, isShuttingDown: Bool = false) {
         self.id = id

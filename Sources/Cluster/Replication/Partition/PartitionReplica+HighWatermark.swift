@@ -35,7 +35,7 @@ extension PartitionReplica {
         var candidate = min(logEndOffset, self.dueFlush?.durableEnd ?? logEndOffset)
         for index in leader.replicas.indices where leader.replicas[index].logEndOffset < candidate {
             if leader.replicas[index].isInMaximalISR
-                || leader.replicas[index].isISREligible
+                || leader.replicas[index].isISREligible && !leader.replicas[index].status.isDemoted
                     && leader.replicas[index].isCaughtUp(
                         leaderEndOffset: logEndOffset, now: now, lagTimeMax: self.policy.lagTimeMax)
             {

@@ -58,6 +58,7 @@ extension PartitionReplica {
         guard leader.pending == nil, !leader.replicas[index].isInSync, leader.replicas[index].isISREligible else {
             return
         }
+        guard !leader.replicas[index].status.isDemoted || leader.isUnderMinISR(self.policy) else { return }
         let endOffset = leader.replicas[index].logEndOffset
         guard endOffset >= self.highWatermark, endOffset >= leader.epochStartOffset else { return }
         let id = leader.replicas[index].id

@@ -46,4 +46,10 @@ extension PartitionReplica {
         let error: ErrorCode = leader.isUnderMinISR(self.policy) ? .notEnoughReplicasAfterAppend : .noError
         effects.completedProduces.append(ProduceCompletion(waiter: waiter, error: error))
     }
+
+    /// Sends waiting producers to another replica, if one is in sync. Their records may still be committed.
+    package mutating func dismissProducers(effects: inout ReplicaEffects) {
+        guard self.leaderRole?.isr.count ?? 0 > 1 else { return }
+        self.produceWaiters.failAll(error: .notLeaderOrFollower, into: &effects.completedProduces)
+    }
 }

@@ -14,9 +14,10 @@ package enum BrokerConfigValidator {
     private static let clusterOnly = Set(
         [
             "apus.zones.drained", "apus.brokers.decommissioned", "apus.balancer.pending.brokers", "apus.cloud.identity",
-            "apus.cloud.restored.producer.id",
+            "apus.cloud.restored.producer.id", "apus.brokers.suspected", "apus.brokers.suspected.causes",
+            "apus.brokers.demoted",
         ]
-            + (BrokerConfigs.balancer + BrokerConfigs.throughput).map(\.name))
+            + (BrokerConfigs.balancer + BrokerConfigs.failover + BrokerConfigs.throughput).map(\.name))
 
     /// Each thread of the cleaner needs more than this of `log.cleaner.dedupe.buffer.size`.
     static let cleanerThreadBytes: Int64 = 1 << 20

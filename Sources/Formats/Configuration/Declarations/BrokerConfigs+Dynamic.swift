@@ -14,6 +14,15 @@ extension BrokerConfigs {
             "apus.balancer.pending.brokers", .list, "", valid: .brokerIDs, .low, update: .clusterWide,
             "Brokers that joined or left since the cluster was last evened out. The balancer sets and clears it."),
         ConfigKey(
+            "apus.brokers.suspected", .list, "", valid: .brokerIDs, .low, update: .clusterWide,
+            "Brokers that were silent or grey lately, and get no leaders back yet. The controller sets and clears it."),
+        ConfigKey(
+            "apus.brokers.suspected.causes", .list, "", valid: .list(), .low, update: .clusterWide,
+            "Why these brokers are suspected, as entries like 2:hung_disk. The controller sets and clears it."),
+        ConfigKey(
+            "apus.brokers.demoted", .list, "", valid: .brokerIDs, .low, update: .clusterWide,
+            "Grey brokers, which lead and are in sync only where they are needed. The controller sets and clears it."),
+        ConfigKey(
             "apus.cloud.identity", .string, nil, .low, update: .clusterWide,
             "The id of the cluster's object store. The brokers set it, and refuse a store that does not have it."),
         ConfigKey(

@@ -12,7 +12,7 @@ enum BrokerConfigs {
             ("Compaction", Self.logCleaner), ("Topics and leaders", Self.topics), ("Replication", Self.replication),
             ("Quotas", Self.quotas), ("Consumer groups", Self.groups), ("Share groups", Self.shareGroups),
             ("Transactions", Self.transactions), ("Tiered storage", Self.tieredStorage), ("Security", Self.security),
-            ("SASL", Self.sasl), ("Metrics", Self.metrics), ("Apus", Self.apus),
+            ("SASL", Self.sasl), ("Metrics", Self.metrics), ("Apus", Self.apus), ("Failover", Self.failover),
             ("Balancer", Self.balancer), ("Management API and console", Self.management),
             ("Throughput", Self.throughput), ("Object store", Self.cloud),
             ("Inspection and alerts", Self.inspection),

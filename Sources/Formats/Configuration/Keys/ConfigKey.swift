@@ -92,6 +92,7 @@ extension ConfigKey {
         case .any: self.typeExpectation
         case .atLeast(let low): "\(self.typeExpectation) of at least \(low)"
         case .between(let low, let high): "\(self.typeExpectation) from \(low) to \(high)"
+        case .zeroOrBetween(let low, let high): "\(self.typeExpectation) from \(low) to \(high), or 0"
         case .fraction(let low, let high): "a number from \(low) to \(high)"
         case .gzipLevel: "an integer from 1 to 9, or -1"
         case .oneOf(let allowed), .oneOfIgnoringCase(let allowed): "one of \(allowed.joined(separator: ", "))"

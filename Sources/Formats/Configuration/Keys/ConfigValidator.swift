@@ -3,6 +3,7 @@ package enum ConfigValidator: Hashable, Sendable {
     case any
     case atLeast(Int64)
     case between(Int64, Int64)
+    case zeroOrBetween(Int64, Int64)
     /// A double between two bounds, both inclusive.
     case fraction(Double, Double)
     /// 1 to 9, or -1.
@@ -33,6 +34,10 @@ package enum ConfigValidator: Hashable, Sendable {
             try Self.check(number, low: low, high: nil, name: name)
         case (.between(let low, let high), .integer(let number)):
             try Self.check(number, low: low, high: high, name: name)
+        case (.zeroOrBetween(let low, let high), .integer(let number)):
+            if number != 0, !(low...high).contains(number) {
+                throw .invalid("\(number)", for: name, "Value must be between \(low) and \(high) or equal to 0")
+            }
         case (.fraction(let low, let high), .double(let number)):
             if number < low {
                 throw .invalid(value.textInMessage, for: name, "Value must be at least \(Self.bound(low))")

@@ -51,6 +51,11 @@ struct FetchReads {
             } else {
                 self.replicas.append(self.services.replica(TopicPartition(topic: key.topic, partition: key.partition)))
             }
+            if let steering = self.services.steering.whereNeeded, !self.reader.isFollower,
+                case .here(let replica) = self.replicas.last, steering.refusesFetch(of: replica, on: request.connection)
+            {
+                self.replicas[self.replicas.count - 1] = .missing(.notLeaderOrFollower)
+            }
         }
     }
 

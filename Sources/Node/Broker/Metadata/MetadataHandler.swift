@@ -40,7 +40,7 @@ struct MetadataHandler: Sendable {
         let listing = TopicListing(
             view: ListenerView(
                 image: snapshot.image, listener: request.connection.listenerName,
-                suspected: suspected),
+                suspected: suspected, aside: self.broker.steering.standsAside ? self.broker.configuration.nodeID : nil),
             request: request, version: request.apiVersion,
             includesTopicOperations: message.includeTopicAuthorizedOperations)
 
@@ -119,9 +119,10 @@ struct MetadataHandler: Sendable {
         _ topics: [MetadataResponse.MetadataResponseTopic]
     ) {
         var response = MetadataResponse()
-        response.brokers = listing.view.listedBrokers(
-            with: self.broker.replication.suspicions.stillListed(now: request.loop.now)
-        ).map { broker, endpoint in
+        var fenced = self.broker.replication.suspicions.stillListed(now: request.loop.now)
+        // Most clients give up their requests to a silent broker only when it is no longer listed.
+        if !fenced.isEmpty { fenced.subtract(listing.view.image.suspectedBrokers) }
+        response.brokers = listing.view.listedBrokers(with: fenced).map { broker, endpoint in
             var answer = MetadataResponse.MetadataResponseBroker()
             answer.nodeId = broker.id
             answer.host = endpoint.host

@@ -210,10 +210,16 @@ struct ProduceCall {
         var outcome = ProduceResponse.PartitionProduceResponse()
         outcome.index = data.index
         outcome.baseOffset = .unknown
-        let lookup =
+        var lookup =
             self.version >= 13
             ? self.services.replica(TopicIDPartition(topicID: topic.topicId, partition: data.index))
             : self.services.replica(TopicPartition(topic: topic.name, partition: data.index))
+        if let steering = self.services.steering.whereNeeded, case .here(let partition) = lookup,
+            steering.refusesProduce(
+                to: partition, on: produce.connection, mayNudge: self.acks != 0 && self.writer == .client)
+        {
+            lookup = .missing(.notLeaderOrFollower)
+        }
         guard case .here(let partition) = lookup else {
             if case .missing(let error) = lookup { outcome.errorCode = error }
             if let header = Self.header(ofUnchecked: data.records) {

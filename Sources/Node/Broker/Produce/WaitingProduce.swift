@@ -53,6 +53,8 @@ final class WaitingProduce: DelayedProduce {
         }
     }
 
+    var connection: Connection { self.request.connection }
+
     /// Registers a partition as waiting. Must be called before the append.
     func expect(_ place: Place) -> ProduceWaiterID {
         let confined = self.loop.confined

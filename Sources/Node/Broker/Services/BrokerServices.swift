@@ -28,6 +28,7 @@ package final class BrokerServices: Sendable {
     package let traffic = BrokerTraffic()
     package let throughput = ThroughputGate()
     package let usage: UsageMeter
+    package let steering: ClientSteering
     let threads: RequestThreads
     package let topicCreation: AutoTopicCreation
     /// By the index of the serving loop.
@@ -58,6 +59,7 @@ package final class BrokerServices: Sendable {
             self.coldReads = nil
         }
         self.usage = UsageMeter(loopCount: loops.all.count)
+        self.steering = ClientSteering(metadata: metadata)
         self.threads = threads
         self.topicCreation = topicCreation
         self.admissions = loops.all.map { ProduceAdmissions(loop: $0.loop) }

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import Configuration
 import Controller
+import Liveness
 import Quotas
 import Serving
 
@@ -19,6 +20,7 @@ extension ControllerConfiguration {
         self.leaderDiscoveryTime =
             configuration.quorum.fetchTimeout + configuration.quorum.requestTimeout
         self.disconnectGrace = configuration.liveness.disconnectFencing
+        self.failoverThreshold = FailoverConfiguration(configuration.layers).brokerSilence.map(Threshold.init)
         self.idleIntervalMax = configuration.metadataLog.idleIntervalMax ?? .zero
         self.isLeaderBalancingEnabled = topics.autoLeaderRebalanceEnable
         self.leaderImbalanceCheckInterval = topics.leaderImbalanceCheckInterval

@@ -2,6 +2,9 @@ package import ApusCore
 package import ClusterMetadata
 package import Configuration
 import Controller
+import EventLoop
+import KafkaPrimitives
+import Liveness
 package import Logins
 package import Networking
 import Quorum
@@ -21,12 +24,13 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
     private let registrar: ControllerRegistrar
     private let handlers: ControllerHandlers
     private let tokens: DelegationTokens?
+    private let layers: ConfigLayers
 
     /// Creates the controller and makes it the one of `follower`.
     package init(
         configuration: BrokerConfiguration, clusterID: String, platform: NodePlatform, quorum: QuorumRuntime,
         follower: MetadataFollower, channel: ControllerChannel, metadata: PublishedMetadata, tokens: DelegationTokens?,
-        configs: ConfigChangeCheck, log: Logger, seeds: inout SeededRandom
+        configs: ConfigChangeCheck, log: Logger, metrics: MetricRegistry, seeds: inout SeededRandom
     ) {
         self.service = ControllerService(
             configuration: ControllerConfiguration(configuration, clusterID: clusterID),
@@ -34,7 +38,7 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
             probe: BrokerProbe(
                 network: platform.controlNetwork, loop: platform.control,
                 listener: configuration.listeners.interBrokerName ?? ""),
-            log: log, seed: seeds.next())
+            log: log, metrics: metrics, seed: seeds.next())
         var random = SeededRandom(seed: seeds.next())
         self.incarnationID = .random(using: &random)
         self.registrar = ControllerRegistrar(
@@ -45,6 +49,7 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
         self.handlers = ControllerHandlers(service: self.service, metadata: metadata, configs: configs)
         self.quorum = quorum
         self.tokens = tokens
+        self.layers = configuration.layers
         follower.controller = self.service
     }
 
@@ -60,6 +65,24 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
 
     package func committed(_ publication: MetadataPublication, controller: NodeID) {
         self.registrar.metadataApplied(publication.image)
+        guard publication.delta.changedConfigurations.contains(.defaultBroker) else { return }
+        let failover = FailoverConfiguration(self.layers, cluster: publication.image.configuration(of: .defaultBroker))
+        self.service.failoverConfigured(failover.brokerSilence.map(Threshold.init))
+    }
+
+    /// Takes the liveness reports of brokers.
+    package func serve(_ calls: NodeCalls) {
+        calls.serve(.livenessReport) { [loop = self.service.loop] payload, reply in
+            do throws(DecodeError) {
+                let report = try LivenessReport(decoding: payload)
+                loop.execute {
+                    reply(
+                        self.service.receive(report).map { .success($0.encoded) } ?? .failure(.refused(.notController)))
+                }
+            } catch {
+                reply(.failure(.refused(.invalidRequest)))
+            }
+        }
     }
 
     /// A connection to a listener of the controller was closed.

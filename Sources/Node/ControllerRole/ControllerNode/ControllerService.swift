@@ -5,6 +5,7 @@ import CoordinatorRuntime
 import EventLoop
 import KafkaProtocol
 import KafkaStoredMessages
+import Liveness
 package import Networking
 import Serving
 import StateMachine
@@ -15,7 +16,7 @@ import Telemetry
 package final class ControllerService {
     let loop: EventLoop
     let log: Logger
-    private let configuration: ControllerConfiguration
+    private var configuration: ControllerConfiguration
     private let rules: any ConfigurationRules
     private let bootstrap: [MetadataRecord]
     private let probe: BrokerProbe
@@ -26,7 +27,7 @@ package final class ControllerService {
 
     init(
         configuration: ControllerConfiguration, rules: any ConfigurationRules, quorum: QuorumRuntime,
-        probe: BrokerProbe, log: Logger, seed: UInt64
+        probe: BrokerProbe, log: Logger, metrics: MetricRegistry, seed: UInt64
     ) {
         self.configuration = configuration
         self.rules = rules
@@ -35,8 +36,10 @@ package final class ControllerService {
         self.loop = quorum.loop
         self.log = log
         self.random = SeededRandom(seed: seed)
+        let verdicts = VerdictLog(log: log, metrics: metrics)
         self.runtime = CoordinatorRuntime(
-            loop: quorum.loop, journal: quorum, commitTimeout: nil, concludeTick: { _, _ in },
+            loop: quorum.loop, journal: quorum, commitTimeout: nil,
+            concludeTick: { verdict, conclusion in if case .committed = conclusion { verdicts.add(verdict) } },
             resigned: { log.info("resigned as active controller", [:]) })
     }
 
@@ -105,6 +108,20 @@ package final class ControllerService {
             }
         }
         if !hasRun { refuse(.notController) }
+    }
+
+    // MARK: - Early failover
+
+    func failoverConfigured(_ threshold: Threshold?) {
+        self.configuration.failoverThreshold = threshold
+        self.runtime.update { $0.failoverConfigured(threshold) }
+    }
+
+    /// Returns nil if this node is not the active controller, or has no use for the report.
+    func receive(_ report: LivenessReport) -> LivenessAnswer? {
+        var answer: LivenessAnswer?
+        self.runtime.update { answer = $0.receive(report, now: self.loop.now) }
+        return answer
     }
 
     // MARK: - Broker connections

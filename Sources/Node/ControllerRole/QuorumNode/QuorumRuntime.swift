@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 package import Configuration
 import Controller
 import CoordinatorRuntime
@@ -33,6 +33,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private var made: QuorumDriver?
     private let peers: QuorumPeers
     private let location: ControllerLocation
+    private let layers: ConfigLayers
     /// The voters in the last log line.
     private var loggedVoters: VoterSet?
     /// Pending requests by the id passed to the driver.
@@ -58,6 +59,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.halt = platform.halt
         self.follower = follower
         self.location = location
+        self.layers = configuration.layers
         self.log = log
         do throws(LogError) {
             self.metadataLog = try LogStorage.MetadataLog.open(
@@ -77,7 +79,14 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         } catch {
             throw StartError(.storage, "cannot open the metadata log in \(disks.directory.path): \(error)")
         }
+        self.driver.setSilenceMax(FailoverConfiguration(self.layers).quorumSilence)
         self.publishVoters()
+    }
+
+    package func committed(_ publication: MetadataPublication, controller: NodeID) {
+        guard publication.delta.changedConfigurations.contains(.defaultBroker) else { return }
+        let cluster = publication.image.configuration(of: .defaultBroker)
+        self.driver.setSilenceMax(FailoverConfiguration(self.layers, cluster: cluster).quorumSilence)
     }
 
     var driver: QuorumDriver {

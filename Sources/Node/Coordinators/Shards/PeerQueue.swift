@@ -36,13 +36,16 @@ extension PeerBatch {
 /// Sends requests of one kind to one broker. There is one request in flight, and items that arrive meanwhile are
 /// combined in the next one.
 ///
-/// Runs on one loop. Each item is completed exactly once; without a connection, immediately.
+/// Runs on one loop. Each item is completed exactly once; without a connection, immediately, and soon after its broker is
+/// fenced.
 final class PeerQueue<Batch: PeerBatch>: RequestChannelObserver, @unchecked Sendable {
     // Unchecked: the mutable state is accessed on the loop only; `add` and `stop` schedule their work there.
 
     private let loop: EventLoop
     private let timeout: Interval
+    private let metadata: PublishedMetadata
     private var channel: RequestChannel?
+    private var isWatching = false
     private var waiting: [Batch.Item] = []
     private var isSending = false
     /// Whether the last connection attempt failed or the connection was lost.
@@ -50,9 +53,10 @@ final class PeerQueue<Batch: PeerBatch>: RequestChannelObserver, @unchecked Send
 
     init(
         to broker: NodeID, _ endpoint: OutgoingConfiguration, network: Network, loop: EventLoop, clientID: String,
-        timeout: Interval
+        timeout: Interval, metadata: PublishedMetadata
     ) {
         self.loop = loop
+        self.metadata = metadata
         self.timeout = timeout
         loop.execute {
             let channel = RequestChannel(
@@ -80,9 +84,23 @@ final class PeerQueue<Batch: PeerBatch>: RequestChannelObserver, @unchecked Send
         }
     }
 
+    /// A silent broker would hold up its items until the timeout, although its partitions have new leaders.
+    private func watch() {
+        guard !self.isWatching else { return }
+        self.isWatching = true
+        _ = self.loop.schedule(after: .milliseconds(100)) {
+            self.isWatching = false
+            guard let channel = self.channel, self.isSending || !self.waiting.isEmpty else { return }
+            guard self.metadata.current.image.brokers[channel.peer]?.isFenced == true else { return self.watch() }
+            self.failWaiting()
+            channel.reset("the broker is fenced")
+        }
+    }
+
     private func sendNext() {
         guard !self.isSending, !self.waiting.isEmpty else { return }
         guard let channel = self.channel, !self.isLost else { return self.failWaiting() }
+        self.watch()
         guard channel.isOpen else { return }
         let items = Batch.next(from: &self.waiting)
         self.isSending = true
@@ -164,6 +182,6 @@ final class PeerQueues<Batch: PeerBatch>: Sendable {
             to: broker, configuration, network: self.access.network,
             loop: loops[broker.place(among: loops.count)].loop,
             clientID: "broker-\(self.services.configuration.nodeID)-\(self.name)",
-            timeout: self.services.configuration.network.requestTimeout)
+            timeout: self.services.configuration.network.requestTimeout, metadata: self.services.metadata)
     }
 }

@@ -130,6 +130,9 @@ package final class Connection: @unchecked Sendable {
     /// Whether the connection is closed or closing. Only on the loop.
     package var isClosed: Bool { self.socket.isClosed }
 
+    /// The requests that have begun and whose responses are not sent yet. Only on the loop.
+    package var outstandingCount: Int { self.order.outstanding }
+
     /// Whether the TLS handshake and the login are complete, so that `principal` is known. Only on the loop.
     package var isOpen: Bool { self.stage.stage == .open }
 }

@@ -20,6 +20,7 @@ package final class NodeServer: Sendable {
     private let pool: BlockingPool
     private let computing: BlockingPool
     private let quorumFlushes: BlockingPool
+    private let diskProbes: BlockingPool
     private let objectStore: ObjectStore?
     private let node: Node
     private let ending: NodeEnding
@@ -53,6 +54,7 @@ package final class NodeServer: Sendable {
             self.pool = try BlockingPool(threadCount: counts.ioThreadCount, name: "io")
             self.computing = try BlockingPool(threadCount: processorCount, name: "compute")
             self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
+            self.diskProbes = try BlockingPool(threadCount: 16, name: "probe", startsOnDemand: true)
         } catch {
             throw StartError(.system, "cannot create the node's threads: \(error)")
         }
@@ -69,6 +71,7 @@ package final class NodeServer: Sendable {
             halt: { _exit(1) })
         platform.computing = self.computing
         platform.quorumFlushes = self.quorumFlushes
+        platform.diskProbes = self.diskProbes
         platform.openFilesMax = descriptors.openFilesMax
         platform.memoryBytes = ControlGroups.usableMemory
         if let cloud = configuration.cloud { platform.objectStore = try ObjectStore.open(cloud, log: self.log) }
@@ -175,6 +178,7 @@ package final class NodeServer: Sendable {
         self.pool.stop()
         self.computing.stop()
         self.quorumFlushes.stop()
+        self.diskProbes.stop()
         self.log.info("ended", ["clean": LogValue("\(clean)")])
         return clean ? 0 : 1
     }

@@ -76,6 +76,9 @@ package final class QuorumDriver {
 
     // MARK: Inputs
 
+    /// Sets `RaftNode.silenceMax`. The port may call it too.
+    package func setSilenceMax(_ silence: Interval?) { self.raft.silenceMax = silence }
+
     /// The first input: passes the latest snapshot to the port and starts `RaftNode`.
     package func start() {
         self.work { (driver) throws(QuorumError) in

@@ -26,6 +26,8 @@ package final class ReplicaAssigner: Sendable {
     private nonisolated(unsafe) var random: SeededRandom
     /// The logs that the current publication removes. Unsafe like `random`.
     private nonisolated(unsafe) var retired: [LogStore.RetiredLog] = []
+    /// The demoted brokers of the last publication. Unsafe like `random`.
+    private nonisolated(unsafe) var demoted: Set<NodeID> = []
     /// Deletes files, so that changes of leadership do not wait for it.
     private let deletions: WorkInTurn
     /// Moves replicas between log directories.
@@ -69,7 +71,8 @@ package final class ReplicaAssigner: Sendable {
         self.moveFetchers(round)
         if self.tier != nil { self.watchOwners(of: changed, image) }
         self.applyConfigurations(delta.changedConfigurations, image)
-        self.applyBrokers(delta.changedBrokers.sorted(), round)
+        self.applyBrokers(round.demoted.symmetricDifference(self.demoted).union(delta.changedBrokers).sorted(), round)
+        self.demoted = round.demoted
         self.mover.applied(image)
         self.tellPlacements(round)
         self.tier?.replicasUpdated(publication)
@@ -354,6 +357,7 @@ private struct Round {
     }
 
     let image: MetadataImage
+    let demoted: Set<NodeID>
     private let brokers: [NodeID: Broker]
     /// The partitions with a new leader epoch.
     var leaders: [(partition: Partition, leader: NodeID, epoch: LeaderEpoch)] = []
@@ -362,6 +366,7 @@ private struct Round {
 
     init(_ image: MetadataImage) {
         self.image = image
+        self.demoted = image.brokers(in: .demoted)
         self.brokers = image.brokers.mapValues(Broker.init)
     }
 
@@ -375,8 +380,10 @@ private struct Round {
     func status(of id: NodeID, in partition: PartitionState?) -> BrokerStatus {
         guard let broker = self.brokers[id] else { return BrokerStatus(id: id, epoch: nil) }
         let isOffline = partition.flatMap { broker.registration.isDirectoryOnline(of: $0) } == false
-        return BrokerStatus(
+        var status = BrokerStatus(
             id: id, epoch: broker.registration.epoch, isFenced: broker.registration.isFenced || isOffline,
             isShuttingDown: broker.registration.isInControlledShutdown)
+        status.isDemoted = self.demoted.contains(id)
+        return status
     }
 }

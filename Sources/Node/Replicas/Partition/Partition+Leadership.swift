@@ -30,6 +30,11 @@ extension Partition {
         }
     }
 
+    /// Answers the producers that wait for other replicas with NOT_LEADER_OR_FOLLOWER.
+    package func dismissProducers() {
+        self.change { state, effects in state.replica.dismissProducers(effects: &effects) }
+    }
+
     /// Waits for a truncation that is in progress if the topic is switched between local and tiered.
     func policyChanged(_ policy: TopicPolicy, now: Instant) {
         guard policy.log.storage != self.storage else {

@@ -10,7 +10,8 @@ import Synchronization
 
 /// The subject of a call between nodes. Each component declares its own. A number never changes its meaning.
 ///
-/// Reports use 1 to 15, the inspection 16 to 31, throughput and metering 32 to 47, storage 48 to 63, configs 64.
+/// Reports use 1 to 15, the inspection 16 to 31, throughput and metering 32 to 47, storage 48 to 63, configs 64, liveness
+/// 65 to 69.
 package struct NodeCallKind: Hashable, Sendable {
     let number: Int16
     /// Part of the client id of the connections.
@@ -49,7 +50,7 @@ package enum NodeCallError: Error, Equatable, Sendable, CustomStringConvertible 
 /// may come from any client. Each kind has its own
 /// connection to a broker, which the first call opens. Calls of different kinds therefore never wait for each other.
 ///
-/// A node that is only a controller serves calls on its controller listeners instead.
+/// Controller listeners serve calls too, and commands if the node is only a controller.
 package final class NodeCalls: NodeComponent {
     package typealias Reply = @Sendable (Result<ByteSlice, NodeCallError>) -> Void
     /// Called on any thread, also on a data loop, so it must not block. It calls `reply` once, on any thread.
@@ -169,10 +170,10 @@ package final class NodeCalls: NodeComponent {
         handler(payload, reply)
     }
 
-    private func handle(_ received: Request) throws(DecodeError) {
+    private func handle(_ received: Request, at place: APIPlace) throws(DecodeError) {
         let call = try received.decode(NodeCallRequest.self)
-        guard call.kind != CommandRequest.kind else { return try self.handle(command: received) }
-        guard received.envelope == nil, self.place == .controller || received.caller.listener == self.access.listener,
+        if call.kind == CommandRequest.kind, place == self.place { return try self.handle(command: received) }
+        guard received.envelope == nil, place == .controller || received.caller.listener == self.access.listener,
             received.allows(.clusterAction, on: .cluster, ResourceType.clusterName)
         else {
             return received.respond(NodeCallResponse(errorCode: .clusterAuthorizationFailed))
@@ -181,7 +182,7 @@ package final class NodeCalls: NodeComponent {
         request.throttle = nil
         self.handle(call.kind, call.payload) { [request] result in
             switch result {
-            case .success(let payload): request.respond(NodeCallResponse(payload: payload))
+            case .success(let payload): request.respond(NodeCallResponse(errorCode: .noError, payload: payload))
             case .failure(.unsupported): request.respond(NodeCallResponse(errorCode: .unsupportedVersion))
             case .failure(.unreachable): request.respond(NodeCallResponse(errorCode: .brokerNotAvailable))
             case .failure(.refused(let code)): request.respond(NodeCallResponse(errorCode: code))
@@ -206,7 +207,8 @@ package final class NodeCalls: NodeComponent {
     }
 
     package func apis(at place: APIPlace) -> [ServedAPI] {
-        place == self.place ? [ServedAPI(.nodeCall, NodeCallRequest.validVersions) { try self.handle($0) }] : []
+        guard place == self.place || place == .controller else { return [] }
+        return [ServedAPI(.nodeCall, NodeCallRequest.validVersions) { try self.handle($0, at: place) }]
     }
 
     package func replicasUpdated(_ publication: MetadataPublication) {

@@ -7,11 +7,14 @@ package struct ListenerView {
     package let listener: String
     /// Brokers that are not returned as leaders, although they are alive in the image.
     let suspected: Set<NodeID>
+    /// A broker that is not returned as leader where another replica is in sync.
+    let aside: NodeID?
 
-    package init(image: MetadataImage, listener: String, suspected: Set<NodeID> = []) {
+    package init(image: MetadataImage, listener: String, suspected: Set<NodeID> = [], aside: NodeID? = nil) {
         self.image = image
         self.listener = listener
         self.suspected = suspected
+        self.aside = aside
     }
 
     /// The unfenced brokers with this listener, in ascending order of id.
@@ -56,7 +59,7 @@ package struct ListenerView {
     ///   request version.
     package func leaderError(of partition: PartitionState, missingListener: ErrorCode) -> ErrorCode {
         guard partition.hasLeader, self.isAlive(partition.leader),
-            !self.suspected.contains(partition.leader)
+            !self.suspected.contains(partition.leader), partition.leader != self.aside || partition.isr.count < 2
         else { return .leaderNotAvailable }
         return self.endpoint(of: partition.leader) == nil ? missingListener : .noError
     }

@@ -20,6 +20,8 @@ package struct NodePlatform: Sendable {
     package var computing: BlockingPool
     /// Flushes the metadata log, which must not wait behind the disk work for clients.
     package var quorumFlushes: BlockingPool
+    /// Probes the log directories, for the same reason.
+    package var diskProbes: BlockingPool
     package let fileSystem: FileSystemPort
     /// The store of tiered and cloud topics; nil without `apus.cloud.store`.
     package var objectStore: ObjectStore?
@@ -50,6 +52,7 @@ package struct NodePlatform: Sendable {
         self.pool = pool
         self.computing = pool
         self.quorumFlushes = pool
+        self.diskProbes = pool
         self.fileSystem = fileSystem
         self.seed = seed
         self.halt = halt

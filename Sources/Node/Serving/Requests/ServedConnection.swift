@@ -17,6 +17,8 @@ package final class ServedConnection: @unchecked Sendable {
     package var isServingFollower = false
     /// When the last produce request was received.
     package var producedAt: Instant?
+    /// The last round of `ClientSteering` in which the peer was nudged.
+    package var nudgeRound = 0
     package var refusedBatches = RefusedBatches()
     package var producerWindow = ProducerWindow()
     /// The latest fetch that had to wait.

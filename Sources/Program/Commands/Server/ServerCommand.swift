@@ -120,6 +120,7 @@ enum ServerCheck {
             let scan = DirectoryScan(configuration)
             problems += NodeCheck.problems(of: configuration) + scan.problems.map { "log.dirs: \($0)" }
             warnings += scan.warnings.map { "log.dirs: \($0)" } + NodeCheck.storeWarnings(of: configuration)
+            warnings += FailoverConfiguration(configuration.layers).exceptions
             if let image {
                 do {
                     try image.check(configuration)

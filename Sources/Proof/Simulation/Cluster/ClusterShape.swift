@@ -78,6 +78,7 @@ package struct ClusterShape: Hashable, Sendable {
     static let internalPort: UInt16 = 9094
     /// A cluster with this config has a simulated object store.
     static let storeKey = "apus.cloud.store"
+    package static let silenceKey = "apus.failover.silence.ms"
     static let logDirectory = "/logs"
     static let metadataDirectory = "/metadata"
 

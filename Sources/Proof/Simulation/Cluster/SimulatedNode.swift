@@ -176,6 +176,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
 
     private func platform(_ host: SimulatedHost) -> NodePlatform {
         let pool = BlockingPool(host: host)
+        host.hasMetadataDisk = self.shape.hasMetadataDirectory
         let control = EventLoopGroup([host.makeLoop("control")])
         let data = EventLoopGroup((0..<self.cluster.shape.dataLoops).map { host.makeLoop("data-\($0)") })
         var platform = NodePlatform(
@@ -403,6 +404,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         self.node = nil
         self.state = .stopped
         self.isCrashPlanned = false
+        // Connections close when they are released, which no peer may see after a power loss.
+        if losingPower { self.world.network.hostEnded(host, losingPower: true) }
         for loop in host.loops { loop.stop() }
         node?.abandon()
         self.endHost(losingPower: losingPower)
@@ -429,7 +432,9 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         self.world.trace.mix(UInt64(bytes) << 8 | UInt64(operation == .write ? 1 : 2))
         if let host = self.host, operation == .synchronize || operation == .synchronizeDirectory {
             host.wait(self.machine.diskDelay(&self.random))
+            if self.machine.hangs.flushes > 0 { host.isStuck = true }
         }
+        if operation == .write, self.machine.hangs.writes > 0 { self.host?.isStuck = true }
         return self.machine.clock.wall(at: self.world.now).rawValue
     }
 

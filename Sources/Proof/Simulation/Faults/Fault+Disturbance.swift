@@ -13,8 +13,10 @@ extension Fault {
         case .killAll, .losePowerEverywhere, .losePowerEverywhereWithinWrite: return (.stopped, all)
         case .killZone(let zone): return (.stopped, shape.nodes.filter { $0.zone == zone }.map(\.id))
         case .pause(let id), .isolate(let id), .deafen(let id), .silence(let id), .slowLinks(let id, _),
-            .breakConnections(let id, _), .cutFromNodes(let id), .slowDisk(let id, _), .slowProcessor(let id, _):
+            .breakConnections(let id, _), .cutFromNodes(let id), .slowDisk(let id, _), .slowProcessor(let id, _),
+            .hangFlushes(let id), .hangWrites(let id), .cutFromPeers(let id):
             return (.impaired, [id])
+        case .pauseAll: return (.impaired, all)
         case .cut(let one, let other), .cutOneWay(let one, let other): return (.impaired, [one, other])
         case .cutZone(let zone): return (.impaired, shape.nodes.filter { $0.zone == zone }.map(\.id))
         case .fillDisk(let id, _): return (.fullDisk, [id])

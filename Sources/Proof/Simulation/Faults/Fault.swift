@@ -21,6 +21,8 @@ package enum Fault: Hashable, Sendable {
     case killZone(String)
     /// SIGSTOP, and SIGCONT at the end.
     case pause(NodeID)
+    /// The same for all nodes at once, as when the machine under them stalls.
+    case pauseAll
     /// A controlled shutdown.
     case shutDown(NodeID)
     /// `kill -9` and a restart with an empty disk in place of the one with the log directories.
@@ -55,6 +57,10 @@ package enum Fault: Hashable, Sendable {
     case breakConnections(NodeID, SimulatedNetwork.Break)
     /// Flushes take longer by a factor.
     case slowDisk(NodeID, factor: Int64)
+    /// Flushes and jobs do not return until the end, and with `hangWrites` no write does. A disk that has only the metadata
+    /// log goes on serving the control loop.
+    case hangFlushes(NodeID)
+    case hangWrites(NodeID)
     /// Disk operations of one kind fail with EIO.
     case failReads(NodeID)
     case failWrites(NodeID)
@@ -67,6 +73,8 @@ package enum Fault: Hashable, Sendable {
     case jumpClock(NodeID, milliseconds: Int64)
     /// A node cannot communicate with other nodes, but with clients and the object store.
     case cutFromNodes(NodeID)
+    /// A broker cannot communicate with other brokers, but with controllers and clients.
+    case cutFromPeers(NodeID)
     /// All requests to the object store fail, or those of one node.
     case storeDown
     case cutFromStore(NodeID)

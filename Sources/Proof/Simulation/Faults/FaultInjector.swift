@@ -98,13 +98,16 @@ package final class FaultInjector {
         switch fault {
         case .kill, .killWithinWrite, .losePower, .losePowerWithinWrite, .reboot, .killAll, .losePowerEverywhere,
             .losePowerEverywhereWithinWrite, .killZone, .pause, .shutDown, .replaceDisk, .exchangeDisk, .reinstall,
-            .reconfigure:
+            .reconfigure, .pauseAll:
             self.performOnProcess(fault)
         case .cut, .cutOneWay, .isolate, .deafen, .silence, .cutZone, .slowLinks, .breakConnections, .cutFromNodes:
             self.performOnNetwork(fault, lasting: lasting)
         case .slowDisk, .failReads, .failWrites, .failSynchronizing, .fillDisk, .rot, .flipReads, .slowProcessor,
             .jumpClock:
             self.performOnMachine(fault)
+        case .cutFromPeers(let id): self.cutFromPeers(id)
+        case .hangFlushes(let id): self.cluster.node(id).machine.hangDisk(withWrites: false)
+        case .hangWrites(let id): self.cluster.node(id).machine.hangDisk(withWrites: true)
         case .storeDown: self.cluster.store?.takeDown()
         case .cutFromStore(let id): self.cluster.store?.cut(id)
         case .unreliableStore(let seed): self.cluster.store?.makeUnreliable(seed: seed)
@@ -172,6 +175,9 @@ package final class FaultInjector {
             let node = self.cluster.node(id)
             node.pause()
             return { node.resume() }
+        case .pauseAll:
+            for node in self.cluster.nodes { node.pause() }
+            return { [cluster] in for node in cluster.nodes { node.resume() } }
         case .shutDown(let id):
             let node = self.cluster.node(id)
             node.shutDown()
@@ -277,6 +283,16 @@ package final class FaultInjector {
             return {}
         default:
             preconditionFailure("\(fault) does not affect the network")
+        }
+    }
+
+    private func cutFromPeers(_ id: NodeID) -> () -> Void {
+        let machine = self.cluster.node(id).machine
+        let peers = self.cluster.nodes.filter { $0.id != id }.map(\.machine)
+        let links = peers.flatMap { [(machine, $0), ($0, machine)] }
+        for (one, two) in links { self.network.changeLink(from: one, to: two) { $0.brokerCuts += 1 } }
+        return { [network] in
+            for (one, two) in links { network.changeLink(from: one, to: two) { $0.brokerCuts -= 1 } }
         }
     }
 

@@ -104,6 +104,10 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case justifiedDeletion = "justified-deletion"
     /// After each division of the page cache, the replicas of a broker keep no more than its budgets.
     case boundedCache = "bounded-cache"
+    /// No broker is suspected unless a fault can have delayed it.
+    case noFalseVerdict = "no-false-verdict"
+    /// Simultaneous verdicts cover one zone at most, or without zones less than half of the brokers.
+    case boundedVerdicts = "bounded-verdicts"
     /// The cluster recovers in time after all faults have ended.
     case convergence = "convergence"
     /// The history of the clients has no anomalies.

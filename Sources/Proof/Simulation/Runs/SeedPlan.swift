@@ -125,6 +125,7 @@ package struct SeedPlan: Sendable {
         self.drawObstacles(RandomTree(seed: seed).branch("obstacles"))
         self.drawRolling(RandomTree(seed: seed).branch("rolling"))
         self.drawTenants(RandomTree(seed: seed).branch("tenants"))
+        self.drawFailover(RandomTree(seed: seed).branch("failover"))
     }
 
     // MARK: - The cluster

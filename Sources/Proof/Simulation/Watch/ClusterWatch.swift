@@ -31,7 +31,7 @@ package final class ClusterWatch {
 
     package init(_ cluster: SimulatedCluster, checks: [any Check] = ClusterWatch.allChecks()) {
         self.cluster = cluster
-        self.checks = checks
+        self.checks = checks + (VerdictCheck(cluster).map { [$0] } ?? [])
         self.store = cluster.store.map { ObservedStore($0) }
         if let store = self.store { self.watch(store) }
     }

@@ -14,6 +14,7 @@ package final class LogDirectory: Sendable {
     private let lock: any AnyObject & Sendable
 
     private static let lockName = ".lock"
+    private static let probeName = ".disk-probe"
 
     package var fileSystem: FileSystemPort { self.cache.fileSystem }
 
@@ -69,6 +70,17 @@ package final class LogDirectory: Sendable {
             }
         } catch {
             guard error.isDiskFull else { throw error }
+        }
+    }
+
+    /// Overwrites one byte of a file and flushes it, to find a disk that hangs. Nothing reads the file.
+    package func probe() {
+        do throws(FileSystemError) {
+            let file = try self.fileSystem.open("\(self.path)/\(Self.probeName)", .createIfAbsent)
+            try file.write([0], at: 0)
+            try file.synchronize()
+        } catch {
+            // A disk that reports an error does not hang. The logs find out what else is wrong with it.
         }
     }
 

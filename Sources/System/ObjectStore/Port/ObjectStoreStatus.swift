@@ -52,6 +52,12 @@ package struct ObjectStoreStatus: Sendable {
         return "it has not responded for more than \(Self.silenceMax.milliseconds / 1000) seconds"
     }
 
+    /// Whether a request has just failed, or none has made progress for `patience`.
+    package func isDoubtful(at now: Instant, patience: Interval) -> Bool {
+        self.failures.values.contains { now - $0.last < patience }
+            || self.pendingCount > 0 && now - self.lastProgress >= patience
+    }
+
     package mutating func began(at now: Instant) {
         if self.pendingCount == 0 { self.lastProgress = now }
         self.pendingCount += 1

@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import History
 import NodeAssembly
 package import Replicas
@@ -157,6 +157,9 @@ package final class Scenario {
 
     package func node(_ id: NodeID) -> SimulatedNode { self.context.cluster.node(id) }
 
+    /// The committed metadata.
+    package var committedMetadata: MetadataImage { self.context.watch.memory.metadata }
+
     /// The active controller; nil if there is none, or more than one.
     package var controller: NodeID? { self.context.cluster.activeController?.id }
 
@@ -209,10 +212,10 @@ extension ClusterShape {
 }
 
 extension SeedPlan {
-    /// A plan without clients and faults.
+    /// A plan without clients and faults. Scripts decide when leaders move, so the early failover is off unless they set it.
     fileprivate init(scripted shape: ClusterShape, seed: UInt64) {
         self.seed = seed
-        self.shape = shape
+        self.shape = shape.with(ClusterShape.silenceKey, shape.properties[ClusterShape.silenceKey] ?? "0")
         self.conditions = WorldConditions()
         self.topics = []
         self.writers = 0

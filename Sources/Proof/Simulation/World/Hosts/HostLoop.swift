@@ -12,8 +12,10 @@ final class HostLoop {
     private var dueAt = Int64.max
     /// The end of the current iteration.
     private var busyUntil: Int64 = 0
-    /// Whether an iteration was due while the host was paused.
+    /// Whether an iteration was due while the host was paused, or the loop blocked.
     private var isDeferred = false
+    /// Whether the last iteration has met a disk that hangs. The next one waits for the disk.
+    var isBlocked = false
 
     init(loop: EventLoop, host: SimulatedHost) {
         self.loop = loop
@@ -30,7 +32,7 @@ final class HostLoop {
 
     func takeTurn(_ event: EventQueue.Event) -> Bool {
         guard event.time == self.dueAt, !self.host.isHalted else { return false }
-        guard !self.host.isPaused else {
+        guard !self.host.isPaused, !self.isBlocked else {
             self.isDeferred = true
             self.dueAt = .max
             return false
@@ -39,6 +41,7 @@ final class HostLoop {
         let world = self.host.world
         self.host.beginActivity()
         let next = self.loop.turn()
+        self.isBlocked = self.host.isStuck && !(self.host.hasMetadataDisk && self.loop.name == "control")
         self.busyUntil = world.now.nanoseconds + self.host.endActivity()
         world.trace.record(
             Trace.Entry(

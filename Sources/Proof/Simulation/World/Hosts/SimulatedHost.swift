@@ -33,6 +33,10 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
     private var workers = [Int64](repeating: 0, count: SimulatedHost.workerCount)
     /// How long the current iteration or job has waited for the disk, in nanoseconds.
     private var waited: Int64 = 0
+    /// Whether the current iteration has met a disk that hangs.
+    var isStuck = false
+    /// Whether the control loop writes to a disk of its own, which does not hang.
+    var hasMetadataDisk = false
 
     /// The number of threads in the node's pool.
     private static let workerCount = 4
@@ -98,6 +102,7 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
 
     func beginActivity() {
         self.waited = 0
+        self.isStuck = false
     }
 
     /// Extends the current iteration or job by a wait for the disk. An iteration with very many waits began on a slow disk,
@@ -114,7 +119,7 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
 
     func run(_ job: World.Job, number: UInt32) -> Bool {
         guard self.isAlive, !self.isHalted else { return false }
-        guard !self.isPaused else {
+        guard !self.isPaused, self.machine.hangs.flushes == 0 else {
             self.deferred.append(job)
             return false
         }
@@ -142,6 +147,16 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
     package func resume() {
         guard self.isPaused else { return }
         self.isPaused = false
+        self.continueWork()
+    }
+
+    /// The disk no longer hangs.
+    func unblock() {
+        for seat in self.seats { seat.isBlocked = false }
+        self.continueWork()
+    }
+
+    private func continueWork() {
         for seat in self.seats { seat.resume() }
         let jobs = self.deferred
         self.deferred = []

@@ -57,7 +57,9 @@ final class ConnectionAttempt: NetworkArrival, VirtualConnecting, @unchecked Sen
             return nil
         case .asking:
             guard let target = self.target else { return nil }
-            guard self.network.canPass(from: self.host.machine, to: target), let answer = self.answer(target) else {
+            guard self.network.canPass(from: self.host.machine, to: target, port: self.port),
+                let answer = self.answer(target)
+            else {
                 self.askAgain()
                 return (self.host.number, -2)
             }
@@ -65,7 +67,7 @@ final class ConnectionAttempt: NetworkArrival, VirtualConnecting, @unchecked Sen
             self.network.schedule(self, after: self.network.delay(from: target, to: self.host.machine, count: 0))
             return (target.host?.number ?? -1, -3)
         case .answered(let answer):
-            if let target = self.target, !self.network.canPass(from: target, to: self.host.machine) {
+            if let target = self.target, !self.network.canPass(from: target, to: self.host.machine, port: self.port) {
                 self.askAgain()
                 return (self.host.number, -2)
             }

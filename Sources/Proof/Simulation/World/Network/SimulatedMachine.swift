@@ -16,6 +16,8 @@ package final class SimulatedMachine {
     package var diskDelays: ClosedRange<Int64> = 10_000...200_000
     /// The maximum time for one disk operation on a slow disk, in nanoseconds, and for all those of one iteration or job.
     static let diskDelayMax: Int64 = 5_000_000_000
+    /// The number of faults that make flushes hang, and of those among them that make writes hang too.
+    private(set) var hangs = (flushes: 0, writes: 0)
     /// The running process.
     package internal(set) var host: SimulatedHost?
     /// Without power, the machine does not respond. With power but without a process, it refuses connections.
@@ -37,6 +39,17 @@ package final class SimulatedMachine {
         let longest = min(self.diskDelays.upperBound * self.diskSlowdowns.factor, Self.diskDelayMax)
         let span = UInt64(longest - self.diskDelays.lowerBound)
         return self.diskDelays.lowerBound + Int64(random.next() % (span + 1))
+    }
+
+    /// Returns a function that lets the disk go on.
+    func hangDisk(withWrites: Bool) -> () -> Void {
+        self.hangs.flushes += 1
+        if withWrites { self.hangs.writes += 1 }
+        return {
+            self.hangs.flushes -= 1
+            if withWrites { self.hangs.writes -= 1 }
+            if self.hangs.flushes == 0 { self.host?.unblock() }
+        }
     }
 
     /// Returns an unused port.

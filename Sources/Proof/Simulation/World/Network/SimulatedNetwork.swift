@@ -99,8 +99,10 @@ package final class SimulatedNetwork {
         for one in self.links.indices { for two in self.links[one].indices { self.links[one][two].cuts = 0 } }
     }
 
-    func canPass(from one: SimulatedMachine, to two: SimulatedMachine) -> Bool {
-        two.hasPower && !self.links[one.index][two.index].isCut
+    /// - Parameter port: that of the listener.
+    func canPass(from one: SimulatedMachine, to two: SimulatedMachine, port: UInt16) -> Bool {
+        let link = self.links[one.index][two.index]
+        return two.hasPower && !link.isCut && (link.brokerCuts == 0 || port == ClusterShape.controllerPort)
     }
 
     /// The time that a piece of `count` bytes needs, in nanoseconds.
@@ -246,6 +248,8 @@ package struct SimulatedLink: Hashable, Sendable {
     package var bandwidth: Int64
     /// The number of faults that currently cut the link.
     package internal(set) var cuts = 0
+    /// The number of faults that cut it for all ports but that of controllers.
+    var brokerCuts = 0
 
     package init(latency: Interval, jitter: Interval, bandwidth: Int64 = 0) {
         self.latency = latency

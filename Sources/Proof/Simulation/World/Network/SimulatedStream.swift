@@ -212,7 +212,8 @@ final class SimulatedStream: NetworkArrival, VirtualStream, @unchecked Sendable 
         self.isScheduled = false
         guard self.firstSegment < self.segments.count, let other = self.other else { return nil }
         let now = self.world.now.nanoseconds
-        if self.stalledUntil > now || !self.network.canPass(from: other.machine, to: self.machine) {
+        let port = self.isConnector ? self.peer.port : self.local.port
+        if self.stalledUntil > now || !self.network.canPass(from: other.machine, to: self.machine, port: port) {
             self.hold(now, other)
             return (self.host.number, -1)
         }

@@ -1,0 +1,201 @@
+package import ApusCore
+package import ClusterMetadata
+
+/// The controller's part of the failure detection: turns the reports of brokers into verdicts, long before a session
+/// would expire.
+///
+/// The consequences are in the metadata, as `apus.brokers.suspected` and `apus.brokers.demoted`. The rest is not
+/// replicated, so a new controller begins every probation again.
+package struct FailoverJudge: Sendable {
+    /// A verdict, and the lists after it.
+    package struct Ruling: Equatable, Sendable {
+        package let verdict: Verdict
+        package let suspected: Set<NodeID>
+        package let demoted: Set<NodeID>
+    }
+
+    private struct Probation {
+        let epoch: BrokerEpoch?
+        /// The time of the verdict.
+        let start: Instant
+        /// How long the broker must be without a fault, in thresholds.
+        let length: Int64
+        var lastFault: Instant
+    }
+
+    /// This controller's threshold; nil if the early failover is off.
+    private var threshold: Threshold?
+    private let sessionTimeout: Interval
+    private let start: Instant
+    private var testimonies: [NodeID: Testimony] = [:]
+    /// Also ended ones, because a relapse doubles the length.
+    private var probations: [NodeID: Probation] = [:]
+    /// When this controller has last ruled against each broker.
+    private var convictions: [NodeID: Instant] = [:]
+    /// The last time in which too many brokers had faults.
+    private var commonFault: (start: Instant, end: Instant)?
+    private var lastReview: Instant
+    private var storeInquiryEnd: Instant
+    package private(set) var nextReview = Instant.distantFuture
+
+    private static let probationLengths: ClosedRange<Int64> = 30...600
+
+    package init(threshold: Threshold?, sessionTimeout: Interval, image: MetadataImage, now: Instant) {
+        self.threshold = threshold
+        self.sessionTimeout = sessionTimeout
+        self.start = now
+        self.lastReview = now
+        self.storeInquiryEnd = now
+        self.listsChanged(image)
+    }
+
+    package mutating func configure(_ threshold: Threshold?) { self.threshold = threshold }
+
+    package mutating func listsChanged(_ image: MetadataImage) {
+        if !image.suspectedBrokers.isEmpty { self.nextReview = self.lastReview }
+    }
+
+    /// Takes a report. Returns nil if the early failover is off, or the report is not from a registered process.
+    package mutating func receive(_ report: LivenessReport, image: MetadataImage, now: Instant) -> LivenessAnswer? {
+        guard let threshold = self.threshold, image.brokers[report.broker]?.epoch == report.epoch else { return nil }
+        let testimony = Testimony(report, after: self.testimonies[report.broker], now: now)
+        self.testimonies[report.broker] = testimony
+        if testimony.isAlarming {
+            self.nextReview = min(self.nextReview, self.lastReview + threshold.times(1, over: 20))
+        }
+        if report.storeOutage >= threshold.half { self.storeInquiryEnd = now + threshold.interval }
+        return LivenessAnswer(asksAboutStore: now < self.storeInquiryEnd)
+    }
+
+    /// Returns the next verdict, if there is one. Call it at `nextReview`.
+    package mutating func review(_ image: MetadataImage, now: Instant) -> Ruling? {
+        self.lastReview = now
+        let ruling = self.rule(image, now: now)
+        if ruling != nil { self.nextReview = now }
+        return ruling
+    }
+
+    /// Whether a fenced broker has to stay so. `isNeeded` tells whether a partition lacks it.
+    package func holds(_ broker: BrokerRegistration, now: Instant, isNeeded: () -> Bool) -> Bool {
+        guard let threshold = self.threshold, let probation = self.probations[broker.id],
+            probation.epoch == broker.epoch
+        else { return false }
+        let testimony = self.testimonies[broker.id].flatMap { $0.isFresh(at: now) ? $0 : nil }
+        if testimony?.isBlocked(threshold) == true { return true }
+        guard now - probation.start < self.sessionTimeout else { return false }
+        if let testimony, now - max(testimony.steadySince, probation.start) >= threshold.times(2) { return false }
+        return !isNeeded()
+    }
+
+    // MARK: - Verdicts
+
+    private mutating func rule(_ image: MetadataImage, now: Instant) -> Ruling? {
+        let (suspected, demoted) = (image.suspectedBrokers, image.brokers(in: .demoted))
+        self.nextReview = .distantFuture
+        guard let own = self.threshold else {
+            return suspected.min().map { self.acquit($0, "apus.failover.silence.ms is off", image) }
+        }
+        let reports = self.testimonies.values.map(\.report).filter { image.brokers[$0.broker]?.isFenced == false }
+        let threshold = reports.map(\.threshold).reduce(own, max)
+        // Brokers need a beat to find a new controller.
+        let evidence = Evidence(
+            self.testimonies, image: image, start: self.start - threshold.times(4, over: 5), now: now)
+        let troubles = evidence.troubles(threshold)
+        // A fault that many share reaches the threshold on one of them first.
+        let doubted = evidence.troubles(Threshold(threshold.half))
+        if !doubted.isEmpty || !suspected.isEmpty {
+            self.nextReview = now + (doubted.keys.allSatisfy(suspected.contains) ? own.beat : own.times(1, over: 20))
+        }
+        for id in suspected.sorted() {
+            let isWell = evidence.isReporting(id) && troubles[id] == nil
+            if let reason = self.endOfProbation(of: id, isWell: isWell, image, threshold, now: now) {
+                return self.acquit(id, reason, image)
+            }
+        }
+        let troubled = Set(doubted.filter { $0.value.cause != .store }.keys).subtracting(demoted)
+        guard !self.isInCommonFault(isSeen: !Self.isLocal(troubled, image), threshold, now: now) else { return nil }
+        let affected = troubled.union(self.convictions.filter { now - $0.value < self.sessionTimeout }.keys)
+        for (id, verdict) in troubles.sorted(by: { $0.key < $1.key }) {
+            guard self.hasEffect(verdict, image), Self.isLocal(affected.union([id]), image) else { continue }
+            self.convict(id, image, threshold, now: now)
+            // Those that have recovered are needed now.
+            var remaining = demoted.filter { troubles[$0] != nil }
+            if verdict.cause.action == .demote { remaining.insert(id) }
+            return Ruling(verdict: verdict, suspected: suspected.union([id]), demoted: remaining)
+        }
+        return nil
+    }
+
+    /// Brokers recover from a common fault one by one, and the last is no worse than the others. So the fault counts for
+    /// as long again after its end, up to a session timeout.
+    private mutating func isInCommonFault(isSeen: Bool, _ threshold: Threshold, now: Instant) -> Bool {
+        if isSeen {
+            let goesOn = self.commonFault.flatMap { now - $0.end < threshold.interval ? $0.start : nil }
+            self.commonFault = (goesOn ?? now, now)
+        }
+        return self.commonFault.map { now <= $0.end + min($0.end - $0.start, self.sessionTimeout) } ?? false
+    }
+
+    private func hasEffect(_ verdict: Verdict, _ image: MetadataImage) -> Bool {
+        switch verdict.cause.action {
+        case .fence: return true
+        case .relieve: return !image.suspectedBrokers.contains(verdict.broker)
+        case .acquit: return false
+        case .demote:
+            // Other leaders would go on waiting for a follower that the controller has removed from the ISR.
+            let isUnderstood = image.brokers.values.allSatisfy { broker in
+                let report = self.testimonies[broker.id]?.report
+                return broker.isFenced || report?.epoch == broker.epoch && report?.allowsDemotion == true
+            }
+            return isUnderstood && image.isActive(verdict.broker)
+                && !image.brokers(in: .demoted).contains(verdict.broker)
+        }
+    }
+
+    /// Whether so few brokers are affected that the cause is likely theirs: one, a zone, or without zones less than half.
+    private static func isLocal(_ affected: Set<NodeID>, _ image: MetadataImage) -> Bool {
+        guard affected.count > 1 else { return true }
+        let zones = Set(affected.map { image.brokers[$0]?.rack })
+        let hasZones = Set(image.brokers.values.map(\.rack)).count > 1
+        return hasZones ? zones.count == 1 : affected.count * 2 < image.brokers.count
+    }
+
+    // MARK: - Probation
+
+    private mutating func convict(_ id: NodeID, _ image: MetadataImage, _ threshold: Threshold, now: Instant) {
+        let (lengths, epoch) = (Self.probationLengths, image.brokers[id]?.epoch)
+        var length = lengths.lowerBound
+        if let last = self.probations[id], last.epoch == epoch,
+            now - last.lastFault < threshold.times(2 * lengths.upperBound)
+        {
+            length = min(last.length * 2, lengths.upperBound)
+        }
+        self.probations[id] = Probation(epoch: epoch, start: now, length: length, lastFault: now)
+        self.convictions[id] = now
+    }
+
+    /// Why the broker is no longer suspected; nil if it still is.
+    private mutating func endOfProbation(
+        of id: NodeID, isWell: Bool, _ image: MetadataImage, _ threshold: Threshold, now: Instant
+    ) -> String? {
+        guard let broker = image.brokers[id] else { return "it is not registered" }
+        var probation =
+            self.probations[id]
+            ?? Probation(epoch: broker.epoch, start: now, length: Self.probationLengths.lowerBound, lastFault: now)
+        guard probation.epoch == broker.epoch else {
+            self.probations[id] = nil
+            return "it was restarted"
+        }
+        // An unfenced broker that has never reported takes no part.
+        if !isWell, broker.isFenced || self.testimonies[id]?.report.epoch == broker.epoch { probation.lastFault = now }
+        self.probations[id] = probation
+        let time = now - probation.lastFault
+        return time >= threshold.times(probation.length) ? "no fault for \(time.milliseconds) ms" : nil
+    }
+
+    private func acquit(_ id: NodeID, _ reason: String, _ image: MetadataImage) -> Ruling {
+        Ruling(
+            verdict: Verdict(id, .recovered, evidence: reason), suspected: image.suspectedBrokers.subtracting([id]),
+            demoted: image.brokers(in: .demoted).subtracting([id]))
+    }
+}

@@ -1,0 +1,146 @@
+package import ApusCore
+
+/// A broker's part of the failure detection: it calls its peers, probes its own disks, loops and store, and reports.
+///
+/// It counts time in its own ticks, and a late tick as two beats at most. So a broker that wakes from a pause finds
+/// nobody silent and nothing stalled.
+package struct BrokerWatch: Sendable {
+    package enum Effect: Equatable, Sendable {
+        /// Call a broker, and pass the outcome to `peers.answered`.
+        case call(NodeID, BrokerEpoch)
+        /// Write to a log directory and flush, then call `flushed`.
+        case flush(directory: Int)
+        /// Run a task on an event loop, then call `turned`.
+        case ping(loop: Int)
+        /// Read from the object store, then call `storeAnswered`.
+        case askStore
+    }
+
+    private struct Directory {
+        /// The probe under way: its start, and its age in ticks.
+        var probe: (start: Instant, age: Interval)?
+        var latest = Interval.zero
+    }
+
+    package var threshold: Threshold
+    package var peers = PeerWatch()
+
+    private var lastTick: Instant
+    private var tickCount = 0
+    private var directories: [Directory]
+    /// The longest probes of the current and of the previous period.
+    private var peaks = (current: Interval.zero, previous: Interval.zero)
+    /// The age of each loop's ping; nil if it has none.
+    private var pings: [Interval?]
+    private var store = StoreWatch()
+    /// The time since the controller has answered a report; nil if it takes none.
+    private var controllerSilence: Interval?
+
+    private static let ticksPerProbe = 3
+    private static let ticksPerPeriod = 50
+
+    package init(threshold: Threshold, directoryCount: Int, loopCount: Int, now: Instant) {
+        self.threshold = threshold
+        self.lastTick = now
+        self.directories = Array(repeating: Directory(), count: directoryCount)
+        self.pings = Array(repeating: nil, count: loopCount)
+    }
+
+    /// Call it once for each beat, and send the report afterwards.
+    ///
+    /// - Parameter doubtsStore: whether the broker's own requests to the object store fail or are late.
+    package mutating func tick(now: Instant, doubtsStore: Bool) -> [Effect] {
+        let step = min(now - self.lastTick, self.threshold.times(2, over: 5))
+        self.lastTick = now
+        self.controllerSilence = self.controllerSilence.map { $0 + step }
+        var effects = self.peers.advance(by: step).map { Effect.call($0.id, $0.epoch) }
+        let isProbeDue = self.tickCount % Self.ticksPerProbe == 0
+        if self.tickCount % Self.ticksPerPeriod == 0 { self.peaks = (.zero, self.peaks.current) }
+        self.tickCount += 1
+        for index in self.directories.indices {
+            if let probe = self.directories[index].probe {
+                self.directories[index].probe?.age = probe.age + step
+            } else if isProbeDue {
+                self.directories[index].probe = (now, .zero)
+                effects.append(.flush(directory: index))
+            }
+        }
+        let isLate = self.flushWait >= self.threshold.half
+        for index in self.pings.indices {
+            if let age = self.pings[index] {
+                self.pings[index] = age + step
+            } else if isLate {
+                self.pings[index] = .zero
+                effects.append(.ping(loop: index))
+            }
+        }
+        if self.store.advance(by: step, isDoubted: doubtsStore, mayAsk: isProbeDue) { effects.append(.askStore) }
+        return effects
+    }
+
+    /// A probe has ended. A disk that answers with an error does not hang.
+    package mutating func flushed(directory: Int, now: Instant) {
+        guard let probe = self.directories[directory].probe else { return }
+        let time = min(now - probe.start, probe.age + self.threshold.beat)
+        self.directories[directory] = Directory(latest: time)
+        self.peaks.current = max(self.peaks.current, time)
+    }
+
+    package mutating func turned(loop: Int) { self.pings[loop] = nil }
+
+    package mutating func storeAnswered(works: Bool) { self.store.answered(works: works) }
+
+    /// - Parameter answer: nil if the controller takes no reports.
+    package mutating func controllerAnswered(_ answer: LivenessAnswer?) {
+        self.controllerSilence = answer == nil ? nil : .zero
+        self.store.isAskedAbout = answer?.asksAboutStore == true
+    }
+
+    /// Whether the broker has heard neither the controller nor a peer for so long that it has probably been replaced.
+    package var isIsolated: Bool {
+        let time = self.threshold.times(2)
+        return self.controllerSilence ?? .zero >= time && self.peers.hearsNobody(for: time)
+    }
+
+    package func report(of broker: NodeID, epoch: BrokerEpoch, allowsDemotion: Bool) -> LivenessReport {
+        var report = LivenessReport(broker: broker, epoch: epoch, threshold: self.threshold)
+        report.allowsDemotion = allowsDemotion
+        report.flushWait = self.flushWait
+        report.flushTime = self.directories.reduce(.zero) { max($0, $1.latest) }
+        report.flushPeak = max(report.flushWait, self.peaks.current, self.peaks.previous)
+        report.loopStall = self.pings.reduce(.zero) { max($0, $1 ?? .zero) }
+        report.storeOutage = self.store.outage ?? .zero
+        report.isStoreConfirmed = self.store.worked(within: self.threshold.times(3, over: 2))
+        report.peers = self.peers.peers
+        return report
+    }
+
+    private var flushWait: Interval { self.directories.reduce(.zero) { max($0, $1.probe?.age ?? .zero) } }
+}
+
+/// Probes the object store. Requests cost money, so it does that only while somebody doubts the store.
+private struct StoreWatch {
+    var isAskedAbout = false
+    /// The time since the first probe that has not succeeded.
+    private(set) var outage: Interval?
+    private var sinceSuccess: Interval?
+    private var isWaiting = false
+
+    /// Returns whether a probe begins.
+    mutating func advance(by step: Interval, isDoubted: Bool, mayAsk: Bool) -> Bool {
+        self.outage = self.outage.map { $0 + step }
+        self.sinceSuccess = self.sinceSuccess.map { $0 + step }
+        guard mayAsk, !self.isWaiting, isDoubted || self.isAskedAbout || self.outage != nil else { return false }
+        self.isWaiting = true
+        self.outage = self.outage ?? .zero
+        return true
+    }
+
+    mutating func answered(works: Bool) {
+        self.isWaiting = false
+        self.sinceSuccess = works ? .zero : nil
+        if works { self.outage = nil }
+    }
+
+    func worked(within time: Interval) -> Bool { self.sinceSuccess.map { $0 <= time } ?? false }
+}

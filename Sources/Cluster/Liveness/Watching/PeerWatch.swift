@@ -1,0 +1,88 @@
+package import ApusCore
+package import ClusterMetadata
+
+/// The brokers of which this one is a witness, and for how long each has not answered.
+package struct PeerWatch: Sendable {
+    /// The outcome of a call.
+    package enum Answer: Sendable {
+        case heard
+        /// The broker has the early failover switched off.
+        case declined
+        /// The broker is one of Kafka, or an older one of Apus.
+        case unsupported
+        /// Its machine refuses the connection.
+        case refused
+        case none
+    }
+
+    private struct Subject {
+        let epoch: BrokerEpoch
+        /// Nil until it has answered, so that a broker that is still starting is not silent.
+        var silence: Interval?
+        /// False while a call is under way, and for good if the broker does not know such calls.
+        var isCallable = true
+        var isRefusing = false
+    }
+
+    private var subjects: [NodeID: Subject] = [:]
+
+    private static let witnessesMax = 5
+
+    package init() {}
+
+    /// The unfenced brokers that watch `subject`: those that follow it in the order of ids, other zones first.
+    static func witnesses(of subject: BrokerRegistration, among unfenced: [BrokerRegistration]) -> [NodeID] {
+        let ring = unfenced.filter { $0.id > subject.id } + unfenced.filter { $0.id < subject.id }
+        let ordered = ring.filter { $0.rack != subject.rack } + ring.filter { $0.rack == subject.rack }
+        return ordered.prefix(Self.witnessesMax).map(\.id)
+    }
+
+    /// The brokers that are watched.
+    package var brokers: Set<NodeID> { Set(self.subjects.keys) }
+
+    /// The registrations of brokers have changed.
+    package mutating func follow(_ image: MetadataImage, as local: NodeID) {
+        let unfenced = image.brokerIDs.compactMap { image.brokers[$0] }.filter { !$0.isFenced }
+        var subjects: [NodeID: Subject] = [:]
+        for broker in unfenced where Self.witnesses(of: broker, among: unfenced).contains(local) {
+            let known = self.subjects[broker.id]
+            subjects[broker.id] = known?.epoch == broker.epoch ? known : Subject(epoch: broker.epoch)
+        }
+        self.subjects = subjects
+    }
+
+    /// Counts `step` as silence, and returns the brokers to call now.
+    mutating func advance(by step: Interval) -> [(id: NodeID, epoch: BrokerEpoch)] {
+        var due: [(id: NodeID, epoch: BrokerEpoch)] = []
+        for (id, var subject) in self.subjects.sorted(by: { $0.key < $1.key }) {
+            subject.silence = subject.silence.map { $0 + step }
+            if subject.isCallable { due.append((id, subject.epoch)) }
+            subject.isCallable = false
+            self.subjects[id] = subject
+        }
+        return due
+    }
+
+    package mutating func answered(_ answer: Answer, by id: NodeID, epoch: BrokerEpoch) {
+        guard var subject = self.subjects[id], subject.epoch == epoch else { return }
+        subject.isCallable = answer != .unsupported
+        subject.isRefusing = answer == .refused
+        switch answer {
+        case .heard: subject.silence = .zero
+        case .declined, .unsupported: subject.silence = nil
+        case .refused, .none: break
+        }
+        self.subjects[id] = subject
+    }
+
+    var peers: [LivenessReport.Peer] {
+        self.subjects.sorted { $0.key < $1.key }.compactMap { id, subject in
+            subject.silence.map { LivenessReport.Peer(id: id, epoch: subject.epoch, silence: $0) }
+        }
+    }
+
+    /// Whether there are peers, and not even their machines have responded for `time`.
+    func hearsNobody(for time: Interval) -> Bool {
+        !self.subjects.isEmpty && self.subjects.values.allSatisfy { !$0.isRefusing && $0.silence ?? .zero >= time }
+    }
+}

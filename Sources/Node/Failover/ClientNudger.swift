@@ -1,0 +1,47 @@
+import ApusCore
+package import Broker
+package import ClusterMetadata
+import Configuration
+package import EventLoop
+import Serving
+
+/// Nudges the clients of this broker when another one was fenced early.
+package final class ClientNudger: NodeComponent {
+    private let services: BrokerServices
+    private let loop: EventLoop
+
+    /// Clients may ask any broker for metadata, so all must have had time to apply the fencing.
+    private static let delay = Interval.milliseconds(100)
+    /// Clients that send nothing for this long are not nudged.
+    private static let duration = Interval.seconds(10)
+
+    /// - Parameter storage: the loop of `replicasUpdated`.
+    package init(services: BrokerServices, storage: EventLoop) {
+        self.services = services
+        self.loop = storage
+    }
+
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        let (image, before) = (publication.image, self.services.metadata.current.image)
+        let silent = publication.delta.changedBrokers.filter { id in
+            image.brokers[id]?.isFenced == true && before.brokers[id]?.isActive == true
+                && image.suspectedBrokers.contains(id) && id != self.services.configuration.nodeID
+        }
+        guard !silent.isEmpty else { return }
+        let configuration = FailoverConfiguration(
+            self.services.configuration.layers, cluster: image.configuration(of: .defaultBroker))
+        var topics: Set<TopicID> = []
+        image.topics.forEach { id, topic in
+            // A cloud partition has left its former owner.
+            if image.isCloudTopic(topic.name)
+                || topic.partitions.contains(where: { !silent.isDisjoint(with: $0.replicas) })
+            {
+                topics.insert(id)
+            }
+        }
+        _ = self.loop.schedule(after: Self.delay) { [steering = self.services.steering, loop] in
+            let round = steering.nudge(configuration.nudge, writersOf: topics)
+            _ = loop.schedule(after: Self.duration) { steering.endNudges(ofRound: round) }
+        }
+    }
+}

@@ -1,0 +1,200 @@
+package import ApusCore
+package import Broker
+package import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import KafkaProtocol
+import Liveness
+import LogStorage
+import Networking
+import ObjectStore
+package import Replicas
+package import RequestChannels
+package import Serving
+import StoredObjects
+package import Telemetry
+
+/// Drives the `BrokerWatch` of a broker on the control loop.
+package final class LivenessReporter: NodeComponent, ControllerChannel.Observer, @unchecked Sendable {
+    // Unchecked: the mutable state is accessed on the control loop only; results of other threads are passed to it.
+
+    private let services: BrokerServices
+    private let platform: NodePlatform
+    private let directories: [LogDirectory]
+    /// The loops on which clients depend.
+    private let loops: [EventLoop]
+    private let links: BrokerLinks
+    private let controller: ControllerChannel
+    private let log: Logger
+    private var configuration: FailoverConfiguration
+    private var watch: BrokerWatch
+    private var registrations: [NodeID: BrokerRegistration] = [:]
+    /// Nil without a connection, while a report is under way, and if the controller does not know reports.
+    private var idleChannel: RequestChannel?
+    private var timer: TimerID?
+    private var isRunning = false
+    /// Whether the committed metadata says that this process was fenced early.
+    private var isConvicted = false
+
+    private var loop: EventLoop { self.platform.control }
+    private var localID: NodeID { self.services.configuration.nodeID }
+
+    /// A lost call holds up the next one for this long.
+    private var callTimeout: Interval { max(.seconds(2), self.watch.threshold.times(2)) }
+
+    /// - Parameter controller: a connection of its own, because other requests wait for their commits.
+    package init(
+        services: BrokerServices, store: LogStore, platform: NodePlatform, peers: PeerAccess, calls: NodeCalls,
+        controller: ControllerChannel, log: Logger
+    ) {
+        self.services = services
+        self.platform = platform
+        self.directories = store.directories.map(\.directory)
+        self.loops = platform.dataNetwork.loops.loops + [platform.storage]
+        self.links = BrokerLinks(
+            access: PeerAccess(
+                network: platform.controlNetwork, listener: peers.listener, tls: peers.tls, login: peers.login),
+            clientID: "broker-\(services.configuration.nodeID)-beats")
+        self.controller = controller
+        self.log = log
+        self.configuration = FailoverConfiguration(services.configuration.layers)
+        self.watch = BrokerWatch(
+            threshold: Threshold(.zero), directoryCount: self.directories.count, loopCount: self.loops.count,
+            now: platform.clock.monotonic)
+        calls.serve(.beat) { [weak self] _, reply in
+            guard let self else { return reply(.failure(.stopping)) }
+            self.loop.execute {
+                reply(self.configuration.brokerSilence == nil ? .failure(.refused(.policyViolation)) : .success(.empty))
+            }
+        }
+    }
+
+    package func start() {
+        self.isRunning = true
+        self.controller.setObserver(self)
+        self.tick()
+    }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.isRunning = false
+        self.links.keep(only: [])
+        completion()
+    }
+
+    package func abandon() {
+        self.idleChannel = nil
+        self.links.abandon()
+    }
+
+    package func committed(_ publication: MetadataPublication, controller: NodeID) {
+        let (image, delta) = (publication.image, publication.delta)
+        guard !delta.changedBrokers.isEmpty || delta.changedConfigurations.contains(.defaultBroker) else { return }
+        self.configuration = FailoverConfiguration(
+            self.services.configuration.layers, cluster: image.configuration(of: .defaultBroker))
+        self.registrations = image.brokers
+        self.watch.peers.follow(image, as: self.localID)
+        self.links.keep(only: self.configuration.brokerSilence == nil ? [] : self.watch.peers.brokers)
+        let own = image.brokers[self.localID]
+        self.isConvicted =
+            own?.epoch == self.services.brokerEpoch && own?.isFenced == true
+            && image.suspectedBrokers.contains(self.localID)
+        if self.timer == nil { self.tick() }
+    }
+
+    // MARK: - Watching
+
+    private func tick() {
+        self.timer = nil
+        guard self.isRunning, let silence = self.configuration.brokerSilence else { return self.standAside(false) }
+        let now = self.loop.now
+        self.watch.threshold = Threshold(silence)
+        let doubtsStore = self.platform.objectStore?.status.isDoubtful(at: now, patience: silence) == true
+        for effect in self.watch.tick(now: now, doubtsStore: doubtsStore) { self.perform(effect) }
+        self.report()
+        self.standAside(self.isConvicted || self.watch.isIsolated)
+        self.timer = self.loop.schedule(after: self.watch.threshold.beat) { [weak self] in self?.tick() }
+    }
+
+    private func perform(_ effect: BrokerWatch.Effect) {
+        switch effect {
+        case .call(let broker, let epoch):
+            let request = NodeCallRequest(.beat, payload: .empty)
+            self.links.send(request, to: self.registrations[broker], timeout: self.callTimeout) { result in
+                self.update { $0.peers.answered(Self.answer(result), by: broker, epoch: epoch) }
+            }
+        case .flush(let index):
+            self.platform.diskProbes.submit {
+                self.directories[index].probe()
+                let end = self.platform.clock.monotonic
+                self.update { $0.flushed(directory: index, now: end) }
+            }
+        case .ping(let index):
+            self.loops[index].execute { self.update { $0.turned(loop: index) } }
+        case .askStore:
+            // The key does not exist, which only a store that works can tell.
+            self.platform.objectStore?.get(ObjectKeys.identity(.zero), lane: .writeAhead, on: self.loop) { result in
+                let works = if case .failure(let error) = result { error.code == .missing } else { true }
+                self.watch.storeAnswered(works: works)
+            }
+        }
+    }
+
+    private func update(_ change: @escaping @Sendable (inout BrokerWatch) -> Void) {
+        self.loop.execute { change(&self.watch) }
+    }
+
+    private static func answer(_ result: Result<NodeCallResponse, ChannelError>) -> PeerWatch.Answer {
+        switch result {
+        case .success(let response) where response.errorCode == .unsupportedVersion: .unsupported
+        case .success(let response): response.errorCode == .noError ? .heard : .declined
+        case .failure(.unsupported): .unsupported
+        case .failure(.disconnected(.connectionRefused)): .refused
+        case .failure: .none
+        }
+    }
+
+    private func standAside(_ standsAside: Bool) {
+        guard self.services.steering.standsAside != standsAside else { return }
+        self.services.steering.standsAside = standsAside
+        guard standsAside else { return self.log.info("serving clients again", [:]) }
+        let reason = self.isConvicted ? "this broker was fenced" : "neither the controller nor a broker answers"
+        self.log.warn("sending clients to other brokers", ["reason": LogValue(reason)])
+        self.platform.largeRequests.execute { [replicas = self.services.replicas] in
+            for partition in replicas.all { partition.dismissProducers() }
+        }
+    }
+
+    // MARK: - Reporting
+
+    package func controllerConnected(_ channel: RequestChannel) {
+        self.idleChannel = channel
+        if self.timer != nil { self.report() }
+    }
+
+    package func controllerLost() { self.idleChannel = nil }
+
+    private func report() {
+        let epoch = self.services.brokerEpoch
+        guard epoch != .unknown, let channel = self.idleChannel.take() else { return }
+        let report = self.watch.report(
+            of: self.localID, epoch: epoch, allowsDemotion: self.configuration.allowsDemotion)
+        channel.send(NodeCallRequest(.livenessReport, payload: report.encoded), timeout: self.callTimeout) { result in
+            switch (Self.answer(result), result) {
+            case (.unsupported, _): self.watch.controllerAnswered(nil)
+            case (_, .success(let response)):
+                self.idleChannel = channel
+                self.watch.controllerAnswered(Self.answer(in: response))
+            case (_, .failure): break
+            }
+        }
+    }
+
+    private static func answer(in response: NodeCallResponse) -> LivenessAnswer? {
+        do throws(DecodeError) {
+            return try LivenessAnswer(decoding: response.payload)
+        } catch {
+            return nil
+        }
+    }
+}

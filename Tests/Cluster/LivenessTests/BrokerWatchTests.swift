@@ -1,0 +1,101 @@
+import ApusCore
+import ClusterMetadata
+import KafkaPrimitives
+import Liveness
+import Testing
+
+struct BrokerWatchTests {
+    private var watch = BrokerWatch(threshold: second, directoryCount: 1, loopCount: 1, now: Instant(nanoseconds: 0))
+    private var now = Instant(nanoseconds: 0)
+
+    private var report: LivenessReport { self.watch.report(of: 1, epoch: 7, allowsDemotion: true) }
+
+    init() throws { self.watch.peers.follow(try image(zones: ["a", "b", "c"]), as: 1) }
+
+    @discardableResult
+    private mutating func tick(_ count: Int = 1, every step: Interval = second.beat) -> [BrokerWatch.Effect] {
+        (0..<count).flatMap { _ in
+            self.now = self.now + step
+            return self.watch.tick(now: self.now, doubtsStore: false)
+        }
+    }
+
+    @Test("A broker has five witnesses at most, in other zones first")
+    func witnesses() throws {
+        let image = try image(zones: ["a", "a", "b", "b", "b", "c", "c", "c"])
+        let witnesses = image.brokerIDs.filter { id in
+            var peers = PeerWatch()
+            peers.follow(image, as: id)
+            return peers.brokers.contains(1)
+        }
+        #expect(witnesses == [3, 4, 5, 6, 7])
+    }
+
+    @Test("A peer is silent only after it has answered once, and one of Kafka is called once")
+    mutating func firstAnswer() {
+        #expect(self.tick() == [.call(2, 7), .call(3, 7), .flush(directory: 0)])
+        self.watch.peers.answered(.none, by: 2, epoch: 7)
+        self.watch.peers.answered(.unsupported, by: 3, epoch: 7)
+        #expect(self.tick() == [.call(2, 7)])
+        #expect(self.report.peers == [])
+        self.watch.peers.answered(.heard, by: 2, epoch: 7)
+        self.tick(3)
+        #expect(self.report.peers == [.init(id: 2, epoch: 7, silence: .milliseconds(600))])
+    }
+
+    @Test("A pause of the watcher counts as two beats")
+    mutating func ownPause() {
+        self.tick()
+        self.watch.peers.answered(.heard, by: 2, epoch: 7)
+        self.tick(every: .seconds(60))
+        #expect(self.report.peers.map(\.silence) == [.milliseconds(400)])
+        #expect(self.report.flushWait == .milliseconds(400))
+    }
+
+    @Test("Loops are pinged only while a flush is late")
+    mutating func stall() {
+        #expect(!self.tick(3).contains(.ping(loop: 0)))
+        #expect(self.tick() == [.ping(loop: 0)])
+        self.tick(3)
+        #expect([self.report.flushWait, self.report.loopStall] == [.milliseconds(1200), .milliseconds(600)])
+        self.watch.flushed(directory: 0, now: self.now)
+        self.watch.turned(loop: 0)
+        #expect([self.report.flushWait, self.report.loopStall] == [.zero, .zero])
+        #expect([self.report.flushTime, self.report.flushPeak] == [.milliseconds(1200), .milliseconds(1200)])
+    }
+
+    @Test("The store is probed only while somebody doubts it")
+    mutating func store() {
+        #expect(!self.tick(6).contains(.askStore))
+        self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: true))
+        #expect(self.tick(6).count { $0 == .askStore } == 1)
+        #expect(self.report.storeOutage == .seconds(1))
+        self.watch.storeAnswered(works: true)
+        #expect(self.report.storeOutage == .zero && self.report.isStoreConfirmed)
+    }
+
+    @Test("A broker is isolated when nobody answers, but not when the others were killed")
+    mutating func isolation() {
+        self.tick()
+        for id: NodeID in [2, 3] { self.watch.peers.answered(.heard, by: id, epoch: 7) }
+        self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: false))
+        self.tick(9)
+        #expect(!self.watch.isIsolated)
+        self.tick()
+        #expect(self.watch.isIsolated)
+        self.watch.peers.answered(.refused, by: 2, epoch: 7)
+        #expect(!self.watch.isIsolated)
+    }
+
+    @Test("A report survives its encoding, and no part of it is accepted")
+    mutating func encoding() throws {
+        self.tick()
+        self.watch.peers.answered(.heard, by: 2, epoch: 7)
+        self.tick(9)
+        let bytes = self.report.encoded
+        #expect(try LivenessReport(decoding: bytes) == self.report)
+        for count in 0..<bytes.count {
+            #expect(throws: DecodeError.self) { try LivenessReport(decoding: bytes[0..<count]) }
+        }
+    }
+}

@@ -1,0 +1,193 @@
+import ApusCore
+import ClusterMetadata
+import NodeAssembly
+import Replicas
+import Simulation
+import Testing
+
+/// Silent and grey nodes with the default timeouts. All times are virtual.
+struct FailoverScenarios {
+    private let split = ClusterShape.brokers(3).with(ClusterShape.silenceKey, "1000")
+    private let combined = ClusterShape.combined(3).with(ClusterShape.silenceKey, "1000")
+
+    /// A topic with a record, in a cluster whose brokers have heard each other.
+    private func events(_ s: Scenario, on replicas: [NodeID], _ settings: [String: String] = [:]) throws
+        -> TopicPartition
+    {
+        let events = try s.topic("events", on: replicas, settings)
+        try s.write(to: events)
+        try s.pass(.seconds(2))
+        return events
+    }
+
+    /// Waits until the leader works without a broker, writes a record, and returns how long the wait took.
+    private func failover(_ s: Scenario, of partition: TopicPartition, from broker: NodeID) throws -> Interval {
+        let time = try s.wait(until: "\(partition) works without broker \(broker)") {
+            guard let state = s.committedMetadata.partition(partition), state.hasLeader, !state.isr.contains(broker)
+            else { return false }
+            return s.replica(of: partition, on: state.leader)?.isr == state.isr.sorted()
+        }
+        try s.write(to: partition)
+        return time
+    }
+
+    @Test(
+        "A silent leader or follower is replaced after about one threshold",
+        arguments: [Fault.pause, Fault.isolate, Fault.losePower, Fault.deafen].map { $0(1) }, [[1, 2, 3], [2, 1, 3]])
+    func silentBroker(fault: Fault, replicas: [NodeID]) throws {
+        try Scenario.run(self.split) { s in
+            let events = try self.events(s, on: replicas)
+            try s.inflict(fault)
+            #expect(try self.failover(s, of: events, from: 1) < .milliseconds(1500))
+            #expect(try s.metadata(of: events, at: 2).brokers == [2, 3])
+        }
+    }
+
+    @Test("A silent active controller that also leads is replaced within two thresholds")
+    func silentController() throws {
+        try Scenario.run(self.combined, times: 8) { s in
+            let active = try #require(s.controller)
+            let events = try self.events(s, on: [active] + [1, 2, 3].filter { $0 != active })
+            try s.inflict(.pause(active))
+            #expect(try self.failover(s, of: events, from: active) < .seconds(2))
+        }
+    }
+
+    @Test("Brokers that are not voters find the new controller when a zone with the old one falls silent")
+    func silentZone() throws {
+        let nodes = (0..<9).map { (index: Int32) in
+            NodeShape(id: NodeID(index + 1), isBroker: index >= 3, isController: index < 3, zone: "\(index % 3 + 1)")
+        }
+        try Scenario.run(ClusterShape(nodes: nodes).with(ClusterShape.silenceKey, "1000"), times: 4) { s in
+            let active = try #require(s.controller)
+            let (one, two) = (NodeID(active.rawValue + 3), NodeID(active.rawValue + 6))
+            let events = try self.events(s, on: [one] + [4, 5, 6].filter { $0 != one })
+            try s.inflict(.pause(active), .pause(one), .pause(two))
+            #expect(try self.failover(s, of: events, from: one) < .seconds(2))
+            #expect(try s.wait(until: "both are fenced") { !s.committedMetadata.isActive(two) } < .milliseconds(200))
+        }
+    }
+
+    @Test(
+        "A grey leader or follower is left out until it has been well for 30 thresholds",
+        arguments: [Fault.hangFlushes, Fault.hangWrites, Fault.cutFromPeers].map { $0(1) }, [[1, 2, 3], [2, 1, 3]])
+    func greyBroker(fault: Fault, replicas: [NodeID]) throws {
+        try Scenario.run(self.split.with("leader.imbalance.check.interval.seconds", "1")) { s in
+            let events = try self.events(s, on: replicas)
+            try s.inflict(fault)
+            _ = s.beginWrite(to: events, at: replicas[0])
+            #expect(try self.failover(s, of: events, from: 1) < .milliseconds(2500))
+            try s.pass(.seconds(3))
+            try s.heal()
+            try s.pass(.seconds(25))
+            #expect(try s.leader(of: events) == 2)
+            try s.wait(until: "it is back") {
+                let state = s.committedMetadata.partition(events)
+                return state?.leader == replicas[0] && state?.isr.count == 3
+            }
+        }
+    }
+
+    @Test("Writes do not wait for a demoted follower that still fetches, until the ISR needs it")
+    func demotedFollower() throws {
+        try Scenario.run(self.split) { s in
+            let events = try self.events(s, on: [2, 1, 3])
+            try s.inflict(.cutFromPeers(1))
+            _ = try self.failover(s, of: events, from: 1)
+            try s.heal()
+            try s.wait(until: "it has caught up") { s.replica(of: events, on: 1)?.logEndOffset == 2 }
+            try s.write(to: events)
+            try s.pass(.milliseconds(500))
+            #expect(s.committedMetadata.partition(events)?.isr.sorted() == [2, 3])
+            try s.inflict(.kill(3))
+            try s.wait(until: "it stands in") { s.replica(of: events, on: 2)?.isr == [1, 2] }
+            try s.write(to: events)
+        }
+    }
+
+    @Test(
+        "Faults that are short or common move no leader",
+        arguments: [
+            ([.pause(1)], 450), ([.pauseAll], 1200), ([.pauseAll], 5000),
+            ([.hangFlushes(1), .hangFlushes(2), .hangFlushes(3)], 1900),
+            ([1, 2, 3].map { Fault.slowDisk($0, factor: 5000) }, 20_000), ([1, 2, 3].map(Fault.cutFromPeers), 8000),
+        ] as [([Fault], Int64)])
+    func noFalseVerdict(faults: [Fault], milliseconds: Int64) throws {
+        try Scenario.run(self.combined, times: 2) { s in
+            let events = try self.events(s, on: [1, 2, 3])
+            let before = s.committedMetadata.partition(events)
+            for fault in faults { try s.inflict(fault) }
+            try s.pass(.milliseconds(milliseconds))
+            try s.heal()
+            try s.pass(.seconds(3))
+            #expect(s.committedMetadata.partition(events) == before)
+        }
+    }
+
+    @Test("An unclean election waits until the session of the silent leader would have expired")
+    func noEarlyUnclean() throws {
+        try Scenario.run(self.split.with("replica.lag.time.max.ms", "500")) { s in
+            let settings = ["unclean.leader.election.enable": "true", "min.insync.replicas": "1"]
+            let events = try self.events(s, on: [1, 2], settings)
+            try s.inflict(.kill(2))
+            try s.write(to: events)
+            try s.inflict(.pause(1))
+            try s.undo(.kill(2))
+            try s.wait(until: "it has no leader") { s.committedMetadata.partition(events)?.hasLeader == false }
+            s.expectLoss(in: events)
+            let time = try s.wait(until: "2 leads") { s.committedMetadata.partition(events)?.leader == 2 }
+            #expect(time > .seconds(5) && time < .seconds(9))
+        }
+    }
+
+    @Test("A consumer of a healthy broker is told to ask for metadata", arguments: ["all", "none"])
+    func nudge(audience: String) throws {
+        try Scenario.run(self.split.with("apus.failover.nudge", audience)) { s in
+            let events = try self.events(s, on: [2, 1, 3])
+            try s.inflict(.pause(1))
+            _ = try self.failover(s, of: events, from: 1)
+            try s.pass(.milliseconds(200))
+            let error = try s.result(of: s.beginRead(of: events, at: 2))
+            #expect(error == (audience == "all" ? .notLeaderOrFollower : .noError))
+            try s.pass(.seconds(10))
+            #expect(try s.result(of: s.beginRead(of: events, at: 2)) == .noError)
+        }
+    }
+
+    @Test("A broker that is cut off sends its clients away, except from partitions that only it has")
+    func isolatedBroker() throws {
+        try Scenario.run(self.split) { s in
+            let single = try s.topic("single", on: [1], ["min.insync.replicas": "1"])
+            let events = try self.events(s, on: [1, 2, 3])
+            try s.inflict(.cutFromNodes(1))
+            #expect(try s.result(of: s.beginWrite(to: events, at: 1)) == .notLeaderOrFollower)
+            #expect(try s.result(of: s.beginRead(of: events, at: 1)) == .notLeaderOrFollower)
+            #expect(try s.metadata(of: events, at: 1).leader == NodeID.none)
+            #expect(try s.metadata(of: single, at: 1).leader == 1)
+        }
+    }
+
+    @Test("The markers of a transaction do not wait for a silent leader")
+    func markers() throws {
+        try Scenario.run(self.split) { s in
+            let events = try self.events(s, on: [1, 2, 3])
+            let producer = try s.transactionalProducer(on: [2, 3])
+            try producer.write(to: events)
+            try s.inflict(.pause(1))
+            try producer.commit()
+            let time = try s.wait(until: "it has its marker") { s.replica(of: events, on: 2)?.highWatermark == 3 }
+            #expect(time < .seconds(2))
+        }
+    }
+
+    @Test("A broker that alone cannot use the store loses its cloud partitions", arguments: [false, true])
+    func store(isShared: Bool) throws {
+        try Scenario.run(self.split.withObjectStore) { s in
+            let events = try self.events(s, on: [1], ["apus.storage": "cloud"])
+            try s.inflict(isShared ? .storeDown : .cutFromStore(1))
+            _ = s.beginWrite(to: events, at: 1)
+            try s.pass(.seconds(4))
+            #expect((s.committedMetadata.partition(events)?.leader == 1) == isShared)
+        }
+    }
+}
