@@ -179,6 +179,11 @@ package struct LocalCluster: Sendable {
         }
     }
 
+    /// Stops a node with SIGSTOP, or lets it go on.
+    package func freeze(_ node: Int, _ isFrozen: Bool) {
+        self.process(of: node)?.send(signal: isFrozen ? SIGSTOP : SIGCONT)
+    }
+
     /// Shuts down all running nodes and waits. Kills nodes that are still running after `seconds`.
     package func stop(_ nodes: some Sequence<Int>, seconds: Double = 30) {
         let processes = nodes.compactMap { self.process(of: $0) }

@@ -26,7 +26,8 @@ struct DemoCommand {
 
             The cluster keeps running. Stop it with 'apus cluster down --dir DIR'.
             """,
-        options: DemoStage.options(folder: DemoCommand.directory))
+        options: DemoStage.options(folder: DemoCommand.directory)
+            + [.flag("--freeze", "Freeze the node instead of killing it, so that it answers and closes nothing.")])
 
     private static let directory = "demo"
     private static let nodeCount = 3
@@ -108,34 +109,36 @@ struct DemoCommand {
         writer.start()
         var killed: (node: Int, at: ContinuousClock.Instant)?
         var isRestarted = false
+        let freezes = self.parsed.has("--freeze")
+        defer { if freezes, let killed { cluster.freeze(killed.node, false) } }
         while writer.ended.wait(seconds: 0.05) == nil {
             let progress = writer.progress()
             var state = "all nodes are running"
             if killed == nil, progress.ended >= recordCount / 4 {
                 let victim = try self.coordinator(of: group.id, topic, session)
-                try cluster.kill(victim.node)
+                if freezes { cluster.freeze(victim.node, true) } else { try cluster.kill(victim.node) }
                 killed = (victim.node, .now)
                 self.terminal.progress("")
                 self.terminal.line(
-                    "killed node \(victim.node), which led \(victim.partitions) partitions and coordinated the group, "
-                        + "with kill -9")
+                    "\(freezes ? "froze" : "killed") node \(victim.node), which led \(victim.partitions) partitions and "
+                        + "coordinated the group, with \(freezes ? "kill -STOP" : "kill -9")")
                 try findings?.showFinding(of: victim.node)
             } else if let killed, !isRestarted,
                 progress.ended >= recordCount * 6 / 10 || killed.at + .seconds(5) < .now
             {
-                try cluster.start(killed.node)
+                if freezes { cluster.freeze(killed.node, false) } else { try cluster.start(killed.node) }
                 isRestarted = true
                 self.terminal.progress("")
-                self.terminal.line("restarted node \(killed.node)")
+                self.terminal.line("\(freezes ? "resumed" : "restarted") node \(killed.node)")
             }
-            if let killed { state = isRestarted ? "node \(killed.node) is back" : "node \(killed.node) is dead" }
+            if let killed { state = "node \(killed.node) is \(isRestarted ? "back" : freezes ? "frozen" : "dead")" }
             let pause = PerfReport.milliseconds(progress.pauses.longestOfPartition)
             self.terminal.progress(
                 "\(progress.ledger.verdict.acknowledged) of \(recordCount) records acknowledged, \(state), "
                     + "longest pause \(pause.text(places: 0)) ms")
         }
         self.terminal.progress("")
-        if let killed, !isRestarted { try cluster.start(killed.node) }
+        if let killed, !isRestarted, !freezes { try cluster.start(killed.node) }
         return (writer.progress(), killed != nil)
     }
 }
