@@ -1,4 +1,4 @@
-# The members' requests wait until the coordinator is fenced, which takes broker.session.timeout.ms.
+# The members' requests wait until the coordinator is fenced.
 summary: The coordinator of a consumer group is paused for twelve seconds.
 topics:
   - name: orders
@@ -17,5 +17,5 @@ expect:
   group-skipped: 0
   group-read-again: 0
   group-rebalances: 0
-  group-pause-max: < 12 s
+  group-pause-max: < 3 s
   findings: broker

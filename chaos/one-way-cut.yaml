@@ -16,5 +16,5 @@ expect:
   reordered: 0
   other-anomalies: 0
   client-errors: 0
-  recovery-max: < 12 s
+  recovery-max: < 2 s
   findings: broker

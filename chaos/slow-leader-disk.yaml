@@ -19,3 +19,4 @@ expect:
   other-anomalies: 0
   client-errors: 0
   pause-max: < 5 s
+  leader-changes: 0

@@ -1,5 +1,4 @@
-# The active controller is cut off too. The next controller measures session timeouts from its last contact with the
-# previous one.
+# The active controller is cut off too, so the quorum has to elect another before any broker can be fenced.
 summary: The zone of the active controller is cut off from all other nodes and from the clients.
 topics:
   - name: orders
@@ -19,5 +18,5 @@ expect:
   reordered: 0
   other-anomalies: 0
   client-errors: 0
-  recovery-max: < 10 s
+  recovery-max: < 2 s
   findings: broker

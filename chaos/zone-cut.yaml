@@ -1,4 +1,4 @@
-# The connections stay open, so only a timeout detects the failure. The session timeout is Kafka's default, 9 s.
+# The connections stay open, so only a timeout detects the failure.
 summary: One zone is cut off from all other nodes and from the clients.
 topics:
   - name: orders
@@ -18,5 +18,5 @@ expect:
   reordered: 0
   other-anomalies: 0
   client-errors: 0
-  recovery-max: < 10 s
+  recovery-max: < 2 s
   findings: broker

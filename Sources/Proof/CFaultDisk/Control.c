@@ -21,6 +21,10 @@
 // The maximum delay that fits into 24 bits of milliseconds (over four hours).
 #define WAIT_MAX 0xffffff
 
+// As a delay, these last as long as the fault.
+#define HUNG_WRITE WAIT_MAX
+#define HUNG_FSYNC (WAIT_MAX - 1)
+
 static const char *control_path;
 static const char *prefix;
 static const char *store;
@@ -66,7 +70,7 @@ static int error_number(const char *text) {
 
 static uint32_t milliseconds(const char *text) {
     long number = strtol(text, NULL, 10);
-    return number < 0 ? 0 : number > WAIT_MAX ? WAIT_MAX : (uint32_t)number;
+    return number < 0 ? 0 : number >= HUNG_FSYNC ? HUNG_FSYNC - 1 : (uint32_t)number;
 }
 
 /// Parses a line of the control file. Reports an invalid line once and ignores it.
@@ -77,6 +81,10 @@ static void read_line(char *line, struct fault_disk_faults *faults, uint32_t *st
     char *value = strtok_r(rest, " \t\r", &rest);
     if (strcmp(word, "full") == 0 && value == NULL) {
         faults->full = true;
+    } else if (strcmp(word, "hang-write") == 0 && value == NULL) {
+        faults->slow_write = HUNG_WRITE;
+    } else if (strcmp(word, "hang-fsync") == 0 && value == NULL) {
+        faults->slow_fsync = HUNG_FSYNC;
     } else if (strcmp(word, "slow-write") == 0 && value != NULL) {
         faults->slow_write = milliseconds(value);
     } else if (strcmp(word, "slow-fsync") == 0 && value != NULL) {
@@ -210,6 +218,13 @@ bool fault_disk_covers_path(int folder, const char *path) {
 
 void fault_disk_wait(uint32_t milliseconds) {
     if (milliseconds == 0) return;
+    if (milliseconds >= HUNG_FSYNC) {
+        struct fault_disk_faults faults;
+        while (fault_disk_active(&faults) && (faults.slow_write == milliseconds || faults.slow_fsync == milliseconds)) {
+            fault_disk_wait(CHECK_NANOSECONDS / 1000000);
+        }
+        return;
+    }
     int before = errno;
     struct timespec until;
     clock_gettime(CLOCK_MONOTONIC, &until);

@@ -46,6 +46,10 @@ struct ChaosCommand {
             OptionDeclaration(
                 "--storage", value: "KIND", completion: .choices(ClusterPlan.Storage.allCases.map(\.rawValue)),
                 "Make all topics tiered or cloud topics, with a directory as their store; default: as in the scenario."),
+            OptionDeclaration(
+                "--client", value: "COMMAND", repeated: true,
+                "Also run this program with the servers in $BOOTSTRAP, and report its longest pause. It prints a line for "
+                    + "each record, beginning with the partition."),
             OptionDeclaration("--repeat", value: "COUNT", "The number of runs. Prints one line per run and a summary."),
             OptionDeclaration(
                 "--dir", short: "-d", value: "DIR", completion: .directories,
@@ -146,12 +150,13 @@ struct ChaosCommand {
         } catch {
             throw CommandFailure("cannot create \(folder): \(FileFailure.reason(error))")
         }
-        let run = ScenarioRun(
+        var run = ScenarioRun(
             scenario, program: program, folder: folder, isSecured: self.parsed.has("--secured"),
             interruption: interruption
         ) {
             self.terminal.progress((number.map { "run \($0): " } ?? "") + $0)
         }
+        run.clientCommands = self.parsed.values("--client")
         do throws(ChaosError) {
             let result = try run.run()
             if kept == nil { self.remove(folder) }

@@ -32,6 +32,9 @@ enum ChaosReport {
             "acknowledged after \((totals.latency.p50 * 1000).text(places: 1)) ms (p50), "
                 + "\((totals.latency.p99 * 1000).text(places: 1)) ms (p99), "
                 + "\((totals.latency.max * 1000).text(places: 1)) ms (maximum)")
+        for client in result.clients ?? [] {
+            lines.append("longest pause of '\(client.command)': \(client.longestPause.text(places: 2)) s")
+        }
         lines.append("")
         var table = TextTable([.init("Expectation"), .init("Expected"), .init("Measured"), .init("")])
         for outcome in result.expectations {

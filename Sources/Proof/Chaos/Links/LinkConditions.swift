@@ -11,6 +11,8 @@ package enum LinkEnd: Hashable, Sendable {
 package struct LinkCondition: Equatable, Sendable {
     /// Data is held back, and new connections hang.
     package var isCut = false
+    /// The same for all listeners but those of controllers.
+    package var isCutForBrokers = false
     package var latency = Interval.zero
     /// Nil for no limit.
     package var bytesPerSecond: Int?
@@ -20,6 +22,13 @@ package struct LinkCondition: Equatable, Sendable {
     package init() {}
 
     package static let whole = LinkCondition()
+
+    /// The condition for a connection to a listener with this port.
+    func applied(to port: UInt16) -> LinkCondition {
+        var condition = self
+        if self.isCutForBrokers, port != LoopbackAddresses.controllerPort { condition.isCut = true }
+        return condition
+    }
 }
 
 /// The conditions of all links, for each direction. Links without a condition work normally.
@@ -51,8 +60,9 @@ package struct LinkConditions: Equatable, Sendable {
         case .cut(let cut):
             var others = outside
             if cut.cutsClients { others.append(.clients) }
-            self.change(inside, others, cut.direction) { $0.isCut = true }
-            if cut.isolatesEach { self.change(inside, inside, .both) { $0.isCut = true } }
+            let flag = cut.cutsControllers ? \LinkCondition.isCut : \.isCutForBrokers
+            self.change(inside, others, cut.direction) { $0[keyPath: flag] = true }
+            if cut.isolatesEach { self.change(inside, inside, .both) { $0[keyPath: flag] = true } }
         case .slowLink(let latency, let bytesPerSecond):
             self.change(inside, inside + outside + [.clients], .both) { condition in
                 condition.latency = max(condition.latency, latency)
@@ -62,7 +72,7 @@ package struct LinkConditions: Equatable, Sendable {
         case .refuse:
             self.change(inside, inside + outside + [.clients], .both) { $0.isRefused = true }
         case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm, .join,
-            .decommission, .slowStore, .storeDown:
+            .decommission, .slowStore, .storeDown, .hungDisk:
             break
         }
     }

@@ -48,9 +48,9 @@ final class LinkedConnection {
         self.near.connection = self
     }
 
-    private var ahead: LinkCondition { self.proxy.conditions[self.from, self.to] }
+    private var ahead: LinkCondition { self.proxy.conditions[self.from, self.to].applied(to: self.target.port) }
 
-    private var back: LinkCondition { self.proxy.conditions[self.to, self.from] }
+    private var back: LinkCondition { self.proxy.conditions[self.to, self.from].applied(to: self.target.port) }
 
     /// Starts the transfer, or continues after the condition has changed.
     func update() {

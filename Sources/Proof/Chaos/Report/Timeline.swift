@@ -102,7 +102,7 @@ struct Timeline {
     static func family(of kind: String) -> String {
         switch kind {
         case "kill", "stop", "roll", "pause", "join", "decommission": "process"
-        case "slow-disk", "full-disk", "failing-fsync", "replace-voter", "slow-store", "store-down": "disk"
+        case "slow-disk", "hung-disk", "full-disk", "failing-fsync", "replace-voter", "slow-store", "store-down": "disk"
         case "clock", "storm": "other"
         default: "link"
         }

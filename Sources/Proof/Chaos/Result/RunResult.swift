@@ -32,6 +32,8 @@ package struct RunResult: Codable, Equatable, Sendable {
     package var workload: WorkloadTotals
     /// The consumer group, if the workload has one.
     package var group: GroupTotals?
+    /// The programs of `--client`; nil if there are none.
+    package var clients: [ClientTotals]?
     package var anomalies: [AnomalyTotal]
     /// True if not everything could be read at the end, so that it is unknown how many records were lost. Otherwise nil.
     package var isPartlyRead: Bool?
@@ -68,6 +70,14 @@ package struct RunResult: Codable, Equatable, Sendable {
 
     /// Whether all expectations were met.
     package var isGood: Bool { self.expectations.allSatisfy(\.holds) }
+
+    /// How often the samples show another leader for a partition than before.
+    package var leaderChanges: Int {
+        self.partitions.indices.reduce(0) { count, place in
+            let leaders = self.samples.compactMap { $0.leaders.dropFirst(place).first }.filter { $0 >= 0 }
+            return count + zip(leaders, leaders.dropFirst()).count { $0 != $1 }
+        }
+    }
 }
 
 /// The type of the tested cluster.

@@ -18,6 +18,14 @@ package struct WorkloadTotals: Codable, Equatable, Sendable {
     package init() {}
 }
 
+/// What a program of `--client` has printed.
+package struct ClientTotals: Codable, Equatable, Sendable {
+    package var command: String
+    package var partitions: Int
+    /// The longest time without a line for one of them, in seconds.
+    package var longestPause: Double
+}
+
 /// Percentiles of durations in seconds.
 package struct Percentiles: Codable, Equatable, Sendable {
     package var count = 0

@@ -46,6 +46,7 @@ package struct ActiveFaults: Equatable, Sendable {
             case .slowDisk(let write, let sync):
                 if write > .zero { lines.append("slow-write \(write.milliseconds)") }
                 if sync > .zero { lines.append("slow-fsync \(sync.milliseconds)") }
+            case .hungDisk(let withWrites): lines += (withWrites ? ["hang-write"] : []) + ["hang-fsync"]
             case .slowStore(let latency): lines.append("slow-store \(latency.milliseconds)")
             case .replaceVoter, .storeDown: break
             case .fullDisk: lines.append("full")

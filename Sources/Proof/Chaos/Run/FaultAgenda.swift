@@ -117,7 +117,7 @@ final class FaultAgenda {
         case .reset:
             self.run.proxy.reset(targets)
             self.spans[span].to = self.run.secondsNow
-        case .cut, .slowLink, .refuse, .slowDisk, .fullDisk, .failingSync, .slowStore, .storeDown:
+        case .cut, .slowLink, .refuse, .slowDisk, .hungDisk, .fullDisk, .failingSync, .slowStore, .storeDown:
             self.active.add(span, fault.kind, targets: targets)
             try self.applyActive()
             self.finish(at: end, span) { () throws(ChaosError) in

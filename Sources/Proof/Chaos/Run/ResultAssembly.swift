@@ -124,6 +124,7 @@ struct ResultAssembly {
             Self.judge(result.workload.clientErrors, expectation.bound, &outcome)
         case .acknowledged:
             Self.judge(result.workload.acknowledged, expectation.bound, &outcome)
+        case .leaderChanges: Self.judge(result.leaderChanges, expectation.bound, &outcome)
         case .groupSkipped: Self.judge(result.group?.skipped ?? 0, expectation.bound, &outcome)
         case .groupReadAgain: Self.judge(result.group?.readAgain ?? 0, expectation.bound, &outcome)
         case .groupRebalances: Self.judge(result.group?.rebalances ?? 0, expectation.bound, &outcome)

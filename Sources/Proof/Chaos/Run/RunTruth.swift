@@ -44,7 +44,7 @@ extension FaultPlan.Kind {
     fileprivate var disturbance: Disturbance.Kind {
         switch self {
         case .kill, .stop, .roll, .replaceVoter, .join, .decommission: .stopped
-        case .pause, .cut, .slowLink, .reset, .refuse, .slowDisk, .storm: .impaired
+        case .pause, .cut, .slowLink, .reset, .refuse, .slowDisk, .hungDisk, .storm: .impaired
         case .fullDisk: .fullDisk
         case .failingSync: .failingDisk
         case .slowStore, .storeDown: .store

@@ -15,6 +15,8 @@ package struct ScenarioRun {
     private let interruption: Interruption
     /// Receives progress messages.
     private let progress: (String) -> Void
+    /// The commands of further clients; see `StockClient`.
+    package var clientCommands: [String] = []
 
     /// How much longer than the scenario's duration rolling restarts and late faults may take, in seconds.
     private static let overtimeMax = 60.0
@@ -145,11 +147,14 @@ package struct ScenarioRun {
     ) throws(ChaosError) {
         let plan = self.scenario.workload
         let began = MonotonicClock.now()
-        cluster.start = began + plan.warmUp
+        try clients.start()
+        var stock: [StockClient] = []
+        defer { for client in stock { client.stop() } }
+        try self.startStockClients(&stock, cluster)
+        cluster.start = MonotonicClock.now() + plan.warmUp
         clients.sampler.tell(running: cluster.processes.running)
         clients.sampler.begin(at: cluster.start)
         clients.record.change { $0.group?.beginMeasuring(at: cluster.start) }
-        try clients.start()
         let agenda = FaultAgenda(cluster, admin: clients.admin) { number, storm throws(ChaosError) in
             try clients.storm(number, storm)
         }
@@ -162,6 +167,7 @@ package struct ScenarioRun {
             () throws(ChaosError) in
             let now = MonotonicClock.now()
             try agenda.advance(now: now)
+            for client in stock { client.read(now: now, since: cluster.start) }
             guard now >= nextTick else { return false }
             nextTick = now + Self.tick
             clients.sampler.tell(running: cluster.processes.running)
@@ -176,6 +182,7 @@ package struct ScenarioRun {
         }
         result.workloadSeconds = (MonotonicClock.now() - began).seconds
         let workloadEnd = MonotonicClock.now()
+        if !stock.isEmpty { result.clients = stock.map { $0.totals(now: workloadEnd) } }
         try agenda.heal()
         let finalReader = try self.finish(cluster, clients)
         result.seconds = (MonotonicClock.now() - began).seconds
@@ -189,6 +196,25 @@ package struct ScenarioRun {
         guard let record = findings?.record else { return }
         truth.judge(record, of: self.scenario, start: cluster.start, &result)
         result.expectations.append(record.outcome)
+    }
+
+    /// Starts them, and waits until each has printed a line.
+    private func startStockClients(_ stock: inout [StockClient], _ cluster: RunningCluster) throws(ChaosError) {
+        let servers = cluster.processes.addresses.bootstrapServers(self.scenario.cluster.brokers)
+        for (index, command) in self.clientCommands.enumerated() {
+            stock.append(
+                try StockClient(command, bootstrapServers: servers, file: "\(self.folder)/client-\(index + 1)"))
+        }
+        let (clients, limit) = (stock, self.program.startSecondsMax)
+        let isReady = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in
+            for client in clients {
+                let now = MonotonicClock.now()
+                client.read(now: now, since: now)
+                try client.checkAlive()
+            }
+            return clients.allSatisfy(\.hasPrinted)
+        }
+        guard isReady else { throw ChaosError(.client, "a client has printed nothing within \(Int(limit)) s") }
     }
 
     private func awaitResolution(_ findings: FindingsWatch, _ cluster: RunningCluster) throws(ChaosError) {

@@ -27,6 +27,8 @@ package struct Expectation: Equatable, Sendable {
         case afterHealing = "recovery-after-healing"
         /// Records acknowledged.
         case acknowledged
+        /// How often a partition had another leader than before.
+        case leaderChanges = "leader-changes"
         /// Acknowledged records that the consumer group did not read.
         case groupSkipped = "group-skipped"
         /// Records that the group read again although it had committed them.
@@ -39,7 +41,7 @@ package struct Expectation: Equatable, Sendable {
             switch self {
             case .pauseMax, .pauseP50, .recoveryMax, .recoveryP50, .afterHealing, .groupPauseMax: true
             case .lost, .duplicated, .reordered, .otherAnomalies, .clientErrors, .acknowledged, .groupSkipped,
-                .groupReadAgain, .groupRebalances:
+                .groupReadAgain, .groupRebalances, .leaderChanges:
                 false
             }
         }

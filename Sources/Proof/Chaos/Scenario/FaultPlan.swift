@@ -20,6 +20,8 @@ package struct FaultPlan: Equatable, Sendable {
         /// Refuses new connections from and to the target.
         case refuse
         case slowDisk(write: Interval, sync: Interval)
+        /// Flushes do not return, and optionally writes.
+        case hungDisk(withWrites: Bool)
         case fullDisk
         case failingSync
         /// Delays each request of the target to the object store.
@@ -49,6 +51,7 @@ package struct FaultPlan: Equatable, Sendable {
             case .reset: "reset"
             case .refuse: "refuse"
             case .slowDisk: "slow-disk"
+            case .hungDisk: "hung-disk"
             case .fullDisk: "full-disk"
             case .replaceVoter: "replace-voter"
             case .failingSync: "failing-fsync"
@@ -77,13 +80,14 @@ package struct FaultPlan: Equatable, Sendable {
         package var cutsClients: Bool
         /// Whether the targets cannot reach each other either.
         package var isolatesEach: Bool
+        /// Whether the connections to the listeners of controllers are cut too.
+        package var cutsControllers: Bool
 
-        package init(
-            direction: Direction, cutsClients: Bool, isolatesEach: Bool
-        ) {
+        package init(direction: Direction, cutsClients: Bool, isolatesEach: Bool, cutsControllers: Bool = true) {
             self.direction = direction
             self.cutsClients = cutsClients
             self.isolatesEach = isolatesEach
+            self.cutsControllers = cutsControllers
         }
     }
 

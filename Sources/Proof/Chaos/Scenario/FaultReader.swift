@@ -9,11 +9,13 @@ struct FaultReader {
     private static let kinds = [
         "kill", "stop", "roll", "pause", "cut", "slow-link", "reset", "refuse", "slow-disk", "full-disk",
         "failing-fsync", "clock", "storm", "replace-voter", "join", "decommission", "slow-store", "store-down",
+        "hung-disk",
     ]
     private static let times = ["at", "for", "times", "every"]
     /// Keys that only some faults have.
     private static let details: [String: [String]] = [
-        "cut": ["direction", "clients", "each"], "slow-link": ["latency", "bytes-per-second"],
+        "cut": ["direction", "clients", "controllers", "each"], "hung-disk": ["writes"],
+        "slow-link": ["latency", "bytes-per-second"],
         "slow-disk": ["write", "sync"], "clock": ["shift"], "storm": ["rate"], "roll": ["by"], "slow-store": ["delay"],
     ]
 
@@ -64,7 +66,8 @@ struct FaultReader {
                 .init(
                     direction: try section.choice("direction", of: FaultPlan.Cut.Direction.self) ?? .both,
                     cutsClients: try section.boolean("clients") ?? true,
-                    isolatesEach: try section.boolean("each") ?? false))
+                    isolatesEach: try section.boolean("each") ?? false,
+                    cutsControllers: try section.boolean("controllers") ?? true))
         case "slow-link":
             guard section.has("latency") || section.has("bytes-per-second") else {
                 throw section.conflict("slow-link needs latency or bytes-per-second")
@@ -84,6 +87,7 @@ struct FaultReader {
                 throw section.conflict("replace-voter needs three controllers or more, and has no length")
             }
             return .replaceVoter
+        case "hung-disk": return .hungDisk(withWrites: try section.boolean("writes") ?? true)
         case "full-disk": return .fullDisk
         case "failing-fsync": return .failingSync
         case "slow-store", "store-down":
