@@ -25,7 +25,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
-from harness import caches, storage  # noqa: E402
+from harness import caches, silence, storage  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 
@@ -35,14 +35,14 @@ KAFKA = ROOT / "scripts/kafka/bin/kafka"
 #: Those with many partitions or many clients: `--only scale`.
 SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "gzip"]
 #: What `--only` accepts instead of several names.
-GROUPS = {"inspection": list(inspection.MEASUREMENTS), "storage": list(storage.MEASUREMENTS),
+GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.MEASUREMENTS), "storage": list(storage.MEASUREMENTS),
           "scale": SCALE, "transactions": sorted(transactions.NAMES), "security": ["security"],
           "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS)}
 #: Measurements that take Kafka half an hour.
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
-         *inspection.MEASUREMENTS, *storage.ALONE]
+         "overload", *inspection.MEASUREMENTS, *storage.ALONE]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},
@@ -50,7 +50,7 @@ STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loa
          {"transaction-load"}, {"small-producers", "idle-consumers", "gzip"},
          *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", *caches.MEASUREMENTS, *changes.MEASUREMENTS,
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
-                                 *storage.MEASUREMENTS, *SLOW])]
+                                 *storage.MEASUREMENTS, *silence.MEASUREMENTS, *SLOW])]
 
 
 def say(text):
@@ -126,7 +126,7 @@ def measure(kind, make, plan, wanted, found):
             measure_clients(kind, cluster, plan, wanted, found)
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
                       | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | caches.MEASUREMENTS
-                      | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS).items():
+                      | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS | silence.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)
     for name in wanted & set(SLOW):
@@ -264,6 +264,7 @@ def main():
     apus = Path(options.apus).resolve()
     if not apus.exists():
         sys.exit(f"{apus} does not exist; run 'make release' first")
+    silence.TOOL[0] = apus
     release = None if options.no_kafka else kafka_version(parser)
     if not release and not options.no_kafka:
         say("KAFKA_HOME is not set, so only Apus is measured")

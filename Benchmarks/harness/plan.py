@@ -29,6 +29,7 @@ class Plan:
         self.neighbour_seconds = pick(20, 20, 60)
         self.kills = {"apus": pick(4, 6, 20), "kafka": pick(0, 1, 2)}
         self.observe = {"apus": 1.5, "kafka": 15}
+        self.grey_seconds, self.overload_seconds = pick((15, 20), (60, 300), (60, 1800))
         # GB in responses of 1 MiB, and the number of handshakes and of logins.
         self.encrypted, self.handshakes = pick((1, 500), (4, 5000), (8, 5000))
         self.partitions = {"partitions": pick(1000, 10_000, 10_000), "more-partitions": pick(3000, 50_000, 50_000)}

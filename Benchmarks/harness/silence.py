@@ -1,0 +1,117 @@
+"""Silent and grey nodes. `apus chaos` runs the clusters and the faults, and its client gives up on a leader quickly."""
+
+import json
+import os
+import shlex
+import subprocess
+import sys
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+from .cluster import Cluster
+from .plan import Plan
+
+ROOT = Path(__file__).resolve().parents[2]
+KAFKA = ROOT / "scripts/kafka/bin/kafka"
+#: The program with the chaos tool. The benchmark sets it.
+TOOL = [ROOT / ".build/release/apus"]
+
+SEPARATE = "{ brokers: 3, controllers: 3 }"
+#: The cluster and the target of each silent node. A follower is alone only if the topic has one partition.
+SILENT = {
+    "leader": (SEPARATE, "leader-of-most", 6),
+    "follower": (SEPARATE, "follower of orders 0", 1),
+    "controller": ("{ nodes: 3 }", "active-controller", 6),
+    "zone": ("{ brokers: 6, controllers: 3 }", "zone b", 12),
+}
+GREY = {
+    "disk": "hung-disk: leader-of-most",
+    "peers": "cut: leader-of-most, clients: false, controllers: false",
+}
+
+Say = Callable[[str], None]
+Make = Callable[[], Cluster]
+
+
+def run(cluster: Cluster, nodes: str, faults: Sequence[str], seconds: int, partitions: int = 6,
+        clients: Sequence[str] = ()) -> dict[str, Any]:
+    """The result of a chaos run with the kind and the directory of `cluster`."""
+    cluster.directory.mkdir(parents=True, exist_ok=True)
+    scenario = cluster.directory / "silence.yaml"
+    scenario.write_text(
+        f"summary: A benchmark.\ncluster: {nodes}\ntopics: [{{ name: orders, partitions: {partitions} }}]\n"
+        f"workload: {{ warm-up: 8 s, duration: {seconds} s, delivery-timeout: 120 s, settle: 120 s }}\n"
+        f"faults: [{', '.join(f'{{ {fault} }}' for fault in faults)}]\n"
+        "expect: { lost: 0, leader-changes: 0 }\n")
+    words = [str(TOOL[0]), "chaos", "run", str(scenario), "--json"]
+    words += ["--cluster", "kafka"] if cluster.name == "kafka" else []
+    words += [word for client in clients for word in ("--client", client)]
+    done = subprocess.run(words, env=cluster.environment, capture_output=True, text=True, check=False)
+    scenario.unlink()
+    if not done.stdout:
+        raise RuntimeError(f"the chaos run failed: {done.stderr}")
+    result: dict[str, Any] = json.loads(done.stdout)
+    return result
+
+
+def recovery(result: dict[str, Any]) -> float:
+    """The seconds from the first fault until all partitions have acknowledged a record."""
+    return float(max(result["recoveries"][0]["seconds"]))
+
+
+def actual(result: dict[str, Any], expectation: str) -> int:
+    return int(next(each["actual"] for each in result["expectations"] if each["name"] == expectation))
+
+
+def silent(make: Make, kind: str, _: Plan, say: Say) -> dict[str, float]:
+    found = {"silent-lost": 0.0}
+    for name, (nodes, target, partitions) in SILENT.items():
+        result = run(make(), nodes, [f"at: 1 s, pause: {target}, for: 18 s"], 20, partitions)
+        found[f"silent-{name}"] = recovery(result)
+        found["silent-lost"] += actual(result, "lost")
+        say(f"{kind}: a silent {name}: {recovery(result):.2f} s")
+    return found
+
+
+def grey(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    found = {"grey-lost": 0.0}
+    for name, fault in GREY.items():
+        result = run(make(), SEPARATE, [f"at: 1 s, {fault}, for: {plan.grey_seconds} s"], plan.grey_seconds + 15)
+        found[f"grey-{name}"] = recovery(result)
+        found["grey-lost"] += actual(result, "lost")
+        say(f"{kind}: grey {name}: {recovery(result):.2f} s")
+    return found
+
+
+def stock_clients(make: Make, kind: str, _: Plan, say: Say) -> dict[str, float]:
+    script = shlex.join([sys.executable, "-u", str(Path(__file__).with_name("stock_client.py"))])
+    clients = {"stock-producer": f"{script} produce $BOOTSTRAP", "stock-consumer": f"{script} consume $BOOTSTRAP"}
+    if "KAFKA_HOME" in os.environ:
+        # A group's coordinator may be the silent broker, for which no other can free a Java client.
+        clients["java-consumer"] = (
+            f"{shlex.quote(str(KAFKA))} console-consumer --bootstrap-server $BOOTSTRAP --topic orders "
+            "--formatter-property print.partition=true --formatter-property print.value=false "
+            "--command-property enable.auto.commit=false")
+    result = run(make(), SEPARATE, ["at: 1 s, pause: leader-of-most, for: 70 s"], 72, clients=list(clients.values()))
+    found = {name: float(client["longestPause"]) for name, client in zip(clients, result["clients"], strict=True)}
+    say(f"{kind}: " + ", ".join(f"{name} {pause:.2f} s" for name, pause in found.items()))
+    return found
+
+
+def overload(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    """Busy processes, 20 for each core, and a storm of producers."""
+    spinners = [subprocess.Popen(["sh", "-c", "while :; do :; done"]) for _ in range(20 * (os.cpu_count() or 1))]
+    try:
+        storm = f"at: 0 s, storm: 30, rate: 3000, for: {plan.overload_seconds} s"
+        result = run(make(), "{ nodes: 3 }", [storm], plan.overload_seconds)
+    finally:
+        for spinner in spinners:
+            spinner.kill()
+            spinner.wait()
+    found = {"overload-changes": float(actual(result, "leader-changes")), "overload-lost": float(actual(result, "lost"))}
+    say(f"{kind}: overload: {found['overload-changes']:.0f} leader changes")
+    return found
+
+
+MEASUREMENTS = {"silent": silent, "grey": grey, "stock-clients": stock_clients, "overload": overload}
