@@ -32,7 +32,7 @@ let settings: [SwiftSetting] =
 /// code for each record, or for each request of a Kafka client.
 let unoptimized: Set = [
     "Chaos", "Commands", "InspectionAPI", "JavaPatterns", "LocalCluster", "Scaling", "StorageFormat",
-    "StoreAdministration", "ThroughputAPI",
+    "QuorumRecovery", "StoreAdministration", "ThroughputAPI",
 ]
 
 func optimization(of name: String) -> SwiftSetting {
@@ -395,6 +395,12 @@ let targets: [Target] =
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
                     "StateMachine", "StorageFormat", "StoredObjects", "Liveness",
                 ]),
+            target(
+                "QuorumRecovery",
+                [
+                    "ApusCore", "ClusterMetadata", "Configuration", "FileSystem", "KafkaPrimitives", "KafkaRecords",
+                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft",
+                ]),
         ])
     + room(
         "Proof",
@@ -463,7 +469,7 @@ let targets: [Target] =
                     "KafkaStoredMessages", "Lag", "LocalCluster", "Logins", "ManagementAPI", "Metering", "Monitoring",
                     "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
                     "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
-                    "Throughput", "ThroughputAPI",
+                    "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -638,6 +644,12 @@ let targets: [Target] =
                     "StoredObjects", "Configuration", "FileSystem", "KafkaRecords", "ObjectStore", "SimulatedStorage",
                     "StorageFormat",
                 ]),
+            tests(
+                "QuorumRecovery",
+                [
+                    "ApusCore", "ClusterMetadata", "Configuration", "FileSystem", "KafkaPrimitives", "KafkaRecords",
+                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "SimulatedStorage", "StorageFormat",
+                ]),
         ])
     + room(
         "Proof",
@@ -660,7 +672,7 @@ let targets: [Target] =
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
-                    "TestSupport",
+                    "TestSupport", "QuorumRecovery", "StorageFormat",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives"], resources: [.copy("Corpus")]),

@@ -21,6 +21,7 @@ from nodes import CLUSTER_ID, Nodes
 COMMAND = re.compile(r"(apus|sudo|make|helm|kubectl|docker|curl|kill|until|echo|kafka-\S+|\S+\.sh) ")
 # The commands of `apus` that take no bootstrap server.
 LOCAL = {"storage", "server", "health", "cloud", "dump-log"}
+OFFLINE = re.compile(r"\bapus quorum (inspect|recover) ")
 KINDS = ["dynamic", "static", "auto-join"]
 
 
@@ -105,7 +106,7 @@ class Site(Nodes):
     def attempt(self, line, **options):
         """Runs a line of the shell, in which `apus` reaches this cluster."""
         name = re.search(r"\bapus (\S+)", line)
-        needs_server = name and name[1] not in LOCAL and " -b " not in line
+        needs_server = name and name[1] not in LOCAL and " -b " not in line and not OFFLINE.search(line)
         apus = f'apus() {{ {shlex.quote(self.apus)} "$@" {f"-b {self.plain}" if needs_server else ""}; }}'
         return subprocess.run(["bash", "-c", f"set -eo pipefail; {apus}\n{line}"], cwd=self.folder, capture_output=True,
                               text=True, timeout=40 * PATIENCE, check=False, **options)

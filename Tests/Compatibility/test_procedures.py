@@ -132,6 +132,43 @@ def test_replace_the_disk_of_a_voter(procedure, site):
     assert_survives(site, 1)
 
 
+@follows("quorum.md", "Recover from a lost majority", quick=BOTH)
+def test_recover_from_a_lost_majority(procedure: Procedure, site: Site) -> None:
+    def refusal(line: str) -> str:
+        done = site.attempt(line)
+        assert done.returncode == 1, done.stdout + done.stderr
+        return done.stderr
+
+    site.found()
+    fill(site)
+    # A record is acknowledged by the in-sync replicas, so the survivor has all of them only as one of those.
+    assert "orders" not in site.run("apus topics describe --under-replicated-partitions")
+    assert "stop all nodes" in refusal(f"apus quorum inspect -c {site.file(0)} -o node-0.report")
+    for node in (1, 2, 0):
+        site.end(node)
+    site.kind = "dynamic"
+    for node in site.first_voters:
+        site.prepare(node)
+    for node in (1, 2):
+        site.wipe(node, 1, 2)
+    assert "is not a report" in refusal(f"apus quorum inspect -c {site.file(0)} -o {site.file(0)}")
+    procedure.step(0)
+    assert (site.folder / "node-0.report").stat().st_mode & 0o077 == 0
+    plan = json.loads(site.run("apus quorum recover node-0.report --json"))
+    assert (plan["voter"], plan["lostVoters"], plan["unknownLogs"]) == (0, [1, 2], [])
+    assert "do not give the plan" in refusal(f"apus quorum recover node-0.report --apply 0 -c {site.file(0)}")
+    assert "Lost voters: 1,2." in procedure.step(0, {"PLAN": plan["plan"]})
+    site.await_ready(0)
+    assert len(list(site.disk(0, 1).glob(f"__cluster_metadata-0.{plan['plan']}*-stray/*.log"))) == 1
+    procedure.step(1)
+    site.format(2, "--no-initial-controllers")
+    site.start(2)
+    site.describe("add", 2)
+    site.await_ready()
+    assert site.has_voters(0, 1, 2)
+    assert_survives(site, 0)
+
+
 @follows("disks.md", "See what is where")
 def test_see_what_is_where(procedure, site):
     site.found()

@@ -11,12 +11,6 @@ package import StoredObjects
 ///
 /// The old cluster may have gone on after its last backup, so everything that it counts up is raised far beyond it.
 package struct RestorePlanner {
-    /// For the metadata offset.
-    package static let offsetLeap: Int64 = 1 << 40
-    /// For the producer ids. The clocks of the old cluster may have been an hour ahead.
-    private static let producerLeap: Int64 = 1 << 32
-    /// For the epochs of the quorum and of leaders.
-    static let epochLeap: Int32 = 100_000
     /// More than a topic can have. It keeps a damaged key from creating billions.
     private static let partitionCountMax = 1_000_000
 
@@ -124,8 +118,7 @@ package struct RestorePlanner {
         }
         var producers = ProducerIdsRecord()
         (producers.brokerId, producers.brokerEpoch) = (.none, .unknown)
-        producers.nextProducerId = ProducerID(
-            self.old.nextProducerID(at: time).rawValue.addingClamped(Self.producerLeap))
+        producers.nextProducerId = MetadataLeap.raised(self.old.nextProducerID(at: time))
         return kept + [
             .producerIds(producers),
             Self.config(.defaultBroker, CloudConfigKey.firstProducerID, "\(producers.nextProducerId)"),
@@ -189,10 +182,10 @@ package struct RestorePlanner {
     }
 
     private func raised(_ epoch: LeaderEpoch) throws(DamagedObject) -> LeaderEpoch {
-        guard (0..<Int32.max - 2 * Self.epochLeap).contains(epoch.rawValue) else {
+        guard let raised = MetadataLeap.raised(epoch) else {
             throw DamagedObject(key: self.backup.key, reason: "the epoch \(epoch) cannot be raised")
         }
-        return epoch + Self.epochLeap
+        return raised
     }
 
     private static func config(_ resource: ConfigResource, _ name: String, _ value: String) -> MetadataRecord {

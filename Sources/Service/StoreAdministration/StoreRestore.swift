@@ -64,7 +64,7 @@ package struct StoreRestore {
         }
         // The first plan only shows that a restore can succeed. The second has what was written before the notice.
         let notice = try self.newestNotice()
-        let trial = try self.plan(brokers: brokers, now: now) { Self.leap(from: max($0, notice)) }
+        let trial = try self.plan(brokers: brokers, now: now) { MetadataLeap.raised(max($0, notice)) }
         guard !isDryRun else { return trial }
         try self.session.put(ObjectKeys.notice(trial.plan.metadataOffset), [])
         let result = try self.plan(brokers: brokers, now: now) { _ in trial.plan.metadataOffset }
@@ -150,10 +150,6 @@ package struct StoreRestore {
         try self.session.list(ObjectKeys.notices).compactMap { entry -> Offset? in
             if case .notice(let offset) = ObjectKeys.parse(entry.key) { offset } else { nil }
         }.max() ?? 0
-    }
-
-    private static func leap(from offset: Offset) -> Offset {
-        Offset(min(offset.rawValue.addingClamped(RestorePlanner.offsetLeap), .max - RestorePlanner.offsetLeap))
     }
 
     /// - Parameter metadataOffset: the offset of the plan, given that of the backup.

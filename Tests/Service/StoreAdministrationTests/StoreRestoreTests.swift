@@ -16,7 +16,7 @@ import Testing
 
 @Suite("A restore from a store")
 struct StoreRestoreTests {
-    private static let leap = RestorePlanner.offsetLeap
+    private static let leap = MetadataLeap.offsets
     private let cluster: StoredCluster
     private let files = SimulatedFileSystem()
 

@@ -10,7 +10,7 @@ enum QuorumCommand {
     static var command: Command {
         Command(
             CommandDeclaration(
-                "quorum", "Describe the metadata quorum, and add and remove its voters.",
+                "quorum", "Describe the metadata quorum, add and remove its voters, and recover it.",
                 discussion: """
                     The voters are the controllers that elect the active controller and store the metadata. All other \
                     nodes are observers. Voters can be changed if the feature kraft.version is 1.
@@ -20,6 +20,7 @@ enum QuorumCommand {
                 Command(self.describeDeclaration) { try self.describe($0, $1) },
                 Command(self.addDeclaration) { try self.add($0, $1) },
                 Command(self.removeDeclaration) { try self.remove($0, $1) },
+                QuorumRecoveryCommand.inspect, QuorumRecoveryCommand.recover,
             ])
     }
 

@@ -1,4 +1,4 @@
-import FileSystem
+package import FileSystem
 package import KafkaPrimitives
 import KafkaRecords
 
@@ -6,6 +6,11 @@ import KafkaRecords
 package struct SnapshotPlace: Sendable {
     let folder: String
     let fileSystem: FileSystemPort
+
+    package init(folder: String, fileSystem: FileSystemPort) {
+        self.folder = folder
+        self.fileSystem = fileSystem
+    }
 
     /// Starts writing a snapshot; see `MetadataLog.beginSnapshot`.
     package func begin(_ id: SnapshotID) throws(LogError) -> SnapshotWriter {

@@ -1,0 +1,26 @@
+package import ApusCore
+
+/// Raises the counters of metadata that may lack its latest records, as after a restore or the recovery of a quorum.
+///
+/// Logs and stored objects may have values that only the lost records explain, so each counter leaps far beyond them.
+package enum MetadataLeap {
+    /// For the metadata offset.
+    package static let offsets: Int64 = 1 << 40
+    /// For the epochs of the quorum and of leaders.
+    package static let epochs: Int32 = 100_000
+    /// For the producer ids. The clocks of the old cluster may have been an hour ahead.
+    package static let producerIDs: Int64 = 1 << 32
+
+    package static func raised(_ offset: Offset) -> Offset {
+        Offset(min(offset.rawValue.addingClamped(Self.offsets), .max - Self.offsets))
+    }
+
+    /// Nil if the epoch is negative, or would leave no room for later elections.
+    package static func raised(_ epoch: LeaderEpoch) -> LeaderEpoch? {
+        (0..<Int32.max - 2 * Self.epochs).contains(epoch.rawValue) ? epoch + Self.epochs : nil
+    }
+
+    package static func raised(_ id: ProducerID) -> ProducerID {
+        ProducerID(id.rawValue.addingClamped(Self.producerIDs))
+    }
+}

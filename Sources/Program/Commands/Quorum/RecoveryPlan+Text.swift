@@ -1,0 +1,101 @@
+import ApusCore
+import QuorumRecovery
+import Raft
+
+extension NodeReport {
+    /// The role and the logs of the node, in a line.
+    var summary: String {
+        let metadata =
+            self.metadata.isEmpty ? "no metadata" : "metadata up to epoch \(self.end.epoch), offset \(self.end.offset)"
+        return "\(self.endpoints.isEmpty ? "broker" : "controller"), \(metadata), "
+            + AdminOutput.counted(self.logs.count, "partition log")
+            + (self.damage.map { "; its metadata log is damaged: \($0)" } ?? "")
+    }
+
+    var json: JSONValue {
+        .object([
+            "clusterId": .string(self.clusterID), "node": AdminOutput.json(self.id),
+            "controller": .boolean(!self.endpoints.isEmpty), "epoch": AdminOutput.json(self.end.epoch),
+            "endOffset": AdminOutput.json(self.end.offset), "damage": AdminOutput.json(text: self.damage),
+            "partitionLogs": AdminOutput.json(count: self.logs.count),
+        ])
+    }
+}
+
+extension RecoveryPlan {
+    var lines: [String] {
+        let address = self.voter.endpoints.first.map { " at \($0.host):\($0.port)" } ?? ""
+        var lines = ["Cluster \(self.source.clusterID):"] + self.reports.map { "  node \($0.id): \($0.summary)" }
+        lines += [
+            "",
+            "Plan \(self.id):",
+            "  The metadata is that of node \(self.source.id). Later changes are lost.",
+            "  Node \(self.voter.key.id)\(address) becomes the only voter of a dynamic quorum, in epoch \(self.start.epoch).",
+            "  Leader epochs are raised, and producer ids continue at \(self.nextProducerID).",
+            "  Each partition is led by the broker with its best log. Each node keeps its old metadata log.",
+        ]
+        func section(_ title: String, _ entries: [String]) {
+            if !entries.isEmpty { lines += ["", title] + entries.map { "  \($0)" } }
+        }
+        section(
+            "These partitions get a leader that the metadata does not list as in sync, because it has the best log:",
+            self.corrected.map(\.description))
+        section(
+            "These partitions wait for a broker without a report. If its disks are lost, elect an unclean leader before "
+                + "it returns:", self.waiting.map(\.description))
+        section(
+            "The metadata lacks these replicas. They become stray directories, and stay until you delete them:",
+            self.unknownLogs.map {
+                "\($0.log.name) on node \($0.node): topic id \($0.log.topicID), up to offset \($0.log.end.offset)"
+            })
+        section("Before you apply it:", self.warnings)
+        return lines + ["", "Nothing was changed. On each node above, add: --apply \(self.id) --config FILE"]
+    }
+
+    private var warnings: [String] {
+        var warnings: [String] = []
+        if self.hasMajority {
+            warnings.append(
+                "A majority of the voters has its metadata log. Start them instead, unless they cannot run.")
+        }
+        if !self.missingBrokers.isEmpty {
+            warnings.append(
+                "Brokers without a report: \(AdminOutput.text(self.missingBrokers)). Inspect them if they have a disk "
+                    + "left: records that only they have can be lost.")
+        }
+        if !self.lostVoters.isEmpty {
+            warnings.append(
+                "Lost voters: \(AdminOutput.text(self.lostVoters)). They must never start with their old metadata log, "
+                    + "or they can form a second quorum. Wipe them, and format them with --no-initial-controllers.")
+        }
+        if self.hasObjectStore {
+            warnings.append(
+                "The objects of topics that the metadata lacks are deleted after apus.log.stray.delete.delay.ms. Find "
+                    + "them with 'apus cloud status', and save them with 'apus cloud export'.")
+        }
+        return warnings + [
+            "All nodes need the voter in controller.quorum.bootstrap.servers, and none may have controller.quorum.voters."
+        ]
+    }
+
+    var json: JSONValue {
+        .object([
+            "plan": .string(self.id), "nodes": .array(self.reports.map(\.json)),
+            "source": AdminOutput.json(self.source.id), "voter": AdminOutput.json(self.voter.key.id),
+            "epoch": AdminOutput.json(self.start.epoch), "nextProducerId": AdminOutput.json(self.nextProducerID),
+            "hasMajority": .boolean(self.hasMajority), "lostVoters": AdminOutput.json(self.lostVoters),
+            "missingBrokers": AdminOutput.json(self.missingBrokers),
+            "correctedPartitions": .array(self.corrected.map { AdminOutput.json($0) }),
+            "waitingPartitions": .array(self.waiting.map { AdminOutput.json($0) }),
+            "unknownLogs": .array(
+                self.unknownLogs.map {
+                    AdminOutput.json(
+                        $0.log.name,
+                        [
+                            "node": AdminOutput.json($0.node), "topicId": .string("\($0.log.topicID)"),
+                            "endOffset": AdminOutput.json($0.log.end.offset),
+                        ])
+                }),
+        ])
+    }
+}

@@ -1,0 +1,162 @@
+import ApusCore
+import ClusterMetadata
+import KafkaPrimitives
+import KafkaStoredMessages
+import Raft
+import Testing
+
+@testable import QuorumRecovery
+
+struct RecoveryPlanTests {
+    private func plan(
+        _ state: PartitionState, hasELR: Bool = true, isCloud: Bool = false, logs: [NodeID: (LeaderEpoch, Offset)?]
+    ) throws -> RecoveryPlan {
+        let records = Sample.records(state, hasELR: hasELR, isCloud: isCloud)
+        return try RecoveryPlan(logs.map { Sample.report($0.key, records: records, log: $0.value) })
+    }
+
+    private func led(by node: NodeID, replicas: [NodeID] = [1, 2, 3], after epoch: LeaderEpoch) -> PartitionState {
+        Sample.state(
+            replicas: replicas, isr: [], leader: .none, epoch: epoch + MetadataLeap.epochs, eligible: [node],
+            lastKnown: [node])
+    }
+
+    @Test("The best metadata log has the highest epoch and then the highest offset, also on a broker")
+    func bestLog() throws {
+        var longest = Sample.report(1, end: (3, 900))
+        longest.quorumEpoch = 8
+        let reports = [
+            longest, Sample.report(2, end: (4, 200)), Sample.report(4, end: (4, 201), isController: false),
+        ]
+        let plan = try RecoveryPlan(reports)
+        #expect(plan.source.id == 4)
+        #expect(plan.voter == Voter(key: reports[1].key, endpoints: reports[1].endpoints))
+        #expect(plan.start == OffsetAndEpoch(offset: 900 + MetadataLeap.offsets, epoch: 8 + MetadataLeap.epochs))
+        #expect(plan.image.brokers.values.map(\.isFenced) == [true, true, true])
+        #expect(plan.missingBrokers == [3])
+    }
+
+    @Test("An empty controller can be the voter, and counts as a lost one")
+    func emptyVoter() throws {
+        let reports = [Sample.report(1), Sample.report(2, end: (0, 0), records: [])]
+        let plan = try RecoveryPlan(reports, voter: 2)
+        #expect(plan.voter.key.id == 2 && plan.source.id == 1)
+        #expect(plan.lostVoters == [2, 3] && !plan.hasMajority)
+        #expect(try RecoveryPlan([Sample.report(1), Sample.report(3)]).hasMajority)
+    }
+
+    @Test("The id depends on the reports and the voter, but not on their order")
+    func planID() throws {
+        let reports = [Sample.report(1), Sample.report(2)]
+        let id = try RecoveryPlan(reports).id
+        #expect(try RecoveryPlan(reports.reversed(), voter: 1).id == id)
+        #expect(try RecoveryPlan(reports, voter: 2).id != id)
+        #expect(try RecoveryPlan([reports[0]]).id != id)
+    }
+
+    @Test("Reports that cannot give a quorum are refused")
+    func refusals() {
+        let (one, broker) = (Sample.report(1), Sample.report(4, isController: false))
+        var foreign = Sample.report(2)
+        foreign.clusterID = "other"
+        var invalid = one
+        invalid.metadata.append(ByteSlice([1, 2, 3]))
+        #expect(refusal { try RecoveryPlan([one, foreign]) } == .otherCluster)
+        #expect(refusal { try RecoveryPlan([one, broker, one]) } == .duplicateReport)
+        #expect(refusal { try RecoveryPlan([]) } == .noMetadata)
+        #expect(refusal { try RecoveryPlan([Sample.report(1, records: [])]) } == .noMetadata)
+        #expect(refusal { try RecoveryPlan([broker]) } == .unusableVoter)
+        #expect(refusal { try RecoveryPlan([one, broker], voter: 4) } == .unusableVoter)
+        #expect(refusal { try RecoveryPlan([invalid]) } == .damagedReport)
+        #expect(refusal { try RecoveryPlan([Sample.report(1, end: (LeaderEpoch(.max), 1))]) } == .damagedReport)
+        #expect(refusal { try RecoveryPlan([Sample.report(1, log: (LeaderEpoch(.max), 1))]) } == .damagedReport)
+    }
+
+    @Test("Producer ids continue above those in the logs, except for ids that were never allocated")
+    func producerIDs() throws {
+        var reports = [Sample.report(1), Sample.report(2)]
+        reports[0].producerID = ProducerID(1 << 40)
+        reports[1].producerID = ProducerID(.max)
+        #expect(try RecoveryPlan(reports).image.nextProducerID == ProducerID(1 << 40 + MetadataLeap.producerIDs))
+    }
+
+    @Test("The best log leads in a higher epoch, whatever the outdated ISR says")
+    func bestReplica() throws {
+        let outdated = Sample.state(isr: [1], leader: 1)
+        let plan = try self.plan(outdated, logs: [1: (5, 90), 2: (7, 60), 3: (7, 61)])
+        #expect(plan.image.partition(Sample.orders) == self.led(by: 3, after: 7))
+        #expect(plan.corrected == [Sample.orders])
+        let withoutELR = try self.plan(outdated, hasELR: false, logs: [1: (5, 90), 2: (7, 60)])
+        #expect(
+            withoutELR.image.partition(Sample.orders)
+                == Sample.state(isr: [2], leader: .none, epoch: 7 + MetadataLeap.epochs))
+    }
+
+    @Test("Among equal logs the leader stays")
+    func equalReplicas() throws {
+        let plan = try self.plan(Sample.state(isr: [1, 2, 3], leader: 2), logs: [1: (5, 9), 2: (5, 9), 3: (5, 9)])
+        #expect(plan.image.partition(Sample.orders) == self.led(by: 2, after: 5))
+        #expect(plan.corrected.isEmpty && plan.waiting.isEmpty && plan.unknownLogs.isEmpty)
+    }
+
+    @Test("A replica that is out of sync leads only if no in-sync one can have more")
+    func outOfSync() throws {
+        let state = Sample.state(isr: [1], leader: 1)
+        let absent = try self.plan(state, logs: [2: (5, 9)])
+        #expect(absent.image.partition(Sample.orders) == self.led(by: 1, after: 5))
+        #expect(absent.waiting == [Sample.orders])
+        let wiped = try self.plan(state, logs: [1: nil, 2: (5, 9)])
+        #expect(wiped.image.partition(Sample.orders) == self.led(by: 2, after: 5))
+        let electedLater = try self.plan(state, logs: [2: (6, 9)])
+        #expect(electedLater.image.partition(Sample.orders) == self.led(by: 2, after: 6))
+        #expect(wiped.waiting.isEmpty && electedLater.waiting.isEmpty)
+    }
+
+    @Test("A broker that a lost reassignment has given the best log becomes a replica; a leftover does not")
+    func lostReassignment() throws {
+        let state = Sample.state(replicas: [1], isr: [1], leader: 1)
+        let plan = try self.plan(state, logs: [1: nil, 2: (6, 9), 3: (2, 4)])
+        #expect(plan.image.partition(Sample.orders) == self.led(by: 2, replicas: [1, 2], after: 6))
+        #expect(plan.unknownLogs.map(\.node) == [3])
+    }
+
+    @Test("A cloud partition keeps its owner in a higher epoch, and its caches are explained")
+    func cloudPartition() throws {
+        let plan = try self.plan(Sample.state(replicas: [1], isr: [1], leader: 1), isCloud: true, logs: [2: (9, 9)])
+        #expect(
+            plan.image.partition(Sample.orders)
+                == Sample.state(replicas: [1], isr: [1], leader: .none, epoch: 9 + MetadataLeap.epochs))
+        #expect(plan.unknownLogs.isEmpty && plan.waiting.isEmpty)
+    }
+
+    @Test("Logs of unknown topics and partitions are listed, and do not count for a namesake")
+    func unknownLogs() throws {
+        var report = Sample.report(1, log: (5, 9))
+        var (recreated, added) = (report.logs[0], report.logs[0])
+        recreated.topicID = TopicID(KafkaUUID(high: 8, low: 8))
+        recreated.end.epoch = 50
+        added.name = TopicPartition(topic: "orders", partition: 1)
+        report.logs += [recreated, added]
+        let plan = try RecoveryPlan([report])
+        #expect(plan.unknownLogs == [.init(node: 1, log: recreated), .init(node: 1, log: added)])
+        #expect(plan.image.partition(Sample.orders) == self.led(by: 1, after: 5))
+    }
+
+    @Test("A report is read back, and refused if it is cut or has a changed byte")
+    func reportFile() throws {
+        var report = Sample.report(1, log: (5, 9))
+        report.damage = "some"
+        report.quorumEpoch = 4
+        report.producerID = 12
+        let bytes = report.encoded()
+        #expect(bytes.first == 1)
+        #expect(try NodeReport(decoding: ByteSlice(bytes), name: "file") == report)
+        for index in bytes.indices {
+            var changed = bytes
+            changed[index] ^= 2
+            for damaged in [changed, Array(bytes[..<index])] {
+                #expect(refusal { try NodeReport(decoding: ByteSlice(damaged), name: "file") } == .damagedReport)
+            }
+        }
+    }
+}
