@@ -77,11 +77,13 @@ struct StoppedNodeTests {
 
     private func report() throws -> NodeReport { try self.node().report(now: 0) }
 
-    private func files(under prefix: String = "/logs/") -> [String: [UInt8]] {
-        Dictionary(
-            uniqueKeysWithValues: self.disk.files(under: prefix).map {
-                (String($0.dropFirst(prefix.count)), self.disk.content(of: $0) ?? [])
-            })
+    /// The contents of the files in a directory, which must have some, by their relative paths.
+    private func files(in directory: String = "/logs") throws -> [String: [UInt8]] {
+        let paths = self.disk.files(under: directory).filter { $0.hasPrefix(directory + "/") }
+        try #require(!paths.isEmpty)
+        return Dictionary(
+            uniqueKeysWithValues: paths.map { (String($0.dropFirst(directory.count)), self.disk.content(of: $0) ?? []) }
+        )
     }
 
     private func damageLastByte(of path: String) throws {
@@ -101,12 +103,12 @@ struct StoppedNodeTests {
     func damagedLogs() throws {
         try self.damageLastByte(of: "\(Self.metadata)/00000000000000000100.log")
         try self.damageLastByte(of: "/logs/orders-0/\(Self.segment)")
-        let before = self.files()
+        let before = try self.files()
         let report = try self.report()
         #expect(report.end == OffsetAndEpoch(offset: 101, epoch: 3))
         #expect(report.damage == "it cannot be read from offset 101 on")
         #expect(report.logs.last?.end == OffsetAndEpoch(offset: 2, epoch: 5))
-        #expect(self.files() == before)
+        #expect(try self.files() == before)
     }
 
     @Test("The epoch of a leader that has written nothing counts, unless its log has lost records", arguments: [3, 4])
@@ -129,20 +131,20 @@ struct StoppedNodeTests {
 
     @Test("Applying keeps the old metadata log and unknown logs, and a second time changes nothing")
     func applying() throws {
-        let (metadata, later) = (self.files(under: Self.metadata + "/"), self.files(under: "/logs/later-0/"))
+        let (metadata, later) = try (self.files(in: Self.metadata), self.files(in: "/logs/later-0"))
         let plan = try RecoveryPlan([self.report()])
         let outcome = try self.node().apply(plan)
-        #expect(self.files(under: outcome.copy + "/") == metadata)
-        #expect(outcome.setAside.map { self.files(under: $0 + "/") } == [later])
+        #expect(try self.files(in: outcome.copy) == metadata)
+        #expect(try outcome.setAside.map(self.files) == [later])
         let report = try self.report()
         #expect(report.end == plan.start && report.voters == [report.key])
         #expect(report.logs.map(\.name) == [Sample.orders])
         // The recovered cluster creates a topic that the plan does not know.
         let directory = "/logs/newer-0"
         try self.disk.rename(outcome.setAside[0], to: directory)
-        let before = self.files()
+        let before = try self.files()
         #expect(try self.node().apply(plan) == StoppedNode.Outcome(isChanged: false, copy: outcome.copy))
-        #expect(self.files() == before)
+        #expect(try self.files() == before)
     }
 
     @Test("After a crash at any operation, applying again gives the same files", arguments: [false, true])
@@ -160,7 +162,7 @@ struct StoppedNodeTests {
                 if losesPower { other.disk.restartAfterPowerLoss(seed: seed) } else { other.disk.restartAfterKill() }
                 _ = try other.node().apply(plan)
                 other.disk.restartAfterPowerLoss(seed: seed)
-                #expect(other.files() == self.files(), "operation \(operation), seed \(seed)")
+                #expect(try other.files() == self.files(), "operation \(operation), seed \(seed)")
             }
         }
     }
@@ -183,12 +185,12 @@ struct StoppedNodeTests {
         var (foreign, outdated) = (report, report)
         foreign.clusterID = "two"
         outdated.end.offset = 101
-        let before = self.files()
+        let before = try self.files()
         #expect(refusal { try self.node().apply(RecoveryPlan([foreign])) } == .otherCluster)
         #expect(refusal { try self.node().apply(RecoveryPlan([outdated])) } == .outdatedReport)
         let voters = ["controller.quorum.voters": "1@h1:9093", "controller.quorum.bootstrap.servers": ""]
         #expect(refusal { try self.node(voters).apply(RecoveryPlan([report])) } == .staticVoters)
-        #expect(self.files() == before)
+        #expect(try self.files() == before)
     }
 
     @Test("A node takes another plan only after a new inspection")

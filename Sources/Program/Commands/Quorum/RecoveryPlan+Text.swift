@@ -63,10 +63,12 @@ extension RecoveryPlan {
                 "Brokers without a report: \(AdminOutput.text(self.missingBrokers)). Inspect them if they have a disk "
                     + "left: records that only they have can be lost.")
         }
-        if !self.lostVoters.isEmpty {
+        // A voter with a report gets the plan, and its partitions may be needed.
+        let absent = self.lostVoters.filter { id in !self.reports.contains { $0.id == id } }
+        if !absent.isEmpty {
             warnings.append(
-                "Lost voters: \(AdminOutput.text(self.lostVoters)). They must never start with their old metadata log, "
-                    + "or they can form a second quorum. Wipe them, and format them with --no-initial-controllers.")
+                "Lost voters: \(AdminOutput.text(absent)). They must never start with their old metadata log, or they "
+                    + "can form a second quorum. Wipe them, and format them with --no-initial-controllers.")
         }
         if self.hasObjectStore {
             warnings.append(

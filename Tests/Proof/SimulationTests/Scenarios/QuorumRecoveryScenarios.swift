@@ -131,7 +131,7 @@ struct QuorumRecoveryScenarios {
         try site.write()
         try #require(site.client.createTopic("later", partitions: 1, replicas: 3) == .noError)
         let others = site.cluster.nodes.filter { $0.id != behind }
-        try site.wait("the replicas exist") { others.allSatisfy { !$0.disk.files(under: "/logs/later-0/").isEmpty } }
+        try site.wait("the replicas exist") { others.allSatisfy { !$0.disk.files(under: "/logs/later-0").isEmpty } }
         for node in others { node.shutDown() }
         try site.wait("they have stopped") { site.cluster.running.isEmpty }
         site.stop()
@@ -161,14 +161,15 @@ struct QuorumRecoveryScenarios {
         try site.finish(plan)
     }
 
-    @Test("Voters that turn up with their disks join once they have the plan")
-    func lateVoters() throws {
+    @Test(
+        "Old voters that turn up follow the new one, if they get the plan or reach it first", arguments: [true, false])
+    func lateVoters(getPlan: Bool) throws {
         let site = try Site(.combined(3), seed: 1)
         defer { site.close() }
         site.stop()
         let plan = try site.recover([1])
         try site.wait("the voter leads the partition") { site.state?.leader == 1 }
-        for id: NodeID in [2, 3] { #expect(try site.stopped(id).apply(plan).isChanged) }
+        for id: NodeID in [2, 3] where getPlan { #expect(try site.stopped(id).apply(plan).isChanged) }
         try site.finish(plan)
     }
 }
