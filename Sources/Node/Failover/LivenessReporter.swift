@@ -161,7 +161,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         let reason = self.isConvicted ? "this broker was fenced" : "neither the controller nor a broker answers"
         self.log.warn("sending clients to other brokers", ["reason": LogValue(reason)])
         self.platform.largeRequests.execute { [replicas = self.services.replicas] in
-            for partition in replicas.all { partition.dismissProducers() }
+            // A coordinator would resign, and not load its partition again without an election.
+            for partition in replicas.all where !partition.isInternal { partition.dismissProducers() }
         }
     }
 

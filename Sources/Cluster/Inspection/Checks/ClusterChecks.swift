@@ -142,6 +142,8 @@ package struct ClusterChecks {
 
     private func missingReplicas(on broker: NodeID, hasBadDisk: Bool) -> Observation? {
         guard let damage = self.partitions.damage[broker] else { return nil }
+        // A demoted broker is kept out of the ISRs, and has its own finding.
+        guard damage.isBlocking || !self.view.image.brokers(in: .demoted).contains(broker) else { return nil }
         // A partition without a leader waits for a replica that is down, not for those that run.
         let isWaiting =
             damage.count == damage.offline.count

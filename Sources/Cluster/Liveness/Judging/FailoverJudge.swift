@@ -168,7 +168,8 @@ package struct FailoverJudge: Sendable {
         if let last = self.probations[id], last.epoch == epoch,
             now - last.lastFault < threshold.times(2 * lengths.upperBound)
         {
-            length = min(last.length * 2, lengths.upperBound)
+            // A demoted broker that is fenced has not relapsed, but got worse.
+            length = image.brokers(in: .demoted).contains(id) ? last.length : min(last.length * 2, lengths.upperBound)
         }
         self.probations[id] = Probation(epoch: epoch, start: now, length: length, lastFault: now)
         self.convictions[id] = now

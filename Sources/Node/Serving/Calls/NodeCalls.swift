@@ -213,7 +213,12 @@ package final class NodeCalls: NodeComponent {
 
     package func replicasUpdated(_ publication: MetadataPublication) {
         guard !publication.delta.changedBrokers.isEmpty else { return }
-        let nodes = Set(publication.image.brokers.keys).union(publication.image.controllers.keys)
+        let image = publication.image
+        // Calls to a broker that has fallen silent would wait for their timeouts.
+        let silent = publication.delta.changedBrokers.intersection(image.suspectedBrokers).filter {
+            image.brokers[$0]?.isFenced == true
+        }
+        let nodes = Set(image.brokers.keys).union(image.controllers.keys).subtracting(silent)
         for links in self.links { links.keep(only: nodes) }
     }
 

@@ -39,8 +39,8 @@ package struct FindingsRecord: Sendable {
 
     /// What a scenario can expect.
     static let checks = ClusterChecks.names + ["store", "throughput", "inspection"]
-    /// These count events of the last ten minutes, so they outlast a run.
-    private static let lasting: Set = ["isr", "group"]
+    /// These remember events for up to ten minutes, so they outlast a run.
+    private static let lasting: Set = ["isr", "group", "failover"]
 
     /// - Parameter checks: empty if none may fire.
     package init(expecting checks: [String]) { self.expected = checks }

@@ -94,11 +94,12 @@ struct FailoverScenarios {
             let events = try self.events(s, on: [2, 1, 3])
             try s.inflict(.cutFromPeers(1))
             _ = try self.failover(s, of: events, from: 1)
+            let without = s.committedMetadata.partition(events)
             try s.heal()
             try s.wait(until: "it has caught up") { s.replica(of: events, on: 1)?.logEndOffset == 2 }
             try s.write(to: events)
             try s.pass(.milliseconds(500))
-            #expect(s.committedMetadata.partition(events)?.isr.sorted() == [2, 3])
+            #expect(s.committedMetadata.partition(events) == without)
             try s.inflict(.kill(3))
             try s.wait(until: "it stands in") { s.replica(of: events, on: 2)?.isr == [1, 2] }
             try s.write(to: events)
@@ -164,6 +165,20 @@ struct FailoverScenarios {
             #expect(try s.result(of: s.beginRead(of: events, at: 1)) == .notLeaderOrFollower)
             #expect(try s.metadata(of: events, at: 1).leader == NodeID.none)
             #expect(try s.metadata(of: single, at: 1).leader == 1)
+        }
+    }
+
+    @Test("A coordinator that was cut off but not replaced goes on")
+    func isolatedCoordinator() throws {
+        try Scenario.run(self.split) { s in
+            let group = try s.group(on: [1, 2, 3])
+            try group.commit(1)
+            try s.pass(.seconds(2))
+            try s.inflict(.cutFromNodes(1), .cutFromNodes(2))
+            _ = try group.beginCommit(2)
+            try s.pass(.seconds(3))
+            try s.heal()
+            try group.commit(3)
         }
     }
 
