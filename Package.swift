@@ -159,11 +159,16 @@ let targets: [Target] =
             target("ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"]),
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
             target("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives"]),
+            target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
+            target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
+            target(
+                "LossReports",
+                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             target(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Liveness", "Quotas",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports",
                 ]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
@@ -179,9 +184,7 @@ let targets: [Target] =
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
             target("PageCaching", ["ApusCore"]),
-            target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
-            target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
-            target("Inspection", ["ApusCore", "ClusterMetadata", "Liveness", "TimeZones"]),
+            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness", "LossReports"]),
             target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
     + room(
@@ -206,13 +209,14 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
                     "StateMachine", "Replication", "Transactions", "RequestChannels", "Lag", "StoredObjects", "Tiering",
-                    "WriteAhead", "PageCaching",
+                    "WriteAhead", "PageCaching", "LossReports",
                 ]),
             target(
                 "RemoteTier",
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering",
+                    "LossReports",
                 ]),
             target(
                 "WriteAheadLog",
@@ -249,7 +253,7 @@ let targets: [Target] =
                     "CoordinatorRuntime", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaStoredMessages", "LogStorage", "Logins", "Networking", "Quorum", "Quotas", "Raft",
                     "Replicas", "RequestChannels", "SASL", "Serving", "StateMachine", "StorageFormat", "Telemetry",
-                    "Liveness",
+                    "Liveness", "BrokerReports", "LossReports",
                 ]),
             target(
                 "Coordinators",
@@ -286,6 +290,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Authorization", "Broker", "BrokerReports", "ClusterMetadata", "Coordinators",
                     "EventLoop", "Groups", "KafkaPrimitives", "Lag", "Networking", "Replicas", "Serving", "LogStorage",
+                    "LossReports", "Configuration", "Telemetry",
                 ]),
             target(
                 "StoreKeeping",
@@ -301,7 +306,7 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier", "Failover",
+                    "RemoteTier", "Failover", "LossReports",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -366,7 +371,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Authorization", "Balancing", "BrokerReports", "ClusterMetadata", "Configuration",
                     "Inspection", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Reporting", "SASL",
-                    "Scaling", "Serving", "StorageFormat", "Lag",
+                    "Scaling", "Serving", "StorageFormat", "Lag", "LossReports",
                 ]),
             target(
                 "ThroughputAPI",
@@ -426,7 +431,7 @@ let targets: [Target] =
                     "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient", "Authorization",
                     "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly", "ObjectStore",
                     "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones", "Metering", "Throughput",
-                    "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting",
+                    "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -469,7 +474,7 @@ let targets: [Target] =
                     "KafkaStoredMessages", "Lag", "LocalCluster", "Logins", "ManagementAPI", "Metering", "Monitoring",
                     "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
                     "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
-                    "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft",
+                    "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -539,10 +544,13 @@ let targets: [Target] =
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),
             tests("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests(
+                "LossReports",
+                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
+            tests(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "TestSupport",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "TestSupport", "LossReports",
                 ],
                 resources: [.copy("Golden")]),
             tests(
@@ -564,7 +572,7 @@ let targets: [Target] =
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
             tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine"]),
-            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
+            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones", "LossReports"]),
         ])
     + room(
         "Node",
@@ -672,7 +680,7 @@ let targets: [Target] =
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
-                    "TestSupport", "QuorumRecovery", "StorageFormat",
+                    "TestSupport", "QuorumRecovery", "StorageFormat", "LossReports",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives"], resources: [.copy("Corpus")]),

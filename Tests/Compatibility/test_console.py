@@ -54,6 +54,7 @@ PAGES = [
     ("access", {"tab": "tokens"}, "Create token"),
     ("access", {"tab": "addresses"}, "Add lists"),
     ("findings", {}, "Open findings"),
+    ("losses", {}, "Loss reports"),
     ("alerts", {}, "Firing"),
     ("alerts", {"tab": "rules"}, "Add rule"),
     ("alerts", {"tab": "silences"}, "Add silence"),

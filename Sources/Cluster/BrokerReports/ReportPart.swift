@@ -27,11 +27,11 @@ extension ReportPart {
 }
 
 extension ByteReader {
-    mutating func part<Part: ReportPart>() throws(DecodeError) -> Part { try Part(from: &self) }
+    package mutating func part<Part: ReportPart>() throws(DecodeError) -> Part { try Part(from: &self) }
 }
 
 extension ByteWriter {
-    mutating func put(_ part: some ReportPart) { part.encode(into: &self) }
+    package mutating func put(_ part: some ReportPart) { part.encode(into: &self) }
 }
 
 extension Int64: ReportPart {

@@ -42,8 +42,8 @@ extension Controller {
         } else if self.judge.nextReview <= now {
             verdict = self.reviewBrokers(&draft, now: now)
         } else if self.schedule.uncleanElectionDeadline <= now {
-            let isComplete = self.electUncleanly(&draft)
-            self.schedule.electedUncleanly(now: now, isComplete: isComplete)
+            let next = self.electUncleanly(&draft, now: now, time: time)
+            self.schedule.electedUncleanly(now: now, next: next)
         } else if self.schedule.relocationDeadline <= now {
             let isComplete = self.relocateLeaders(&draft)
             self.schedule.relocated(
@@ -68,8 +68,10 @@ extension Controller {
     mutating func finish<Response>(
         _ draft: consuming RecordDraft, _ response: Response, now: Instant, isAtomic: Bool = true
     ) -> CommandResult<MetadataRecord, Response> {
+        // A replica that sees an unclean election must see its report too, so that it keeps what it truncates.
+        let hasReports = draft.storeLossReports() && draft.records.count <= RecordDraft.userRecordsMax
         if !draft.records.isEmpty { self.schedule.wrote(now: now) }
-        return draft.result(response, isAtomic: isAtomic)
+        return draft.result(response, isAtomic: isAtomic || hasReports)
     }
 
     /// The connection over which a broker sends heartbeats was lost.
@@ -94,19 +96,5 @@ extension Controller {
             .map { (deadline: self.sessions.deadline(of: $0.id), id: $0.id) }
             .filter { $0.deadline <= now }
             .min { ($0.deadline, $0.id) < ($1.deadline, $1.id) }?.id
-    }
-
-    /// Elects leaders outside of the ISR for partitions without a leader whose topic allows it.
-    ///
-    /// - Returns: false if there are more than one tick can elect.
-    private func electUncleanly(_ draft: inout RecordDraft) -> Bool {
-        for partition in self.image.partitions(where: { !$0.hasLeader }) {
-            guard let topic = self.image.topic(id: partition.topicID) else { continue }
-            guard self.policy.allowsUncleanElection(of: topic.name, in: self.image) else { continue }
-            guard draft.records.count < Self.electionsMax else { return false }
-            let change = draft.change(of: partition, eligibility: draft.eligibility, policy: self.policy)
-            if let record = change?.record() { draft.append(.partitionChange(record)) }
-        }
-        return true
     }
 }

@@ -26,6 +26,7 @@ package struct Controller: ReplicatedStateMachine {
     /// The brokers that were fenced early, and when their sessions would have expired.
     var awaited: [NodeID: Instant] = [:]
     var schedule: Schedule
+    var answers = ReplicaAnswers()
     var random: SeededRandom
     let rules: any ConfigurationRules
     /// Topic names by collision key, for names with characters that can collide.
@@ -71,6 +72,7 @@ package struct Controller: ReplicatedStateMachine {
         for (_, token) in image.delegationTokens { self.tokenCounts.replace(nil, by: token) }
         if !image.drainedZones.isEmpty { self.schedule.relocate() }
         self.reviewCloudOwners()
+        self.reviewLeaderless()
     }
 
     package mutating func apply(
@@ -87,6 +89,7 @@ package struct Controller: ReplicatedStateMachine {
         let oldToken = tokenID.flatMap { self.image.delegationTokens[$0] }
         try self.image.apply(record, at: offset, epoch: epoch)
         if let tokenID { self.tokenCounts.replace(oldToken, by: self.image.delegationTokens[tokenID]) }
+        self.reviewLeaderless(after: record)
         switch record {
         case .registerBroker(let record):
             self.sessions.registered(record.brokerId, epoch: record.brokerEpoch, at: offset)

@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import KafkaStoredMessages
+import LossReports
 import StateMachine
 
 /// The records of a command, and the image that results from them.
@@ -12,6 +13,8 @@ struct RecordDraft {
     private(set) var records: [MetadataRecord] = []
     /// Nil until the command places a cloud partition; see `withOwners`.
     var cloudOwners: CloudOwners?
+    /// The reports of its unclean elections, until `storeLossReports` makes records of them.
+    var lossReports: [LossReport] = []
     private let appendOffset: Offset
 
     /// The maximum number of records of a request, which is also that of a batch.

@@ -45,8 +45,9 @@ struct Schedule: Sendable {
         self.balanceDeadline = isComplete ? now + self.balanceInterval : now
     }
 
-    mutating func electedUncleanly(now: Instant, isComplete: Bool) {
-        self.uncleanElectionDeadline = isComplete ? now + self.uncleanElectionInterval : now
+    /// - Parameter next: when elections that wait continue; nil if none waits.
+    mutating func electedUncleanly(now: Instant, next: Instant?) {
+        self.uncleanElectionDeadline = min(next ?? .distantFuture, now + self.uncleanElectionInterval)
     }
 
     /// Expired delegation tokens were removed.
@@ -100,7 +101,7 @@ struct Schedule: Sendable {
         if self.balanceDeadline != .distantFuture { self.balanceDeadline = Instant(nanoseconds: .min) }
     }
 
-    /// Checks partitions without a leader with the next tick, because `unclean.leader.election.enable` has changed.
+    /// Checks partitions without a leader with the next tick, because an unclean election may be due.
     mutating func electUncleanly() {
         self.uncleanElectionDeadline = Instant(nanoseconds: .min)
     }

@@ -8,6 +8,7 @@ import Failover
 import FileSystem
 import LogStorage
 import Logins
+import LossReports
 import Networking
 import Quotas
 import RemoteTier
@@ -32,6 +33,7 @@ package struct BrokerParts: Sendable {
     let peers: PeerAccess
     let reporter: BrokerReporter
     let reports: ReportKeeper
+    let recoveries: RecoveryCaller
     /// Nil without an object store.
     let storeMonitor: StoreMonitor?
 
@@ -86,11 +88,12 @@ package struct BrokerParts: Sendable {
             services: self.services, coordinators: self.coordinators, platform: platform, calls: self.calls
         ) { [listeners] in listeners.requestMetrics }
         self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
+        self.recoveries = RecoveryCaller(calls: self.calls)
         self.storeMonitor = StoreMonitor(self.services.tier, coldReads: self.services.coldReads, metrics: node.metrics)
         self.components =
             [
                 ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
-                self.coordinators, self.calls, self.reporter, self.reports,
+                self.coordinators, self.calls, self.reporter, self.reports, self.recoveries,
                 BrokerAPIs.ofBroker(
                     self.services, store, self.coordinators.transactions, producerIDs: producerIDs,
                     forwarded: forwarded, loggers: node.loggers, configs: node.configChanges),
@@ -103,6 +106,7 @@ package struct BrokerParts: Sendable {
                     configuration: configuration, loop: platform.largeRequests, access: access,
                     log: logs.logger("balancer"), metrics: node.metrics),
             ] + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter)
+            + Self.statementSenders(self.services, self.calls, on: platform.largeRequests)
             + Self.ofFailover(node, self.services, store, access, self.calls, channel) + [self.listeners]
     }
 
@@ -117,6 +121,14 @@ package struct BrokerParts: Sendable {
                 services: services, store: store, platform: node.platform, peers: peers, calls: calls,
                 controller: channel, log: node.logs.logger("broker")),
         ]
+    }
+
+    private static func statementSenders(_ services: BrokerServices, _ calls: NodeCalls, on loop: EventLoop)
+        -> [any NodeComponent]
+    {
+        [StatementQueue.Subject.logs, .returns].map {
+            StatementSender($0, services: services, calls: calls, loop: loop)
+        }
     }
 
     /// The components for the object store; none without one.

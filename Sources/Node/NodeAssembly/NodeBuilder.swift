@@ -106,7 +106,7 @@ package struct NodeBuilder {
             }
         if let broker {
             node.configChanges.connect(broker.calls)
-            controller?.serve(broker.calls)
+            controller?.connect(broker.calls)
         }
         for service in services { components.add(service) }
 
@@ -127,7 +127,7 @@ package struct NodeBuilder {
             localID: self.configuration.nodeID, metadata: node.metadata, brokers: nil,
             controllers: self.access(to: location))
         node.configChanges.connect(calls)
-        controller?.serve(calls)
+        controller?.connect(calls)
         guard let assemble = self.controllerServices else { return [calls] }
         let host = ControllerHost(
             configuration: self.configuration, platform: self.platform, metrics: self.metrics, calls: calls)

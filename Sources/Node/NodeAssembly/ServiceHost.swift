@@ -30,6 +30,7 @@ package struct ServiceHost: Sendable {
     package let calls: NodeCalls
     package let reporter: BrokerReporter
     package let reports: ReportKeeper
+    package let recoveries: RecoveryCaller
     package let broker: BrokerServices
     package let coordinators: BrokerCoordinators
     package let store: LogStore
@@ -52,6 +53,7 @@ package struct ServiceHost: Sendable {
         self.calls = broker.calls
         self.reporter = broker.reporter
         self.reports = broker.reports
+        self.recoveries = broker.recoveries
         self.broker = broker.services
         self.coordinators = broker.coordinators
         self.store = broker.store

@@ -3,6 +3,7 @@ package import ClusterMetadata
 import Configuration
 package import EventLoop
 package import LogStorage
+import LossReports
 package import ObjectStore
 package import Replicas
 package import StoredObjects
@@ -155,7 +156,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         guard !self.lifetime.isCancelled else { return }
         let (image, delta) = (publication.image, publication.delta)
         let isFirst = self.image.lastOffset < 0
-        if isFirst || delta.changedConfigurations.contains(where: { $0.kind == .broker }) { self.configure(image) }
+        if isFirst || delta.hasChangedBrokerConfigurations { self.configure(image) }
         // A look may complete here. It checks the leader and the epoch in the new image.
         self.fence.applied(image, identity: self.storeID == .zero ? nil : self.storeID)
         let reconfigured = delta.changedConfigurations.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }

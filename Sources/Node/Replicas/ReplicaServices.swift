@@ -40,6 +40,7 @@ package final class ReplicaServices: Sendable {
     /// Limits the rate at which this broker copies replicas that are added to it.
     let moveThrottle: MoveThrottle
     let producerTally = ProducerTally()
+    let uncleanElections = UncleanElections()
     package let suspicions = PeerSuspicions()
     package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()

@@ -115,6 +115,9 @@ static const unsigned char pages_configs_js[] = {
 static const unsigned char pages_destinations_js[] = {
 #embed "../Console/Site/pages/destinations.js"
 };
+static const unsigned char pages_elections_js[] = {
+#embed "../Console/Site/pages/elections.js"
+};
 static const unsigned char pages_findings_js[] = {
 #embed "../Console/Site/pages/findings.js"
 };
@@ -286,6 +289,7 @@ static const apus_console_file files[] = {
     {"pages/clients.js", pages_clients_js, sizeof pages_clients_js},
     {"pages/configs.js", pages_configs_js, sizeof pages_configs_js},
     {"pages/destinations.js", pages_destinations_js, sizeof pages_destinations_js},
+    {"pages/elections.js", pages_elections_js, sizeof pages_elections_js},
     {"pages/findings.js", pages_findings_js, sizeof pages_findings_js},
     {"pages/groups/actions.js", pages_groups_actions_js, sizeof pages_groups_actions_js},
     {"pages/groups/group.js", pages_groups_group_js, sizeof pages_groups_group_js},

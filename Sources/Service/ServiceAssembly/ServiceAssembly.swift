@@ -78,6 +78,7 @@ package struct ServiceAssembly {
         let commandRoutes =
             (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
             + ThroughputRoutes(leases: leases).all
+            + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
         if inspector != nil {
             let router = Router(node: node, routes: commandRoutes + [records.groupList])
             CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())

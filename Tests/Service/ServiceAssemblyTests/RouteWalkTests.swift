@@ -61,6 +61,7 @@ struct RouteWalkTests {
         "/restore": #"{"zone":"zone-1"}"#, "/plan": #"{"topics":["acme.t"],"brokers":[1]}"#,
         "/reassignments": #"{"partitions":[\#(Self.partition),"replicas":[1]}]}"#, "/cancel": #"{"all":true}"#,
         "/elections": #"{"all":true}"#, "/voters": #"{"id":2}"#,
+        "/recoveries": #"{"partitions":[\#(Self.partition)}]}"#,
         "/features": #"{"levels":{"group.version":0},"direction":"downgrade"}"#,
         "cordon": #"{"path":"/logs"}"#, "/empty": #"{"path":"/logs"}"#,
         "/move": #"{"to":"/logs","partitions":[\#(Self.partition)}]}"#,

@@ -5,7 +5,7 @@ import KafkaProtocol
 package enum LeaderElection: Int8, Sendable {
     /// Elects the first replica, if it is in sync.
     case preferred = 0
-    /// Elects any running replica of a partition without a leader. Acknowledged records may be lost.
+    /// Elects the best running replica of a partition without a leader. Acknowledged records may be lost.
     case unclean = 1
 }
 

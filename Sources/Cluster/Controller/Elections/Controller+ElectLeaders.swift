@@ -2,11 +2,12 @@ import ApusCore
 import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
+import LossReports
 package import StateMachine
 
 extension Controller {
-    /// ElectLeaders, key 43, versions 0-2: elects the preferred replica, or any live replica for a partition without a
-    /// leader.
+    /// ElectLeaders, key 43, versions 0-2: elects the preferred replica, or the best live replica for a partition
+    /// without a leader.
     ///
     /// Version 0 has only preferred elections. A request without partitions applies to all, and the response omits
     /// those that need no election.
@@ -33,7 +34,8 @@ extension Controller {
                 guard answered.insert(TopicPartition(topic: topic.topic, partition: partition)).inserted else {
                     continue
                 }
-                let error = missing ?? self.elect(election, topic: topic.topic, partition: partition, in: &draft)
+                let error =
+                    missing ?? self.elect(election, topic: topic.topic, partition: partition, context.time, in: &draft)
                 if request.topicPartitions == nil, error?.code == .electionNotNeeded { continue }
                 var answer = ElectLeadersResponse.PartitionResult()
                 answer.partitionId = partition
@@ -68,7 +70,7 @@ extension Controller {
         case unclean = 1
     }
 
-    private func electionTargets(_ request: ElectLeadersRequest) -> [ElectLeadersRequest.TopicPartitions] {
+    func electionTargets(_ request: ElectLeadersRequest) -> [ElectLeadersRequest.TopicPartitions] {
         if let requested = request.topicPartitions { return requested }
         return self.image.topics.sortedKeys().compactMap { id in
             guard let topic = self.image.topic(id: id) else { return nil }
@@ -80,7 +82,8 @@ extension Controller {
     }
 
     private func elect(
-        _ election: ElectionKind, topic name: String, partition index: PartitionIndex, in draft: inout RecordDraft
+        _ election: ElectionKind, topic name: String, partition index: PartitionIndex, _ time: Timestamp,
+        in draft: inout RecordDraft
     ) -> ControllerError? {
         guard let topic = draft.image.topic(named: name), let state = topic[index] else {
             return ControllerError(.unknownTopicOrPartition, "No such partition as \(name)-\(index)")
@@ -94,10 +97,11 @@ extension Controller {
         let partition = TopicIDPartition(topicID: topic.id, partition: index)
         var change = draft.change(of: partition, eligibility: draft.eligibility, policy: self.policy)
         change?.election = election == .unclean ? .unclean : .preferred
-        guard let record = change?.record() else {
-            return ControllerError(
-                election == .preferred ? .preferredLeaderNotAvailable : .eligibleLeadersNotAvailable)
+        if election == .unclean {
+            let leader = change.flatMap { self.elect($0, leader: nil, trigger: .request, time: time, in: &draft) }
+            return leader == nil ? ControllerError(.eligibleLeadersNotAvailable) : nil
         }
+        guard let record = change?.record() else { return ControllerError(.preferredLeaderNotAvailable) }
         draft.append(.partitionChange(record))
         return nil
     }

@@ -30,6 +30,8 @@ struct PartitionChange {
     var targetDirectories: [NodeID: KafkaUUID] = [:]
     /// Replicas with an unclean shutdown, which leave the ELR.
     var uncleanShutdownReplicas: [NodeID] = []
+    /// The replica that an unclean recovery has chosen from `uncleanChoice`.
+    var uncleanLeader: NodeID?
 
     private var targetELR: [NodeID]
 
@@ -38,8 +40,16 @@ struct PartitionChange {
         case online
         /// Elects the preferred leader if possible.
         case preferred
-        /// Elects any live replica if there is none in the ISR and ELR.
+        /// Allows a live replica outside of the ISR and ELR.
         case unclean
+    }
+
+    /// The replicas among which an unclean recovery chooses.
+    struct UncleanChoice {
+        /// The live replicas in order of preference; not empty.
+        var candidates: [NodeID]
+        /// The last known leader, if it is among them and the ISR and ELR are empty.
+        var lastLeader: NodeID?
     }
 
     init(
@@ -140,6 +150,9 @@ struct PartitionChange {
         if self.isValidLeader(self.before.leader) { return (self.before.leader, false) }
         let candidates = self.candidates
         if let clean = candidates.first(where: { self.isValidLeader($0) }) { return (clean, false) }
+        if let chosen = self.uncleanLeader, candidates.contains(chosen) { return (chosen, true) }
+        // Several replicas must state their logs first, which they do when the partition has no leader.
+        guard candidates.count == 1 else { return (.none, false) }
         if let last = self.lastKnownLeader() { return (last, true) }
         if self.election == .unclean,
             let living = candidates.first(where: { self.eligibility.accepts($0, in: self.before) })
@@ -164,6 +177,14 @@ struct PartitionChange {
         let holdsEverything =
             self.targetISR.contains(replica) || (self.targetISR.isEmpty && self.targetELR.contains(replica))
         return holdsEverything && self.eligibility.accepts(replica, in: self.before)
+    }
+
+    /// Nil if the partition has a leader, only one replica, no live one, or one that can be elected cleanly.
+    var uncleanChoice: UncleanChoice? {
+        guard !self.before.hasLeader, self.targetReplicas.count > 1 else { return nil }
+        let live = self.candidates.filter { self.eligibility.accepts($0, in: self.before) }
+        guard !live.isEmpty, !live.contains(where: self.isValidLeader) else { return nil }
+        return UncleanChoice(candidates: live, lastLeader: self.lastKnownLeader())
     }
 
     /// The last known leader, if it is the only one and the ISR and ELR are empty. It has the most records.

@@ -11,7 +11,7 @@ package struct ClusterChecks {
     package static let names = [
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
-        "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name,
+        "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name, LossCheck.name,
     ]
 
     /// The checks that see a node which is down, or its effects.
@@ -63,6 +63,9 @@ package struct ClusterChecks {
         }
         results.observations += self.clocks + FailoverCheck.observations(in: image) + [self.zoneRisk].compactMap(\.self)
         results.add(self.controllers)
+        if let loss = LossCheck.observation(in: image, at: self.view.time, pace: self.pace) {
+            results.observations.append(loss)
+        }
         if self.view.voters == nil { self.blameQuorum(in: &results) }
         // Nodes come back one by one.
         if let resumedAt = self.view.resumedAt, self.view.time - resumedAt < self.grace.milliseconds {

@@ -241,12 +241,18 @@ package final class ControllerHandlers: @unchecked Sendable {
     }
 
     private func electLeaders(_ request: Request) throws {
-        try self.run(request, ElectLeadersRequest.self) { controller, message, context in
-            controller.electLeaders(message, context: context)
-        } refusal: { _, error in
-            var response = ElectLeadersResponse()
-            response.errorCode = error
-            return response
+        self.service.whenAnswered(try request.decode(ElectLeadersRequest.self)) {
+            do {
+                try self.run(request, ElectLeadersRequest.self) { controller, message, context in
+                    controller.electLeaders(message, context: context)
+                } refusal: { _, error in
+                    var response = ElectLeadersResponse()
+                    response.errorCode = error
+                    return response
+                }
+            } catch {
+                request.refuse("cannot handle \(request.apiKey): \(error)")
+            }
         }
     }
 

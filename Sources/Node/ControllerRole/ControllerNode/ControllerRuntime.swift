@@ -1,4 +1,5 @@
 package import ApusCore
+import BrokerReports
 package import ClusterMetadata
 package import Configuration
 import Controller
@@ -6,6 +7,7 @@ import EventLoop
 import KafkaPrimitives
 import Liveness
 package import Logins
+import LossReports
 package import Networking
 import Quorum
 import Raft
@@ -53,6 +55,36 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
         follower.controller = self.service
     }
 
+    /// Serves the calls of brokers to the controller. Called once, before the start.
+    package func connect(_ calls: NodeCalls) {
+        for kind in [NodeCallKind.replicaLogs, .replicaReturns] {
+            self.serve(kind, on: calls) { $0.receive($1, reply: $2) }
+        }
+        self.serve(.uncleanRecovery, on: calls) { $0.recover($1, reply: $2) }
+        self.serve(.livenessReport, on: calls) { (service, report: LivenessReport, reply) in
+            reply(service.receive(report).map { .success($0.payload) } ?? .failure(.refused(.notController)))
+        }
+    }
+
+    /// Decodes on the thread of the call, and calls `handler` on the quorum's loop.
+    private func serve<Message: ReportPart>(
+        _ kind: NodeCallKind, on calls: NodeCalls,
+        _ handler: @escaping @Sendable (ControllerService, Message, @escaping NodeCalls.Reply) -> Void
+    ) {
+        calls.serve(kind) { [weak self, loop = self.service.loop] payload, reply in
+            let message: Message
+            do {
+                message = try Message(payload: payload)
+            } catch {
+                // It is from a release with another layout.
+                return reply(.failure(.unsupported))
+            }
+            guard let self, loop.execute({ handler(self.service, message, reply) }) else {
+                return reply(.failure(.stopping))
+            }
+        }
+    }
+
     package func apis(at place: APIPlace) -> [ServedAPI] {
         switch place {
         case .broker: []
@@ -68,21 +100,6 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
         guard publication.delta.changedConfigurations.contains(.defaultBroker) else { return }
         let failover = FailoverConfiguration(self.layers, cluster: publication.image.configuration(of: .defaultBroker))
         self.service.failoverConfigured(failover.brokerSilence.map(Threshold.init))
-    }
-
-    /// Takes the liveness reports of brokers.
-    package func serve(_ calls: NodeCalls) {
-        calls.serve(.livenessReport) { [loop = self.service.loop] payload, reply in
-            do throws(DecodeError) {
-                let report = try LivenessReport(decoding: payload)
-                loop.execute {
-                    reply(
-                        self.service.receive(report).map { .success($0.encoded) } ?? .failure(.refused(.notController)))
-                }
-            } catch {
-                reply(.failure(.refused(.invalidRequest)))
-            }
-        }
     }
 
     /// A connection to a listener of the controller was closed.

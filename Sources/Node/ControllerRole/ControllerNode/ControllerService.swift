@@ -21,7 +21,7 @@ package final class ControllerService {
     private let bootstrap: [MetadataRecord]
     private let probe: BrokerProbe
     private var random: SeededRandom
-    private let runtime: CoordinatorRuntime<Controller, QuorumRuntime>
+    let runtime: CoordinatorRuntime<Controller, QuorumRuntime>
     /// The connection of the last request of each broker.
     private var connections: [NodeID: UInt64] = [:]
 

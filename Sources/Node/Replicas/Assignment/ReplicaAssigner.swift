@@ -3,6 +3,7 @@ package import ClusterMetadata
 import Configuration
 package import EventLoop
 import LogStorage
+import LossReports
 import Replication
 import Synchronization
 import Telemetry
@@ -59,7 +60,8 @@ package final class ReplicaAssigner: Sendable {
         self.loop.assertInEventLoop()
         let image = publication.image
         let delta = publication.delta
-        if delta.changedConfigurations.contains(where: { $0.kind == .broker }) { self.applySettings(image) }
+        if delta.hasChangedBrokerConfigurations { self.applySettings(image) }
+        self.services.uncleanElections.apply(publication)
         self.services.moveThrottle.apply(publication, now: self.loop.clock.monotonic)
         self.fetchers.brokersChanged(delta.changedBrokers, image: image)
         for observer in self.observers.sorted(by: { $0.key < $1.key }) { observer.value.metadataChanged(publication) }
@@ -70,7 +72,7 @@ package final class ReplicaAssigner: Sendable {
         for id in changed { self.apply(id, &round) }
         self.moveFetchers(round)
         if self.tier != nil { self.watchOwners(of: changed, image) }
-        self.applyConfigurations(delta.changedConfigurations, image)
+        self.applyConfigurations(delta.changedConfigurations.subtracting([LossReportStore.resource]), image)
         self.applyBrokers(round.demoted.symmetricDifference(self.demoted).union(delta.changedBrokers).sorted(), round)
         self.demoted = round.demoted
         self.mover.applied(image)

@@ -255,8 +255,9 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                     "end": LogValue(leaderEnd.endOffset),
                 ])
             let end = partition.progress.log.endOffset
+            let election = self.services.uncleanElections[partition.id]
             self.performTruncation(partition, leaderEpoch: leaderEpoch) {
-                partition.truncate(divergingAt: leaderEnd, endOffset: end, leaderEpoch: leaderEpoch)
+                partition.truncate(divergingAt: leaderEnd, endOffset: end, leaderEpoch: leaderEpoch, election: election)
             }
         case .queryLeaderOffsets(let leaderEpoch):
             self.queryOffsets(partition, leaderEpoch: leaderEpoch)
@@ -395,8 +396,9 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             "truncating log",
             ["partition": LogValue(partition.topicPartition), "how": LogValue("\(truncation)")])
         let end = partition.progress.log.endOffset
+        let election = self.services.uncleanElections[partition.id]
         self.performTruncation(partition, leaderEpoch: leaderEpoch) {
-            partition.truncate(truncation, endOffset: end, leaderEpoch: leaderEpoch)
+            partition.truncate(truncation, endOffset: end, leaderEpoch: leaderEpoch, election: election)
         }
     }
 
@@ -414,6 +416,11 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                         "partition": LogValue(partition.topicPartition), "old_end": LogValue(end),
                         "new_end": LogValue(progress.log.endOffset), "bytes": LogValue(progress.removedByteCount),
                     ])
+                if let tail = progress.tail {
+                    self.log.warn(
+                        "set aside records that the leader lacks",
+                        ["partition": LogValue(partition.topicPartition), "directory": LogValue(tail.name)])
+                }
                 self.state.truncated(
                     partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch)
                 if progress.isFlushOwed { self.flush(partition, progress, leaderEpoch: leaderEpoch) }

@@ -21,6 +21,8 @@ package struct FollowerProgress: Sendable {
     var restartOffset: Offset?
     /// The size of the batches that a truncation has removed.
     package var removedByteCount: Int64 = 0
+    /// The directory in which a truncation has kept them.
+    var tail: TailFolder?
     /// Why a truncation has failed.
     var failure: LogError?
 }
@@ -93,10 +95,12 @@ extension Partition {
     /// Truncates the log as specified by `truncation`, unless its end is not `endOffset` any more.
     ///
     /// Blocks on the disk, without the partition's lock. The removal survives a power loss when this returns without an error.
+    ///
+    /// - Parameter election: see `LostTail.isKept`; nil if the leader has the removed records.
     package func truncate(
-        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch
+        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch? = nil
     ) -> FollowerProgress {
-        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch) { _ in truncation }
+        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch, election: election) { _ in truncation }
     }
 
     /// Truncates the log to the point where it diverges from the leader's, based on the leader's response.
@@ -104,9 +108,9 @@ extension Partition {
     /// Does nothing if the log end offset is not `endOffset` any more, because another fetcher has changed the log since
     /// the decision. The next fetch detects the divergence again.
     func truncate(
-        divergingAt leaderEnd: EpochEndOffset, endOffset: Offset, leaderEpoch: LeaderEpoch
+        divergingAt leaderEnd: EpochEndOffset, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch
     ) -> FollowerProgress {
-        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch) { state in
+        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch, election: election) { state in
             let local = state.epochEnd(of: leaderEnd.leaderEpoch)
             return FollowerFetchState.truncation(
                 leaderEnd: leaderEnd, localEnd: local.flatMap { $0.endOffset >= 0 ? $0 : nil }, log: state.bounds)
@@ -114,7 +118,8 @@ extension Partition {
     }
 
     private func truncate(
-        endOffset: Offset, leaderEpoch: LeaderEpoch, _ decide: @Sendable (State) -> FollowerTruncation
+        endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch?,
+        _ decide: @Sendable (State) -> FollowerTruncation
     ) -> FollowerProgress {
         var effects = ReplicaEffects()
         defer {
@@ -122,10 +127,13 @@ extension Partition {
         }
         return self.truncating.withLock { _ -> FollowerProgress in
             let (work, before) = self.withState { state in
-                state.prepareTruncation(decide(state), endOffset: endOffset, leaderEpoch: leaderEpoch)
+                state.prepareTruncation(
+                    decide(state), endOffset: endOffset, leaderEpoch: leaderEpoch, election: election)
             }
             guard let outcome = work?.perform() else { return before }
-            return self.withState { state in state.completeTruncation(outcome, effects: &effects) }
+            var after = self.withState { state in state.completeTruncation(outcome, effects: &effects) }
+            after.tail = work?.tail
+            return after
         }
     }
 }
@@ -139,17 +147,21 @@ extension Partition.State {
 
     /// Returns no work if the truncation is refused or not needed.
     fileprivate func prepareTruncation(
-        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch
+        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch?
     ) -> (LogTruncation?, FollowerProgress) {
         var progress = self.progress
         guard self.log.logEndOffset == endOffset else { return (nil, progress) }
         progress.error = self.replica.refusal(currentLeaderEpoch: leaderEpoch, leaderOnly: false)
         if progress.error == .noError, self.replica.isLeader { progress.error = .notLeaderOrFollower }
         guard progress.error == .noError else { return (nil, progress) }
+        func tail(_ offset: Offset) -> TailFolder? {
+            election.flatMap { self.tailFolder(truncatingTo: offset, election: $0) }
+        }
         switch truncation {
         case .none: return (nil, progress)
-        case .truncate(let offset): return (self.log.prepareTruncation(.end(offset)), progress)
-        case .restart(let offset): return (self.log.prepareTruncation(.restart(offset)), progress)
+        case .truncate(let offset): return (self.log.prepareTruncation(.end(offset), keeping: tail(offset)), progress)
+        case .restart(let offset):
+            return (self.log.prepareTruncation(.restart(offset), keeping: tail(offset)), progress)
         }
     }
 

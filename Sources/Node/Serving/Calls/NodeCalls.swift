@@ -11,7 +11,7 @@ import Synchronization
 /// The subject of a call between nodes. Each component declares its own. A number never changes its meaning.
 ///
 /// Reports use 1 to 15, the inspection 16 to 31, throughput and metering 32 to 47, storage 48 to 63, configs 64, liveness
-/// 65 to 69.
+/// 65 to 69, unclean recovery 70 to 79.
 package struct NodeCallKind: Hashable, Sendable {
     let number: Int16
     /// Part of the client id of the connections.
@@ -111,16 +111,18 @@ package final class NodeCalls: NodeComponent {
     /// Calls a broker once. `completion` is called once, on any thread, at the latest after `timeout`. A call of this
     /// broker uses no connection.
     ///
-    /// - Parameter image: has the address of the broker or controller; the published one by default.
+    /// - Parameters:
+    ///   - image: has the address of the broker or controller; the published one by default.
+    ///   - asController: reaches a node with both roles as a controller, which also works while its broker does not serve.
     package func call(
         _ kind: NodeCallKind, _ payload: ByteSlice, to broker: NodeID, in image: MetadataImage? = nil,
-        timeout: Interval, completion: @escaping Reply
+        asController: Bool = false, timeout: Interval, completion: @escaping Reply
     ) {
         let reply = self.limited(completion, to: timeout, broker: broker)
         guard broker != self.localID else { return self.handle(kind.number, payload, reply) }
         let line = Line(kind: kind.number, broker: broker)
         let image = image ?? self.metadata.current.image
-        let controller = image.brokers[broker] == nil ? image.controllers[broker] : nil
+        let controller = asController || image.brokers[broker] == nil ? image.controllers[broker] : nil
         guard let links = self.enter(line, name: kind.name, isController: controller != nil) else {
             return reply(.failure(.unreachable("too many calls wait for broker \(broker), or this node stops")))
         }

@@ -165,7 +165,7 @@ package struct Request: Sendable {
     }
 
     /// Closes the client's connection without a response and logs `reason`. Thread-safe.
-    func refuse(_ reason: String) {
+    package func refuse(_ reason: String) {
         if let envelope = self.envelope {
             // This is the connection of the forwarding broker, which closes the client's connection.
             envelope.refuse(.invalidRequest)

@@ -38,7 +38,7 @@ package final class ClusterWatch {
 
     /// New instances of the checks that apply to every simulation.
     package static func allChecks() -> [any Check] {
-        [QuorumCheck(), LeadershipCheck(), ReplicationCheck(), ClientCheck()]
+        [QuorumCheck(), LeadershipCheck(), ReplicationCheck(), ClientCheck(), RecoveryCheck()]
     }
 
     package func add(_ check: any Check) { self.checks.append(check) }

@@ -1,6 +1,9 @@
 package import ApusCore
+import BrokerReports
 import EventLoop
 import KafkaClient
+import LossReports
+import Serving
 
 /// An administrator who creates, extends and deletes topics, changes their configs and requests elections.
 package final class AdminWorkload: Workload, @unchecked Sendable {
@@ -40,8 +43,26 @@ package final class AdminWorkload: Workload, @unchecked Sendable {
         case 7:
             let topic = self.context.topics.randomElement(using: &self.requests.random)
             admin.electPreferred(topic, self.requests.start("electing preferred leaders"))
+        case 8: self.recover()
         default: admin.electPreferred(nil, self.requests.start("electing all preferred leaders"))
         }
+    }
+
+    /// Asks the controller for unclean elections as `apus leaders elect` does. Topics that must not lose records get a
+    /// dry run.
+    private func recover() {
+        guard let topic = self.context.topics.randomElement(using: &self.requests.random),
+            let controller = self.context.cluster.activeController?.id
+        else { return self.requests.start("no partition to recover")(.noError) }
+        let broker = self.context.cluster.shape.brokers.randomElement(using: &self.requests.random)?.id
+        let request = RecoveryRequest(
+            partitions: topic.partitions, leader: Bool.random(using: &self.requests.random) ? broker : nil,
+            isDryRun: !topic.allowsUncleanElection, principal: "User:administrator")
+        let note = self.requests.start(
+            request.isDryRun ? "trying to recover \(topic.name)" : "recovering \(topic.name)")
+        DirectCall(NodeCallRequest(.uncleanRecovery, payload: request.payload), from: self.requests.client) {
+            note($0?.errorCode ?? .networkException)
+        }.send(to: controller, port: ClusterShape.controllerPort)
     }
 
     private func make(_ admin: AdminClient) {

@@ -9,7 +9,7 @@ final class RandomRequests: @unchecked Sendable {
     /// Draws the intervals and the requests.
     var random: SeededRandom
     private let context: WorkloadContext
-    private let client: SimulatedClient
+    let client: SimulatedClient
     private let pause: Interval
     private var cluster: ClusterClient?
     private var next: ((AdminClient) -> Void)?

@@ -23,12 +23,18 @@ package struct LogTruncation: Sendable {
     }
 
     fileprivate let target: Target
+    /// Nil if the removed records are deleted.
+    package let tail: TailFolder?
     fileprivate let state: PartitionLog.Image
 
     /// Truncates the files and blocks on the disk. The removal survives a power loss if `completeTruncation` does not throw.
     package func perform() -> Outcome {
         let log = PartitionLog(self.state)
         do throws(LogError) {
+            if let tail = self.tail {
+                let offset: Offset? = if case .end(let offset) = self.target { offset } else { nil }
+                try log.keepTail(from: offset, in: tail)
+            }
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
             case .restart(let offset): try log.restart(atLeaderStart: offset)
@@ -43,10 +49,12 @@ package struct LogTruncation: Sendable {
 
 extension PartitionLog {
     /// Begins a truncation; `completeTruncation` must follow. Uses no file.
-    package func prepareTruncation(_ target: LogTruncation.Target) -> LogTruncation {
+    ///
+    /// - Parameter tail: where to keep the removed records. They survive a power loss there before they leave the log.
+    package func prepareTruncation(_ target: LogTruncation.Target, keeping tail: TailFolder? = nil) -> LogTruncation {
         precondition(!self.isBeingTruncated, "a truncation is in progress")
         self.isBeingTruncated = true
-        return LogTruncation(target: target, state: self.image)
+        return LogTruncation(target: target, tail: tail, state: self.image)
     }
 
     /// Takes over the result of a truncation, and throws its error if it has failed. Uses no file.

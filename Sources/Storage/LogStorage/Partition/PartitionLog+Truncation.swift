@@ -111,6 +111,7 @@ extension PartitionLog {
             let path = slot.path
             try LogError.storage { () throws(FileSystemError) in
                 guard try self.fileSystem.attributes(path) != nil else { return }
+                if try self.moveToTail(slot, of: segment) { return }
                 try slot.rename(to: path + SegmentFileName.deletedSuffix)
                 retired.append(slot)
             }

@@ -6,6 +6,7 @@ import { alertsPage } from "./alerts/page.js";
 import { brokerPage } from "./brokers/broker.js";
 import { brokersPage } from "./brokers/list.js";
 import { clientsPage } from "./clients.js";
+import { lossesPage } from "./elections.js";
 import { findingsPage } from "./findings.js";
 import { groupPage } from "./groups/group.js";
 import { groupsPage } from "./groups/list.js";
@@ -86,6 +87,7 @@ export const destinations = [
     key: "f",
     isOfCluster: true,
     render: findingsPage,
+    detail: { path: "losses", render: lossesPage },
   },
   { section: "Operations", path: "alerts", title: "Alerts", icon: "alerts", key: "l", render: alertsPage },
   {

@@ -5,6 +5,7 @@ import { cluster, health, onCluster } from "../core/cluster.js";
 import { h, patch } from "../core/dom.js";
 import { dateTime, duration, words } from "../core/format.js";
 import { may } from "../core/rights.js";
+import { href } from "../core/router.js";
 import { live } from "../ui/live.js";
 import { allClear, empty } from "../ui/states.js";
 import { choice, toolbar } from "../ui/table.js";
@@ -122,6 +123,7 @@ export function findingsPage(view) {
         "30",
         "The last 30 days",
       ]]),
+      h("a", { href: href("losses") }, "Unclean elections"),
     ),
     region,
   ];

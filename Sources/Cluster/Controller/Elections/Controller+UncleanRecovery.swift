@@ -1,0 +1,223 @@
+package import ApusCore
+import ClusterMetadata
+package import KafkaProtocol
+package import KafkaStoredMessages
+package import LossReports
+package import StateMachine
+
+/// Unclean recovery: when a replica outside of the ISR and ELR must lead, the one with the best log is elected, and a
+/// `LossReport` is committed with the election.
+extension Controller {
+    // MARK: - Statements of brokers
+
+    /// Takes the logs of partitions without a leader, and completes the reports that wait for this broker.
+    ///
+    /// The response is STALE_BROKER_EPOCH unless the statements are from the current process of the broker.
+    package mutating func receive(
+        _ message: BrokerStatements, context: ControllerContext
+    ) -> CommandResult<MetadataRecord, ErrorCode> {
+        guard let broker = self.image.brokers[message.broker], broker.epoch == message.brokerEpoch else {
+            return CommandResult(records: [], response: .staleBrokerEpoch)
+        }
+        var draft = self.draft(at: context.appendOffset)
+        for statement in message.statements {
+            let (partition, epoch) = (statement.partition, statement.leaderEpoch)
+            switch statement.content {
+            case .log(let log):
+                self.answers.take(log, of: partition, in: epoch, from: broker, self.image)
+                self.schedule.electUncleanly()
+            case .returned(let tail):
+                guard var report = LossReportStore.report(of: partition, leaderEpoch: epoch, in: draft.image),
+                    report.complete(by: broker.id, tail: tail, at: context.time),
+                    let record = LossReportStore.record(report)
+                else { continue }
+                draft.append(.config(record))
+            }
+        }
+        return self.finish(draft, .noError, now: context.now, isAtomic: false)
+    }
+
+    /// Looks at partitions without a leader with the next tick, if an applied record may allow an election.
+    mutating func reviewLeaderless(after record: MetadataRecord) {
+        switch record {
+        case .partitionChange(let change):
+            let partition = TopicIDPartition(topicID: change.topicId, partition: change.partitionId)
+            guard let state = self.image.partition(partition) else { return }
+            guard !state.hasLeader, state.replicas.count > 1 else { return self.answers.forget(partition) }
+            self.answers.hasLeaderless = true
+            self.schedule.electUncleanly()
+        case .brokerRegistrationChange: if self.answers.hasLeaderless { self.schedule.electUncleanly() }
+        case .removeTopic(let removal): self.answers.forget(removal.topicId)
+        default: break
+        }
+    }
+
+    /// A new controller continues the recoveries of the previous one.
+    mutating func reviewLeaderless() {
+        self.answers.hasLeaderless = !self.image.partitions { !$0.hasLeader && $0.replicas.count > 1 }.isEmpty
+        if self.answers.hasLeaderless { self.schedule.electUncleanly() }
+    }
+
+    // MARK: - Elections without a request
+
+    /// Elects leaders for the partitions whose last leader is back or whose topic allows unclean elections.
+    ///
+    /// - Returns: when to continue; nil if no election waits.
+    mutating func electUncleanly(_ draft: inout RecordDraft, now: Instant, time: Timestamp) -> Instant? {
+        var next: Instant?
+        let leaderless = self.image.partitions { !$0.hasLeader }
+        self.answers.hasLeaderless = !leaderless.isEmpty
+        for partition in leaderless {
+            guard draft.records.count < Self.electionsMax else { return now }
+            guard let change = draft.change(of: partition, eligibility: draft.eligibility, policy: self.policy) else {
+                continue
+            }
+            let choice = change.uncleanChoice
+            // The time of the replicas also runs while no election is allowed, so that a request need not wait for it.
+            let deadline = self.answers.deadline(for: choice?.candidates ?? [], change.id, self.image, now: now)
+            guard change.election == .unclean || choice?.lastLeader != nil else { continue }
+            if let deadline {
+                next = min(next ?? deadline, deadline)
+            } else {
+                _ = self.elect(change, leader: nil, trigger: .config, time: time, in: &draft)
+            }
+        }
+        return next
+    }
+
+    // MARK: - Elections on request
+
+    /// The partitions for which an ElectLeaders request may need the answers of replicas.
+    package func uncleanTargets(of request: ElectLeadersRequest) -> [TopicPartition] {
+        guard request.electionType == 1 else { return [] }
+        return self.electionTargets(request).flatMap { target in
+            target.partitions.map { TopicPartition(topic: target.topic, partition: $0) }
+        }
+    }
+
+    /// Whether a request that arrived at `arrival` should still wait for answers of live replicas.
+    package mutating func awaitsAnswers(for partitions: [TopicPartition], arrival: Instant, now: Instant) -> Bool {
+        guard now < arrival + ReplicaAnswers.patience else { return false }
+        let draft = self.draft(at: self.image.lastOffset + 1)
+        return partitions.contains { name in
+            guard let change = self.uncleanChange(of: name, in: draft), let choice = change.uncleanChoice else {
+                return false
+            }
+            return self.answers.deadline(for: choice.candidates, change.id, self.image, now: now) != nil
+        }
+    }
+
+    /// Holds unclean elections with the answers that are there. A dry run has the same response and no records.
+    package mutating func recover(
+        _ request: RecoveryRequest, context: ControllerContext
+    ) -> CommandResult<MetadataRecord, [RecoveryOutcome]> {
+        var draft = self.draft(at: context.appendOffset)
+        let outcomes = request.partitions.prefix(RecoveryRequest.partitionsMax).map {
+            self.recover($0, leader: request.leader, time: context.time, in: &draft)
+        }
+        guard !request.isDryRun else { return CommandResult(records: [], response: outcomes) }
+        return self.finish(draft, outcomes, now: context.now, isAtomic: false)
+    }
+
+    private func recover(
+        _ name: TopicPartition, leader: NodeID?, time: Timestamp, in draft: inout RecordDraft
+    ) -> RecoveryOutcome {
+        func refusal(_ error: ErrorCode, _ message: String) -> RecoveryOutcome {
+            RecoveryOutcome(partition: name, error: error, message: message, leader: .none)
+        }
+        guard let change = self.uncleanChange(of: name, in: draft) else {
+            return refusal(.unknownTopicOrPartition, "the partition does not exist")
+        }
+        guard !change.before.hasLeader else {
+            return RecoveryOutcome(partition: name, error: .electionNotNeeded, leader: change.before.leader)
+        }
+        let brokers = change.before.replicas.map(\.description).joined(separator: ", ")
+        if let leader, change.uncleanChoice?.candidates.contains(leader) != true {
+            return refusal(
+                .eligibleLeadersNotAvailable,
+                "broker \(leader) has no running replica of the partition; choose a running one of brokers \(brokers)")
+        }
+        let reportCount = draft.lossReports.count
+        guard let elected = self.elect(change, leader: leader, trigger: .request, time: time, in: &draft) else {
+            return refusal(.eligibleLeadersNotAvailable, "no replica is running; start one of brokers \(brokers)")
+        }
+        return RecoveryOutcome(partition: name, leader: elected, report: draft.lossReports.dropFirst(reportCount).first)
+    }
+
+    private func uncleanChange(of name: TopicPartition, in draft: RecordDraft) -> PartitionChange? {
+        guard let topic = draft.image.topicIDs[name.topic] else { return nil }
+        var change = draft.change(
+            of: TopicIDPartition(topicID: topic, partition: name.partition), eligibility: draft.eligibility,
+            policy: self.policy)
+        change?.election = .unclean
+        return change
+    }
+
+    // MARK: - The choice
+
+    /// Adds the record of a change to the draft. If the change needs an unclean election, also adds its report.
+    ///
+    /// - Parameter leader: one of the change's unclean candidates; nil for the best.
+    /// - Returns: the leader afterwards; nil if nothing changes or the partition has none.
+    func elect(
+        _ change: PartitionChange, leader: NodeID?, trigger: LossReport.Trigger, time: Timestamp,
+        in draft: inout RecordDraft
+    ) -> NodeID? {
+        let choice = change.uncleanChoice
+        var decided = change
+        decided.uncleanLeader = choice.flatMap { leader ?? self.bestReplica(of: $0, change) }
+        let chosen = decided.uncleanLeader
+        guard let record = decided.record() else { return nil }
+        draft.append(.partitionChange(record))
+        guard let topic = draft.image.topic(id: change.topic), let after = topic[change.partition], after.hasLeader
+        else { return nil }
+        guard after.leader == chosen else { return after.leader }
+        let before = change.before
+        let inSync = before.isr + before.eligibleLeaders + before.lastKnownEligibleLeaders
+        let leaderLog = self.answers.log(of: after.leader, change.id, self.image)
+        let replicas = before.replicas.map { id in
+            LossReport.Replica(
+                id: id, wasInSync: inSync.contains(id),
+                answer: self.answers.log(of: id, change.id, self.image).map { LossReport.Answer($0, leader: leaderLog) }
+            )
+        }
+        draft.lossReports.append(
+            LossReport(
+                partition: change.id, topic: topic.name, leaderEpoch: after.leaderEpoch, leader: after.leader,
+                trigger: trigger == .config && choice?.lastLeader != nil ? .lastLeader : trigger, time: time,
+                isTiered: draft.image.needsObjectStore(topic: topic.name), replicas: replicas))
+        return after.leader
+    }
+
+    /// The replica with the highest epoch and then the longest log. Those without an answer come last, and the order of
+    /// preference decides between equals.
+    ///
+    /// The last leader needs no permission to lead again, so it only gives way if that cannot lose more.
+    private func bestReplica(of choice: PartitionChange.UncleanChoice, _ change: PartitionChange) -> NodeID? {
+        var answered = choice.candidates.compactMap { id in
+            self.answers.log(of: id, change.id, self.image).map { (id: id, log: $0) }
+        }
+        if let last = choice.lastLeader {
+            guard let lastLog = self.answers.log(of: last, change.id, self.image) else { return last }
+            answered = [(last, lastLog)] + answered.filter { $0.log.mayReplace(lastLeader: lastLog) }
+        }
+        guard var best = answered.first else { return choice.candidates.first }
+        for replica in answered where replica.log.isAhead(of: best.log) { best = replica }
+        return best.id
+    }
+}
+
+extension RecordDraft {
+    /// Adds the records that store the reports of the draft's elections. Returns whether there are any.
+    mutating func storeLossReports() -> Bool {
+        guard !self.lossReports.isEmpty else { return false }
+        let records = LossReportStore.records(adding: self.lossReports, to: self.image)
+        self.lossReports = []
+        for record in records { self.append(.config(record)) }
+        return !records.isEmpty
+    }
+}
+
+extension PartitionChange {
+    fileprivate var id: TopicIDPartition { TopicIDPartition(topicID: self.topic, partition: self.partition) }
+}

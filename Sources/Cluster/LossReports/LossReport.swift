@@ -1,0 +1,246 @@
+package import ApusCore
+import BrokerReports
+package import KafkaPrimitives
+
+/// An unclean election of one partition, and the records that its new leader lacks.
+///
+/// The controller writes it with the election, from the answers of the replicas. Each replica that may have had more
+/// completes it when it is in sync again.
+package struct LossReport: Hashable, Sendable {
+    package var partition: TopicIDPartition
+    package var topic: String
+    /// The epoch that the election began.
+    package var leaderEpoch: LeaderEpoch
+    package var leader: NodeID
+    package var trigger: Trigger
+    package var time: Timestamp
+    /// When a returning replica last added lost records; the time of the election before that.
+    package var changedAt: Timestamp
+    /// The leader continues with what the object store has, so only returning replicas show a certain loss.
+    package var isTiered: Bool
+    package var replicas: [Replica]
+
+    /// Why a replica outside of the ISR and ELR was elected. The raw values are stored.
+    package enum Trigger: String, CaseIterable, Sendable {
+        /// `unclean.leader.election.enable`
+        case config
+        /// An operator has asked for it.
+        case request
+        /// All replicas that were in sync have crashed, and the last leader is back.
+        case lastLeader = "last_leader"
+    }
+
+    package enum Verdict: String, CaseIterable, Sendable {
+        case certain
+        case possible
+        /// Every replica is accounted for, and none had a record that the leader lacks.
+        case noneFound = "none_found"
+    }
+
+    package struct Replica: Hashable, Sendable {
+        package var id: NodeID
+        /// Whether it was the last leader, or in the ISR or ELR, so that it should have all acknowledged records.
+        package var wasInSync: Bool
+        /// Nil if it did not answer before the election.
+        package var answer: Answer?
+        /// Whether it has been in sync since the election.
+        package var hasReturned = false
+        /// What it has set aside when it returned.
+        package var tail: LostTail?
+
+        package init(id: NodeID, wasInSync: Bool, answer: Answer?) {
+            self.id = id
+            self.wasInSync = wasInSync
+            self.answer = answer
+        }
+    }
+
+    /// The log of a replica at the election.
+    package struct Answer: Hashable, Sendable {
+        package var lastEpoch: LeaderEpoch
+        package var endOffset: Offset
+        package var highWatermark: Offset
+        /// Its first offset whose record the leader lacks; nil if the leader did not answer.
+        package var divergence: Offset?
+
+        package init(_ log: ReplicaLog, leader: ReplicaLog?) {
+            self.lastEpoch = log.lastEpoch
+            self.endOffset = log.endOffset
+            self.highWatermark = log.highWatermark
+            self.divergence = leader.map(log.divergence)
+        }
+    }
+
+    /// Offsets from `firstOffset` up to, but without, `endOffset`. Nil means unknown.
+    package struct Span: Hashable, Sendable {
+        package var firstOffset: Offset?
+        package var endOffset: Offset?
+
+        package init(firstOffset: Offset?, endOffset: Offset?) {
+            self.firstOffset = firstOffset
+            self.endOffset = endOffset
+        }
+    }
+
+    package init(
+        partition: TopicIDPartition, topic: String, leaderEpoch: LeaderEpoch, leader: NodeID, trigger: Trigger,
+        time: Timestamp, isTiered: Bool, replicas: [Replica]
+    ) {
+        self.partition = partition
+        self.topic = topic
+        self.leaderEpoch = leaderEpoch
+        self.leader = leader
+        self.trigger = trigger
+        self.time = time
+        self.changedAt = time
+        self.isTiered = isTiered
+        self.replicas = replicas
+    }
+
+    package var name: TopicPartition { TopicPartition(topic: self.topic, partition: self.partition.partition) }
+
+    /// The end offset of the leader's log at the election; nil if it did not answer.
+    package var endOffset: Offset? { self.replicas.first { $0.id == self.leader }?.answer?.endOffset }
+
+    /// The offsets that the leader lacks and that were below the high watermark of a replica.
+    package var certain: Range<Offset>? {
+        let acknowledged = self.surpluses.filter { $0.offsets.lowerBound < $0.highWatermark }
+        guard let first = acknowledged.map(\.offsets.lowerBound).min(),
+            let end = acknowledged.map({ min($0.offsets.upperBound, $0.highWatermark) }).max()
+        else { return nil }
+        return first..<end
+    }
+
+    /// The other offsets that the leader lacks or may lack. Their producers may have had an acknowledgement.
+    package var possible: Span? {
+        let certain = self.certain
+        func uncertain(from offset: Offset) -> Offset {
+            certain.flatMap { $0.contains(offset) ? $0.upperBound : nil } ?? offset
+        }
+        let known = self.surpluses.map(\.offsets).filter { uncertain(from: $0.lowerBound) < $0.upperBound }
+        let starts = known.map { uncertain(from: $0.lowerBound) }
+        guard !self.replicas.contains(where: self.mayHaveHadMore) else {
+            let ends = [self.endOffset.map(uncertain) ?? certain?.upperBound].compactMap(\.self)
+            return Span(firstOffset: (starts + ends).min(), endOffset: nil)
+        }
+        return known.isEmpty ? nil : Span(firstOffset: starts.min(), endOffset: known.map(\.upperBound).max())
+    }
+
+    package var verdict: Verdict { self.certain != nil ? .certain : self.possible != nil ? .possible : .noneFound }
+
+    /// Whether an operator should look at it. After a crash of all replicas, the last leader usually has everything.
+    package var isAlarming: Bool {
+        self.trigger == .lastLeader ? self.verdict == .certain : self.verdict != .noneFound
+    }
+
+    /// The timestamps of the records that returning replicas have set aside.
+    package var times: ClosedRange<Timestamp>? {
+        let ranges = self.replicas.compactMap { $0.tail?.times }
+        guard let first = ranges.map(\.lowerBound).min(), let last = ranges.map(\.upperBound).max() else { return nil }
+        return first...last
+    }
+
+    /// The producers that have lost records or markers of transactions, in ascending order.
+    package var cutProducers: [ProducerID] { Set(self.replicas.flatMap { $0.tail?.producers ?? [] }).sorted() }
+
+    /// Whether the report waits for the return of a replica.
+    package func awaits(_ replica: Replica) -> Bool {
+        guard replica.id != self.leader, !replica.hasReturned else { return false }
+        guard let answer = replica.answer, let divergence = answer.divergence else { return true }
+        return divergence < answer.endOffset
+    }
+
+    /// Whether a group had read beyond the leader's log, and has not committed since. It skips new records at those
+    /// offsets unless its consumers notice the truncation.
+    package func isOverrun(byCommit offset: Offset, at time: Timestamp) -> Bool {
+        let ends = self.isTiered ? [] : [self.endOffset].compactMap(\.self)
+        guard let end = (ends + [self.certain?.lowerBound].compactMap(\.self)).min() else { return false }
+        return offset > end && time <= self.time
+    }
+
+    /// Takes the statement of a replica that is in sync again. Returns false if the report does not wait for it.
+    package mutating func complete(by id: NodeID, tail: LostTail?, at time: Timestamp) -> Bool {
+        guard let index = self.replicas.firstIndex(where: { $0.id == id && self.awaits($0) }) else { return false }
+        self.replicas[index].hasReturned = true
+        self.replicas[index].tail = tail
+        if tail != nil { self.changedAt = max(self.changedAt, time) }
+        return true
+    }
+
+    /// For each replica with records that the leader lacks, their offsets and how far they are known to be acknowledged.
+    private var surpluses: [(offsets: Range<Offset>, highWatermark: Offset)] {
+        self.replicas.compactMap { replica in
+            if let tail = replica.tail, tail.firstOffset < tail.endOffset {
+                return (tail.firstOffset..<tail.endOffset, max(tail.highWatermark, replica.answer?.highWatermark ?? 0))
+            }
+            guard let answer = replica.answer, let first = answer.divergence, first < answer.endOffset else {
+                return nil
+            }
+            return (first..<answer.endOffset, self.isTiered ? 0 : answer.highWatermark)
+        }
+    }
+
+    /// Whether a replica may have had records that no statement shows.
+    private func mayHaveHadMore(_ replica: Replica) -> Bool {
+        if replica.answer?.divergence == nil, !replica.hasReturned { return true }
+        guard replica.wasInSync, replica.tail == nil else { return false }
+        // A replica that returns with nothing more, or with less than the leader, may have lost its disk.
+        return replica.answer.map { $0.endOffset < self.endOffset ?? 0 } ?? true
+    }
+}
+
+extension LossReport: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        guard let trigger = Trigger(rawValue: try reader.part()) else { throw reader.failure(.unsupportedVersion) }
+        self.init(
+            partition: try reader.part(), topic: try reader.part(), leaderEpoch: try reader.part(),
+            leader: try reader.part(), trigger: trigger, time: try reader.part(), isTiered: try reader.readBoolean(),
+            replicas: try reader.part())
+        self.changedAt = try reader.part()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.trigger.rawValue)
+        writer.put(self.partition)
+        writer.put(self.topic)
+        writer.put(self.leaderEpoch)
+        writer.put(self.leader)
+        writer.put(self.time)
+        writer.writeBoolean(self.isTiered)
+        writer.put(self.replicas)
+        writer.put(self.changedAt)
+    }
+}
+
+extension LossReport.Replica: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            id: try reader.part(), wasInSync: try reader.readBoolean(), answer: try LossReport.Answer?(from: &reader))
+        self.hasReturned = try reader.readBoolean()
+        self.tail = try LostTail?(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.id)
+        writer.writeBoolean(self.wasInSync)
+        writer.put(self.answer)
+        writer.writeBoolean(self.hasReturned)
+        writer.put(self.tail)
+    }
+}
+
+extension LossReport.Answer: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.lastEpoch = try reader.part()
+        self.endOffset = try reader.part()
+        self.highWatermark = try reader.part()
+        self.divergence = try Offset?(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.lastEpoch)
+        writer.put(self.endOffset)
+        writer.put(self.highWatermark)
+        writer.put(self.divergence)
+    }
+}

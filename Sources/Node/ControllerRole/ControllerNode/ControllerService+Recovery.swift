@@ -1,0 +1,61 @@
+import ApusCore
+import BrokerReports
+import Controller
+import CoordinatorRuntime
+import EventLoop
+import KafkaPrimitives
+import KafkaProtocol
+import LossReports
+import Serving
+import Telemetry
+
+/// Passes the calls of an unclean recovery to the controller.
+extension ControllerService {
+    /// How often a request that waits for the answers of replicas is looked at.
+    private static let answerInterval = Interval.milliseconds(100)
+
+    /// Calls `proceed` when an ElectLeaders request need not wait for replicas any more; at once for most requests.
+    func whenAnswered(_ request: ElectLeadersRequest, proceed: @escaping () -> Void) {
+        let partitions = self.runtime.read { $0.uncleanTargets(of: request) } ?? []
+        self.whenAnswered(partitions, arrival: self.loop.now, proceed: proceed)
+    }
+
+    private func whenAnswered(_ partitions: [TopicPartition], arrival: Instant, proceed: @escaping () -> Void) {
+        var isWaiting = false
+        self.runtime.update { isWaiting = $0.awaitsAnswers(for: partitions, arrival: arrival, now: self.loop.now) }
+        guard isWaiting else { return proceed() }
+        _ = self.loop.schedule(after: Self.answerInterval) { [weak self] in
+            self?.whenAnswered(partitions, arrival: arrival, proceed: proceed)
+        }
+    }
+
+    func receive(_ statements: BrokerStatements, reply: @escaping NodeCalls.Reply) {
+        self.run(apiVersion: 0) { controller, context in
+            controller.receive(statements, context: context)
+        } reply: { error in
+            reply(error == .noError ? .success(.empty) : .failure(.refused(error)))
+        } refuse: {
+            reply(.failure(.refused($0)))
+        }
+    }
+
+    func recover(_ request: RecoveryRequest, reply: @escaping NodeCalls.Reply) {
+        self.whenAnswered(request.partitions, arrival: self.loop.now) {
+            self.run(apiVersion: 0) { controller, context in
+                controller.recover(request, context: context)
+            } reply: { outcomes in
+                for report in outcomes.compactMap(\.report) where !request.isDryRun {
+                    self.log.warn(
+                        "elected a leader uncleanly on request",
+                        [
+                            "partition": LogValue(report.name), "leader": LogValue(report.leader),
+                            "principal": LogValue(request.principal), "loss": LogValue(report.verdict.rawValue),
+                        ])
+                }
+                reply(.success(outcomes.payload))
+            } refuse: {
+                reply(.failure(.refused($0)))
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+package import ApusCore
+import ClusterMetadata
+package import LogStorage
+package import LossReports
+import Replication
+import Synchronization
+
+/// The leader epoch of the last unclean election of each partition, as far as the metadata has reports. Thread-safe.
+final class UncleanElections: Sendable {
+    private let epochs = Mutex<[TopicIDPartition: LeaderEpoch]>([:])
+
+    /// Must be called before the replicas follow `publication`.
+    func apply(_ publication: MetadataPublication) {
+        guard publication.delta.changedConfigurations.contains(LossReportStore.resource) else { return }
+        let epochs = LossReportStore.lastElections(in: publication.image)
+        self.epochs.withLock { $0 = epochs }
+    }
+
+    /// -1 if there is none.
+    subscript(partition: TopicIDPartition) -> LeaderEpoch { self.epochs.withLock { $0[partition] ?? .unknown } }
+}
+
+extension Partition {
+    /// The end of the log; nil if the log has failed or the replica is not in `leaderEpoch`. Reads no files.
+    ///
+    /// In an epoch without a leader the end does not change, because fetches of earlier epochs are refused.
+    package func replicaLog(in leaderEpoch: LeaderEpoch) -> ReplicaLog? {
+        self.withState { state in
+            guard state.replica.leaderEpoch == leaderEpoch, !state.log.isFailed else { return nil }
+            return ReplicaLog(
+                epochs: state.log.epochs.entries.map { ReplicaLog.EpochStart($0.epoch, at: $0.startOffset) },
+                endOffset: state.log.logEndOffset, highWatermark: state.replica.highWatermark)
+        }
+    }
+
+    /// What this replica has set aside because of the election that began `leaderEpoch`. Blocks on the disk.
+    package func lostTail(ofElection leaderEpoch: LeaderEpoch) throws(LogError) -> LostTail? {
+        let tails = self.withState { $0.log.setAsideTails }
+        return try tails.summary(ofElection: leaderEpoch, producersMax: LostTail.producersMax).map {
+            LostTail(
+                firstOffset: $0.firstOffset, endOffset: $0.endOffset, lastEpoch: $0.lastEpoch,
+                highWatermark: $0.highWatermark, times: $0.times, producers: Array($0.producers))
+        }
+    }
+}
+
+extension Partition.State {
+    /// Where a truncation to `offset` keeps the records that it removes; nil if it deletes them.
+    ///
+    /// - Parameter election: see `LostTail.isKept`.
+    func tailFolder(truncatingTo offset: Offset, election: LeaderEpoch) -> TailFolder? {
+        guard max(offset, self.log.localStartOffset) < self.log.logEndOffset else { return nil }
+        let lastEpoch = self.log.epochs.latest ?? .unknown
+        let highWatermark = self.replica.highWatermark
+        let isKept = LostTail.isKept(
+            from: offset, highWatermark: highWatermark, lastEpoch: lastEpoch, election: election,
+            isCompacted: self.log.configuration.cleanupPolicy.contains(.compact))
+        guard isKept else { return nil }
+        return TailFolder(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
+    }
+}

@@ -1,0 +1,193 @@
+import ApusCore
+import ClusterMetadata
+import Controller
+import KafkaProtocol
+import KafkaStoredMessages
+import LossReports
+import StateMachine
+import Testing
+
+struct UncleanRecoveryTests {
+    private static let name = TopicPartition(topic: "t", partition: 0)
+
+    /// A topic on the brokers 0 to 2 whose leader 0 has failed when no other replica was in sync.
+    private struct Outage {
+        var test: TestController
+        let topic: TopicID
+
+        init(isAllowed: Bool, partitions: Int = 1) throws {
+            self.test = try TestController(minInsyncReplicas: 1) {
+                $0.idleIntervalMax = .zero
+                $0.sessionTimeout = .seconds(100)
+                $0.isUncleanLeaderElectionEnabled = isAllowed
+            }
+            try self.test.start([0, 1, 2])
+            self.topic = try self.test.createTopic("t", replicas: Array(repeating: [0, 1, 2], count: partitions))
+            for broker: NodeID in [1, 2] {
+                try self.test.heartbeat(broker, wantFence: true)
+                try self.test.heartbeat(broker)
+            }
+            try self.test.heartbeat(0, wantFence: true)
+        }
+
+        var leader: NodeID { get throws { try self.test.partition(self.topic).leader } }
+        var reports: [LossReport] { LossReportStore.all(in: self.test.image) }
+
+        /// States the same about all partitions.
+        @discardableResult
+        mutating func state(
+            _ content: ReplicaStatement.Content, from broker: NodeID, brokerEpoch: BrokerEpoch? = nil,
+            leaderEpoch: LeaderEpoch? = nil
+        ) throws -> ErrorCode {
+            let topic = try #require(self.test.image.topic(id: self.topic))
+            let statements = zip(topic.partitionIndexes, topic.partitions).map { index, state in
+                ReplicaStatement(
+                    partition: TopicIDPartition(topicID: self.topic, partition: index),
+                    leaderEpoch: leaderEpoch ?? state.leaderEpoch, content)
+            }
+            let message = BrokerStatements(
+                broker: broker, brokerEpoch: try brokerEpoch ?? #require(self.test.image.brokers[broker]).epoch,
+                statements: statements)
+            return try self.test.run { $0.receive(message, context: $1) }.response
+        }
+
+        mutating func recover(leader: NodeID? = nil, isDryRun: Bool = false) throws -> CommandResult<
+            MetadataRecord, [RecoveryOutcome]
+        > {
+            let request = RecoveryRequest(
+                partitions: [UncleanRecoveryTests.name], leader: leader, isDryRun: isDryRun, principal: "User:a")
+            return try self.test.run { $0.recover(request, context: $1) }
+        }
+
+        /// The broker returns after a crash.
+        mutating func restart(_ broker: NodeID) throws {
+            try self.test.heartbeat(broker, wantFence: true)
+            try self.test.register(broker, incarnation: 2)
+            try self.test.heartbeat(broker)
+        }
+    }
+
+    /// A log whose records from offset 4 on are of `epoch`.
+    private func log(epoch: LeaderEpoch = 0, end: Offset, highWatermark: Offset = 0) -> ReplicaStatement.Content {
+        let epochs = [ReplicaLog.EpochStart(0, at: 0)] + (epoch > 0 ? [ReplicaLog.EpochStart(epoch, at: 4)] : [])
+        return .log(ReplicaLog(epochs: epochs, endOffset: end, highWatermark: highWatermark))
+    }
+
+    @Test("The highest epoch wins over the longest log, as soon as all live replicas have answered")
+    func highestEpoch() throws {
+        var outage = try Outage(isAllowed: true)
+        try outage.state(self.log(end: 100), from: 1)
+        #expect(try outage.test.tick() == [])
+        try outage.state(self.log(epoch: 1, end: 6), from: 2)
+        let result = try outage.test.run { $0.tick(now: $1.now, time: $1.time, appendOffset: $1.appendOffset) }
+        #expect(result.isAtomic)
+        #expect(
+            result.records.first
+                == partitionChange(outage.topic, isr: [2], leader: 2, elr: [], lastKnownELR: [], recovery: 1))
+        let report = try #require(outage.reports.first)
+        #expect(report.trigger == .config)
+        #expect(report.replicas.map { $0.answer?.divergence } == [nil, 4, 6])
+        #expect(report.possible == LossReport.Span(firstOffset: 4, endOffset: nil))
+        #expect(LossReportStore.all(in: try outage.test.replay()) == [report])
+    }
+
+    @Test("A replica that does not answer within five seconds comes last")
+    func silence() throws {
+        var outage = try Outage(isAllowed: true)
+        try outage.state(self.log(end: 0), from: 2)
+        #expect(try outage.test.tick() == [])
+        #expect(try outage.test.tick(after: .milliseconds(4999)) == [])
+        _ = try outage.test.tick(after: .milliseconds(1))
+        #expect(try outage.leader == 2)
+    }
+
+    @Test("Answers of an earlier process or leader epoch do not count")
+    func staleAnswers() throws {
+        var outage = try Outage(isAllowed: true)
+        let epoch = try #require(outage.test.image.brokers[2]).epoch
+        try outage.state(self.log(end: 100), from: 2)
+        try outage.restart(2)
+        #expect(try outage.state(self.log(end: 100), from: 2, brokerEpoch: epoch) == .staleBrokerEpoch)
+        try outage.state(self.log(end: 100), from: 2, leaderEpoch: 0)
+        try outage.state(self.log(end: 5), from: 1)
+        #expect(try outage.test.tick() == [])
+        try outage.state(self.log(end: 3), from: 2)
+        _ = try outage.test.tick()
+        #expect(try outage.leader == 1)
+    }
+
+    @Test("Without permission only a request elects, and a dry run tells its result")
+    func dryRun() throws {
+        var outage = try Outage(isAllowed: false)
+        try outage.state(self.log(end: 5), from: 1)
+        try outage.state(self.log(end: 8), from: 2)
+        #expect(try outage.test.tick(after: .seconds(10)) == [])
+        let dry = try outage.recover(isDryRun: true)
+        #expect(dry.records == [])
+        #expect(dry.response.map(\.leader) == [2])
+        #expect(try outage.recover().response == dry.response)
+        #expect(outage.reports == dry.response.compactMap(\.report))
+        #expect(try outage.recover().response == [.init(partition: Self.name, error: .electionNotNeeded, leader: 2)])
+    }
+
+    @Test("An operator may choose any running replica, and learns what that loses")
+    func chosenLeader() throws {
+        var outage = try Outage(isAllowed: false)
+        try outage.state(self.log(end: 5), from: 1)
+        try outage.state(self.log(end: 8, highWatermark: 7), from: 2)
+        for broker: NodeID in [0, 7] {
+            #expect(try outage.recover(leader: broker).response.map(\.error) == [.eligibleLeadersNotAvailable])
+        }
+        #expect(try outage.recover(leader: 1).response.map { $0.report?.certain } == [5..<7])
+        #expect(try outage.leader == 1)
+    }
+
+    @Test("A request waits for the answers of live replicas, but not longer than five seconds")
+    func waitingRequest() throws {
+        var outage = try Outage(isAllowed: false)
+        let start = outage.test.now
+        func waits(after time: Interval) -> Bool {
+            outage.test.controller.awaitsAnswers(for: [Self.name], arrival: start, now: start + time)
+        }
+        #expect(waits(after: .seconds(1)))
+        #expect(!waits(after: .seconds(5)))
+        try outage.state(self.log(end: 5), from: 1)
+        #expect(waits(after: .seconds(2)))
+        try outage.state(self.log(end: 8), from: 2)
+        #expect(!waits(after: .seconds(2)))
+    }
+
+    @Test(
+        "The last leader returns without permission, and gives way only to a log that continues its own",
+        arguments: [(0, 9, 0), (0, 12, 1), (1, 12, 0)] as [(LeaderEpoch, Offset, NodeID)])
+    func lastLeader(epoch: LeaderEpoch, end: Offset, leader: NodeID) throws {
+        var outage = try Outage(isAllowed: false)
+        try outage.restart(0)
+        try outage.state(self.log(end: 9), from: 0)
+        try outage.state(self.log(epoch: epoch, end: end), from: 1)
+        try outage.state(self.log(end: 2), from: 2)
+        _ = try outage.test.tick()
+        #expect(try outage.leader == leader)
+        #expect(outage.reports.map(\.trigger) == [.lastLeader])
+    }
+
+    @Test("A returning replica completes the stored report")
+    func completion() throws {
+        var outage = try Outage(isAllowed: true)
+        for broker: NodeID in [1, 2] { try outage.state(self.log(end: 5), from: broker) }
+        _ = try outage.test.tick()
+        #expect(outage.reports.map(\.verdict) == [.possible])
+        try outage.state(.returned(LostTail(firstOffset: 5, endOffset: 9, lastEpoch: 0, highWatermark: 9)), from: 0)
+        #expect(outage.reports.map(\.certain) == [5..<9])
+    }
+
+    @Test("More partitions than one tick elects all get a leader, and the reports stay bounded")
+    func manyPartitions() throws {
+        var outage = try Outage(isAllowed: true, partitions: 1200)
+        try outage.state(self.log(end: 5), from: 1)
+        try outage.state(self.log(end: 8), from: 2)
+        _ = try outage.test.tick()
+        #expect(Set(try outage.test.leaders(outage.topic)) == [2])
+        #expect(outage.reports.count == LossReportStore.countMax)
+    }
+}

@@ -1,0 +1,44 @@
+import ApusCore
+import ClusterMetadata
+import KafkaStoredMessages
+import LossReports
+import Testing
+
+struct LossReportStoreTests {
+    private let logs = [log([0: 0], end: 5), nil]
+
+    private func add(_ reports: [LossReport], to image: inout MetadataImage) throws -> Int {
+        let records = LossReportStore.records(adding: reports, to: image)
+        for record in records { try image.apply(.config(record), at: image.lastOffset + 1, epoch: 1) }
+        return records.count
+    }
+
+    @Test("Reports are read back, the newest first, and those of a later release are skipped")
+    func reading() throws {
+        var image = MetadataImage()
+        var second = report(self.logs, time: 2000)
+        second.leaderEpoch = 11
+        _ = try self.add([report(self.logs), second], to: &image)
+        var later = try #require(LossReportStore.record(report(self.logs, partition: 1)))
+        later.value = later.value.map { "01" + $0.dropFirst(2) }
+        try image.apply(.config(later), at: image.lastOffset + 1, epoch: 1)
+        #expect(LossReportStore.all(in: image) == [second, report(self.logs)])
+        #expect(LossReportStore.report(of: id(0), leaderEpoch: 11, in: image) == second)
+        #expect(LossReportStore.lastElections(in: image) == [id(0): 11, id(1): 9])
+    }
+
+    @Test("The number of reports is bounded, and harmless ones never displace recent alarming ones")
+    func bounded() throws {
+        var image = MetadataImage()
+        let many = (0..<1001).map { report(self.logs, partition: $0) }
+        #expect(try self.add(many, to: &image) == 1000)
+        #expect(try self.add([report(self.logs, partition: 2000, time: 2000)], to: &image) == 0)
+        #expect(try self.add([report(self.logs, partition: 2001, trigger: .lastLeader, time: 99_000)], to: &image) == 0)
+        #expect(try self.add([report(self.logs, partition: 2002, time: 99_000)], to: &image) == 2)
+        let late = report(self.logs, partition: 2003, trigger: .lastLeader, time: Timestamp(31 * 86_400_000))
+        #expect(try self.add([late], to: &image) == 2)
+        let kept = LossReportStore.all(in: image)
+        #expect(kept.count == LossReportStore.countMax)
+        #expect(kept.prefix(2).map(\.partition) == [id(2003), id(2002)])
+    }
+}

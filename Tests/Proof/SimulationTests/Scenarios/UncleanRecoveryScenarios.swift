@@ -1,0 +1,103 @@
+import ApusCore
+import LossReports
+import NodeAssembly
+import Replicas
+import Simulation
+import Testing
+
+/// Partitions whose replicas with all records are gone.
+struct UncleanRecoveryScenarios {
+    private static let shape = ClusterShape.brokers(3).with("replica.high.watermark.checkpoint.interval.ms", "100")
+    private static let lossy = ["unclean.leader.election.enable": "true", "min.insync.replicas": "1"]
+
+    /// Leaves broker 2 with 2 records, broker 3 with 5, and the leader 1 with 9. Only the leader runs.
+    private func stagger(_ events: TopicPartition, _ s: Scenario) throws {
+        try s.write(2, to: events)
+        try s.inflict(.kill(2))
+        try s.write(3, to: events)
+        try s.inflict(.kill(3))
+        try s.write(4, to: events)
+        // The leader writes the checkpoint of its high watermark.
+        try s.pass(.seconds(1))
+    }
+
+    /// Lets the followers run without a way to the leader, and then kills the leader.
+    private func failLeader(_ s: Scenario) throws {
+        try s.inflict(.cut(1, 2), .cut(1, 3))
+        for id: NodeID in [2, 3] { try s.undo(.kill(id)) }
+        try s.wait(until: "the followers serve") { [2, 3].allSatisfy { s.node($0).node?.health.isServing == true } }
+        try s.inflict(.kill(1))
+    }
+
+    @Test("The longest log leads, and the old leader sets the rest aside and completes the report")
+    func longestLog() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2, 3], Self.lossy)
+            try self.stagger(events, s)
+            try self.failLeader(s)
+            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
+            #expect(try s.leader(of: events) == 3)
+            #expect(s.lossReports(of: events).map(\.possible) == [LossReport.Span(firstOffset: 5, endOffset: nil)])
+            try s.write(6, to: events)
+            try s.strike(.kill(ClusterShape.controller))
+            try s.heal()
+            try s.wait(until: "the report is complete") { s.lossReports(of: events).first?.certain != nil }
+            #expect(s.lossReports(of: events).map(\.certain) == [5..<9])
+            #expect(s.lossReports(of: events).map(\.possible) == [nil])
+        }
+    }
+
+    @Test("A shorter log of a later epoch wins over the unacknowledged records of an earlier leader")
+    func laterEpoch() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2, 3], Self.lossy)
+            try s.write(2, to: events)
+            try s.inflict(.cut(1, 2), .cut(1, 3))
+            try s.append(5, to: events)
+            try s.inflict(.kill(1))
+            try s.wait(forISR: [2, 3], of: events)
+            try s.write(to: events)
+            try s.inflict(.kill(3))
+            try s.write(to: events)
+            try s.inflict(.cut(2, 3))
+            for id: NodeID in [1, 3] { try s.undo(.kill(id)) }
+            try s.wait(until: "the others serve") { [1, 3].allSatisfy { s.node($0).node?.health.isServing == true } }
+            try s.inflict(.kill(2))
+            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
+            #expect(s.lossReports(of: events).map(\.leader) == [3])
+            #expect(s.lossReports(of: events).first?.replicas.map { $0.answer?.endOffset } == [7, nil, 3])
+        }
+    }
+
+    @Test("A controller that starts during the outage gets the answers again for Kafka's request")
+    func newController() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2, 3], ["min.insync.replicas": "1"])
+            try self.stagger(events, s)
+            s.expectLoss(in: events)
+            try self.failLeader(s)
+            try s.wait(forISR: [], of: events)
+            try s.pass(.seconds(1))
+            try s.strike(.kill(ClusterShape.controller))
+            try s.electUncleanly(events)
+            #expect(try s.leader(of: events) == 3)
+            #expect(s.lossReports(of: events).map(\.trigger) == [.request])
+        }
+    }
+
+    @Test("A last leader that returns with an empty disk gives way to a replica with records")
+    func emptyLastLeader() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2, 3], ["min.insync.replicas": "1"])
+            try self.stagger(events, s)
+            s.expectLoss(in: events)
+            try self.failLeader(s)
+            try s.wait(forISR: [], of: events)
+            try s.undo(.kill(1))
+            try s.strike(.replaceDisk(1))
+            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
+            #expect(s.lossReports(of: events).map(\.leader) == [3])
+            #expect(s.lossReports(of: events).map(\.verdict) == [.possible])
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import ApusCore
+import FileSystem
+import LogStorage
+import SimulatedStorage
+import Testing
+
+@Suite("A truncation that keeps its tail")
+struct SetAsideTailTests {
+    private static let tail = TailFolder(lastEpoch: 1, leaderEpoch: 4, highWatermark: 8)
+    private static let start: Timestamp = 1_700_000_000_000
+
+    private static func fixture(_ fileSystem: FileSystemPort) throws -> LogFixture {
+        var fixture = try LogFixture(fileSystem)
+        fixture.configuration.segmentBytes = 300
+        return fixture
+    }
+
+    /// Ten batches in several segments. The last one is transactional.
+    private static func filled(_ fileSystem: FileSystemPort) throws -> PartitionLog {
+        let log = try self.fixture(fileSystem).open()
+        for index: Int64 in 0..<9 { _ = try log.append(epoch: 1, timestamp: self.start + index) }
+        let last = BatchMaker.batch(
+            timestamp: self.start + 9, producerID: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true)
+        _ = try log.appendAsLeader([last], leaderEpoch: 1, now: self.start)
+        try log.flush()
+        #expect(log.segmentCount > 2)
+        return log
+    }
+
+    private static func truncate(_ log: PartitionLog, _ target: LogTruncation.Target) throws {
+        try log.completeTruncation(log.prepareTruncation(target, keeping: self.tail).perform())
+    }
+
+    /// The offsets of the files in the tail.
+    private static func kept(_ fileSystem: FileSystemPort) throws -> [Offset] {
+        var fixture = try self.fixture(fileSystem)
+        fixture.folder += "/\(self.tail.name)"
+        return try fixture.open().everything().map(\.base)
+    }
+
+    @Test("has offsets, times and transactions for the elections that it follows")
+    func summary() throws {
+        let log = try Self.filled(SimulatedFileSystem())
+        try Self.truncate(log, .end(4))
+        let summary = try #require(try log.setAsideTails.summary(ofElection: 3, producersMax: 10))
+        #expect([summary.firstOffset, summary.endOffset, summary.highWatermark] == [4, 10, 8])
+        #expect(summary.times == (Self.start + 4)...(Self.start + 9))
+        #expect(summary.producers == [7])
+        for epoch: LeaderEpoch in [1, 5] {
+            #expect(try log.setAsideTails.summary(ofElection: epoch, producersMax: 10) == nil)
+        }
+    }
+
+    @Test(
+        "loses no record in a crash at any disk operation", arguments: CrashTests.Ending.allCases,
+        [(.end(4), 4), (.end(0), 0), (.restart(0), 0)] as [(LogTruncation.Target, Offset)])
+    func crashes(ending: CrashTests.Ending, cut: (target: LogTruncation.Target, offset: Offset)) throws {
+        var isCrashed = true
+        var operations = 0
+        while isCrashed {
+            let fileSystem = SimulatedFileSystem()
+            let log = try Self.filled(fileSystem)
+            fileSystem.crash(afterOperations: operations)
+            do {
+                try Self.truncate(log, cut.target)
+            } catch {
+                #expect(fileSystem.isCrashed)
+            }
+            isCrashed = fileSystem.isCrashed
+            switch ending {
+            case .kill: fileSystem.restartAfterKill()
+            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: UInt64(operations))
+            }
+            let found = try Self.fixture(fileSystem).open()
+            if found.logEndOffset > cut.offset { try Self.truncate(found, cut.target) }
+            #expect(found.logEndOffset == cut.offset)
+            #expect(
+                try Self.kept(fileSystem) == (cut.offset.rawValue..<10).map { Offset($0) },
+                "\(ending) after \(operations) operations")
+            operations += 1
+        }
+    }
+}
