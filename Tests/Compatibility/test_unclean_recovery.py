@@ -36,7 +36,7 @@ def test_an_unclean_election_reports_what_is_lost(own_cluster: Cluster) -> None:
     own_cluster.start(1)
     wait_until(lambda: certain() == [{"first_offset": "2", "end_offset": "5"}], 30, "broker 1 completes the report")
     assert "Certainly lost: offsets 2 to 4." in shell.run("leaders losses -t orders").stdout
-    [tail] = (own_cluster.folder / "1" / "data" / "orders-0").glob("tail.*.set-aside/*.log")
+    [tail] = (own_cluster.folder / "1" / "data" / "orders-0").glob("*.log.tail_*.set-aside")
     dump = subprocess.run([own_cluster.program, "dump-log", "--records", tail], capture_output=True,
                           text=True, check=True).stdout
     assert dump.count("lost") == 3 and "kept" not in dump, dump

@@ -44,10 +44,44 @@ struct KafkaLogTests {
             if let records = try shadow.records(for: event, Array(expected)) {
                 let same = shadow.normalised(records)
                 let kafka = shadow.normalised(expected.map(\.record))
-                #expect(same.count == kafka.count && same.allSatisfy(kafka.contains), "\(event): \(same) != \(kafka)")
+                if kafka.contains(where: Self.isUncleanElection) {
+                    // Kafka elects at once, and this controller after it has waited for the replicas.
+                    #expect(try self.leaders(after: records, shadow) == self.leaders(after: kafka, shadow), "\(event)")
+                } else {
+                    let isSame = same.count == kafka.count && same.allSatisfy(kafka.contains)
+                    #expect(isSame, "\(event): \(same) != \(kafka)")
+                }
             }
             try shadow.follow(Array(expected))
         }
         #expect(rest.isEmpty, "not understood: \(rest.first.map { "\($0.record)" } ?? "")")
+    }
+
+    private static func isUncleanElection(_ record: MetadataRecord) -> Bool {
+        if case .partitionChange(let change) = record { change.leaderRecoveryState == 1 } else { false }
+    }
+
+    /// All partitions after the records and the elections that follow without any answer, without their partition epochs.
+    private func leaders(after records: [MetadataRecord], _ shadow: KafkaShadow) throws -> [PartitionState] {
+        let (start, before) = (shadow.test.now, shadow.test.controller)
+        var controller = Controller(
+            configuration: before.configuration, rules: TestRules(), image: before.image, random: SeededRandom(seed: 1),
+            now: start)
+        func apply(_ records: [MetadataRecord]) throws {
+            for record in records {
+                try controller.apply(record, at: controller.image.lastOffset + 1, epoch: controller.image.lastEpoch)
+            }
+        }
+        try apply(records)
+        for now in [start, start + .seconds(5)] {
+            let offset = controller.image.lastOffset + 1
+            try apply(controller.tick(now: now, time: 0, appendOffset: offset).records)
+        }
+        let topics = controller.image.topics.sortedKeys().compactMap { controller.image.topic(id: $0) }
+        return topics.flatMap(\.partitions).map { state in
+            var state = state
+            state.partitionEpoch = 0
+            return state
+        }
     }
 }

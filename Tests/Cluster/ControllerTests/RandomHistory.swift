@@ -100,6 +100,8 @@ struct RandomHistory {
             try self.test.heartbeat(broker)
         }
         self.crashed = []
+        // No replica states its log, so the elections of last leaders wait for five seconds.
+        _ = try self.test.passTime(.seconds(6), heartbeats: Self.brokers)
         let leaderless = self.test.image.topics.sortedKeys().compactMap { self.test.image.topic(id: $0) }
             .flatMap { topic in topic.partitions.filter { !$0.hasLeader } }
         guard leaderless.isEmpty else { throw Violation(description: "no leader after all came back: \(leaderless)") }

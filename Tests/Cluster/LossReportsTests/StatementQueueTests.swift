@@ -38,6 +38,7 @@ struct StatementQueueTests {
         mutating func change(leader: NodeID, isr: [NodeID]) throws {
             var record = PartitionChangeRecord()
             record.topicId = topicID
+            record.partitionId = 0
             record.leader = leader
             record.isr = isr
             try self.commit([.partitionChange(record)])

@@ -419,7 +419,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                 if let tail = progress.tail {
                     self.log.warn(
                         "set aside records that the leader lacks",
-                        ["partition": LogValue(partition.topicPartition), "directory": LogValue(tail.name)])
+                        ["partition": LogValue(partition.topicPartition), "files": LogValue("*" + tail.suffix)])
                 }
                 self.state.truncated(
                     partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch)

@@ -21,8 +21,8 @@ package struct FollowerProgress: Sendable {
     var restartOffset: Offset?
     /// The size of the batches that a truncation has removed.
     package var removedByteCount: Int64 = 0
-    /// The directory in which a truncation has kept them.
-    var tail: TailFolder?
+    /// The mark of the files in which a truncation has kept them.
+    var tail: TailMark?
     /// Why a truncation has failed.
     var failure: LogError?
 }
@@ -154,8 +154,8 @@ extension Partition.State {
         progress.error = self.replica.refusal(currentLeaderEpoch: leaderEpoch, leaderOnly: false)
         if progress.error == .noError, self.replica.isLeader { progress.error = .notLeaderOrFollower }
         guard progress.error == .noError else { return (nil, progress) }
-        func tail(_ offset: Offset) -> TailFolder? {
-            election.flatMap { self.tailFolder(truncatingTo: offset, election: $0) }
+        func tail(_ offset: Offset) -> TailMark? {
+            election.flatMap { self.tailMark(truncatingTo: offset, election: $0) }
         }
         switch truncation {
         case .none: return (nil, progress)

@@ -45,10 +45,10 @@ extension Partition {
 }
 
 extension Partition.State {
-    /// Where a truncation to `offset` keeps the records that it removes; nil if it deletes them.
+    /// The mark for the records that a truncation to `offset` removes; nil if it deletes them.
     ///
     /// - Parameter election: see `LostTail.isKept`.
-    func tailFolder(truncatingTo offset: Offset, election: LeaderEpoch) -> TailFolder? {
+    func tailMark(truncatingTo offset: Offset, election: LeaderEpoch) -> TailMark? {
         guard max(offset, self.log.localStartOffset) < self.log.logEndOffset else { return nil }
         let lastEpoch = self.log.epochs.latest ?? .unknown
         let highWatermark = self.replica.highWatermark
@@ -56,6 +56,6 @@ extension Partition.State {
             from: offset, highWatermark: highWatermark, lastEpoch: lastEpoch, election: election,
             isCompacted: self.log.configuration.cleanupPolicy.contains(.compact))
         guard isKept else { return nil }
-        return TailFolder(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
+        return TailMark(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
     }
 }

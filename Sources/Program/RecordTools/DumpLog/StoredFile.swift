@@ -82,6 +82,7 @@ struct StoredFile {
     /// The file name without the suffixes of temporary and deleted files, and of files that were set aside.
     private static func name(_ path: String) -> String {
         var name = path.split(separator: "/").last.map(String.init) ?? ""
+        if let tail = TailMark(fileName: name) { name.removeLast(tail.suffix.count) }
         if let dot = name.lastIndex(of: "."), name[dot...].hasPrefix(SegmentFileName.setAsideSuffix) {
             let number = name[dot...].dropFirst(SegmentFileName.setAsideSuffix.count)
             if number.isEmpty || (number.first == "-" && UInt(number.dropFirst()) != nil) {

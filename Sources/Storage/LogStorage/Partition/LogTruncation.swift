@@ -24,7 +24,7 @@ package struct LogTruncation: Sendable {
 
     fileprivate let target: Target
     /// Nil if the removed records are deleted.
-    package let tail: TailFolder?
+    package let tail: TailMark?
     fileprivate let state: PartitionLog.Image
 
     /// Truncates the files and blocks on the disk. The removal survives a power loss if `completeTruncation` does not throw.
@@ -33,7 +33,7 @@ package struct LogTruncation: Sendable {
         do throws(LogError) {
             if let tail = self.tail {
                 let offset: Offset? = if case .end(let offset) = self.target { offset } else { nil }
-                try log.keepTail(from: offset, in: tail)
+                try log.keepTail(from: offset, as: tail)
             }
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
@@ -50,8 +50,8 @@ package struct LogTruncation: Sendable {
 extension PartitionLog {
     /// Begins a truncation; `completeTruncation` must follow. Uses no file.
     ///
-    /// - Parameter tail: where to keep the removed records. They survive a power loss there before they leave the log.
-    package func prepareTruncation(_ target: LogTruncation.Target, keeping tail: TailFolder? = nil) -> LogTruncation {
+    /// - Parameter tail: keeps the removed records in files with this mark. A crash leaves each there or in the log.
+    package func prepareTruncation(_ target: LogTruncation.Target, keeping tail: TailMark? = nil) -> LogTruncation {
         precondition(!self.isBeingTruncated, "a truncation is in progress")
         self.isBeingTruncated = true
         return LogTruncation(target: target, tail: tail, state: self.image)

@@ -74,8 +74,8 @@ package final class PartitionLog {
     var isCompactionPaused = false
     /// The contents of the file that lists the transaction indexes.
     var listedTransactionIndexes: [ListedTransactionIndex] = []
-    /// Where the truncation that works on this copy of the log keeps segments; see `keepTail`.
-    var tailFolder: String?
+    /// Set if the truncation that works on this copy of the log keeps segments; see `keepTail`.
+    var tailMark: TailMark?
     /// See `Origin.report`.
     var report: @Sendable (RecoveryNotice) -> Void = { _ in }
 

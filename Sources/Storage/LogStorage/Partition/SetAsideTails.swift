@@ -3,11 +3,11 @@ import FileSystem
 import KafkaPrimitives
 import KafkaRecords
 
-/// A directory within a partition directory with the segments that a truncation has removed after an unclean election.
+/// The part of a file name that marks records which a truncation has removed after an unclean election.
 ///
-/// Its name is `tail.LAST_EPOCH.LEADER_EPOCH.HIGH_WATERMARK.set-aside`. Apus and Kafka ignore it, and it stays until an
-/// operator deletes it or its partition is deleted.
-package struct TailFolder: Hashable, Sendable {
+/// The files are named `N.log.tail_LASTEPOCH_LEADEREPOCH_HIGHWATERMARK.set-aside`, and have the format of a segment. Apus
+/// and Kafka ignore them, and they stay until an operator deletes them or their partition is deleted.
+package struct TailMark: Hashable, Sendable {
     /// The latest epoch of the log before the truncation.
     package let lastEpoch: LeaderEpoch
     /// The epoch of the leader that lacks the records.
@@ -21,55 +21,57 @@ package struct TailFolder: Hashable, Sendable {
         self.highWatermark = highWatermark
     }
 
-    init?(name: String) {
-        let parts = name.split(separator: ".")
-        guard parts.count == 5, let last = Int32(parts[1]), let leader = Int32(parts[2]), let mark = Int64(parts[3])
+    /// Nil unless the name is that of a tail.
+    package init?(fileName: String) {
+        let parts = fileName.split(separator: ".")
+        guard parts.count == 4, let base = Int64(parts[0]), base >= 0 else { return nil }
+        let numbers = parts[2].split(separator: "_")
+        guard numbers.count == 4, let last = Int32(numbers[1]), let leader = Int32(numbers[2]),
+            let mark = Int64(numbers[3])
         else { return nil }
         self.init(lastEpoch: LeaderEpoch(last), leaderEpoch: LeaderEpoch(leader), highWatermark: Offset(mark))
-        guard self.name == name else { return nil }
+        guard self.fileName(Offset(base)) == fileName else { return nil }
     }
 
-    package var name: String {
-        "tail.\(self.lastEpoch).\(self.leaderEpoch).\(self.highWatermark)\(SegmentFileName.setAsideSuffix)"
+    /// What follows the name of a segment.
+    package var suffix: String {
+        ".tail_\(self.lastEpoch)_\(self.leaderEpoch)_\(self.highWatermark)\(SegmentFileName.setAsideSuffix)"
     }
+
+    func fileName(_ baseOffset: Offset) -> String { SegmentFileName.name(baseOffset, .log) + self.suffix }
 }
 
 extension PartitionLog {
     private static let tailPieceBytes = 1 << 20
 
     /// Makes the following truncation to `offset` keep the records that it removes: copies those of the segment that
-    /// will be cut, and lets `retire` move whole segments. The copy survives a power loss when this returns.
+    /// will be cut, and lets `retire` rename whole segments. The copy survives a power loss when this returns.
     ///
     /// - Parameter offset: nil if all segments will be removed.
-    func keepTail(from offset: Offset?, in tail: TailFolder) throws(LogError) {
-        let folder = "\(self.folder)/\(tail.name)"
+    func keepTail(from offset: Offset?, as tail: TailMark) throws(LogError) {
         try self.changing { () throws(LogError) in
-            try LogError.storage { () throws(FileSystemError) in
-                if try self.fileSystem.attributes(folder) == nil { try self.fileSystem.createDirectory(folder) }
-                try self.fileSystem.synchronizeDirectory(self.folder)
-            }
-            self.tailFolder = folder
+            self.tailMark = tail
             guard let offset, let segment = self.segments.last(where: { $0.baseOffset <= offset }),
                 let first = try segment.batch(atOrAfter: offset)
             else { return }
             let source = try segment.openFile()
-            let path = "\(folder)/\(SegmentFileName.name(first.baseOffset, .log))"
+            let path = "\(self.folder)/\(tail.fileName(first.baseOffset))"
             try LogError.storage { () throws(FileSystemError) in
                 // A crash has interrupted the same truncation after the copy.
                 guard try self.fileSystem.attributes(path) == nil else { return }
                 try self.copy(source, first.position..<segment.size, to: path)
-                try self.fileSystem.synchronizeDirectory(folder)
+                try self.fileSystem.synchronizeDirectory(self.folder)
             }
         }
     }
 
-    /// Moves the log file of a segment that is removed into the folder of `keepTail`. That survives a power loss when
+    /// Renames the log file of a segment that is removed after `keepTail`. That survives a power loss when
     /// this returns. Returns false for other files, and if no tail is kept.
     func moveToTail(_ slot: FileSlot, of segment: LogSegment) throws(FileSystemError) -> Bool {
-        guard let folder = self.tailFolder, slot === segment.log, segment.size > 0 else { return false }
+        guard let tail = self.tailMark, slot === segment.log, segment.size > 0 else { return false }
         try slot.file().synchronize()
-        try slot.rename(to: "\(folder)/\(SegmentFileName.name(segment.baseOffset, .log))")
-        try self.fileSystem.synchronizeDirectory(folder)
+        try slot.rename(to: "\(self.folder)/\(tail.fileName(segment.baseOffset))")
+        try self.fileSystem.synchronizeDirectory(self.folder)
         return true
     }
 
@@ -128,21 +130,14 @@ package struct SetAsideTails: Sendable {
     /// the disk. A damaged segment counts up to its damage.
     package func summary(ofElection leaderEpoch: LeaderEpoch, producersMax: Int) throws(LogError) -> Summary? {
         var summary = Summary()
-        for entry in try self.list(self.folder) where entry.isDirectory {
-            guard let tail = TailFolder(name: entry.name), tail.lastEpoch < leaderEpoch, leaderEpoch <= tail.leaderEpoch
+        let entries = try LogError.storage { () throws(FileSystemError) in try self.cache.fileSystem.list(self.folder) }
+        for name in entries.filter({ !$0.isDirectory }).map(\.name).sorted() {
+            guard let tail = TailMark(fileName: name), tail.lastEpoch < leaderEpoch, leaderEpoch <= tail.leaderEpoch
             else { continue }
             summary.highWatermark = max(summary.highWatermark, tail.highWatermark)
-            let path = "\(self.folder)/\(entry.name)"
-            for file in try self.list(path) where SegmentFileName.parse(file.name)?.kind == .log && !file.isDirectory {
-                try self.scan("\(path)/\(file.name)") { summary.add($0, producersMax: producersMax) }
-            }
+            try self.scan("\(self.folder)/\(name)") { summary.add($0, producersMax: producersMax) }
         }
         return summary.firstOffset < summary.endOffset ? summary : nil
-    }
-
-    private func list(_ path: String) throws(LogError) -> [(name: String, isDirectory: Bool)] {
-        let entries = try LogError.storage { () throws(FileSystemError) in try self.cache.fileSystem.list(path) }
-        return entries.map { (name: $0.name, isDirectory: $0.isDirectory) }.sorted { $0.name < $1.name }
     }
 
     private func scan(_ path: String, _ visit: (StoredBatch) -> Void) throws(LogError) {

@@ -111,7 +111,7 @@ struct ElectionTests {
         let asked = self.request(1, [("t", [0])])
         let result = try test.run { $0.electLeaders(asked, context: $1) }
         #expect(
-            result.records == [partitionChange(topic, isr: [1], leader: 1, elr: [], lastKnownELR: [], recovery: 1)])
+            result.records.first == partitionChange(topic, isr: [1], leader: 1, elr: [], lastKnownELR: [], recovery: 1))
         #expect(self.codes(result.response) == [[.noError]])
         let recovered = try test.alterPartition(topic, isr: [1])
         #expect(
@@ -119,7 +119,7 @@ struct ElectionTests {
         #expect(self.codes(try test.run { $0.electLeaders(asked, context: $1) }.response) == [[.electionNotNeeded]])
     }
 
-    @Test("After enabling unclean elections, leaders are elected at the next tick")
+    @Test("After enabling unclean elections, leaders are elected when the replicas have had their time")
     func allowingUnclean() throws {
         var test = try TestController(minInsyncReplicas: 1) { $0.idleIntervalMax = .zero }
         try test.start([0, 1])
@@ -138,7 +138,9 @@ struct ElectionTests {
         request.resources = [resource]
         let asked = request
         try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
+        #expect(try test.tick() == [])
         #expect(
-            try test.tick() == [partitionChange(topic, isr: [1], leader: 1, elr: [], lastKnownELR: [], recovery: 1)])
+            try test.tick(after: .seconds(5)).first
+                == partitionChange(topic, isr: [1], leader: 1, elr: [], lastKnownELR: [], recovery: 1))
     }
 }

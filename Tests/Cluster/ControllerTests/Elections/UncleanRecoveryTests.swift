@@ -61,8 +61,9 @@ struct UncleanRecoveryTests {
 
         /// The broker returns after a crash.
         mutating func restart(_ broker: NodeID) throws {
-            try self.test.heartbeat(broker, wantFence: true)
-            try self.test.register(broker, incarnation: 2)
+            self.test.controller.brokerConnectionLost(broker, now: self.test.now)
+            try self.test.tick(after: .milliseconds(200))
+            #expect(try self.test.register(broker, incarnation: 2).response.errorCode == .noError)
             try self.test.heartbeat(broker)
         }
     }

@@ -1,12 +1,13 @@
 import ApusCore
 import FileSystem
+import KafkaPrimitives
 import LogStorage
 import SimulatedStorage
 import Testing
 
 @Suite("A truncation that keeps its tail")
 struct SetAsideTailTests {
-    private static let tail = TailFolder(lastEpoch: 1, leaderEpoch: 4, highWatermark: 8)
+    private static let tail = TailMark(lastEpoch: 1, leaderEpoch: 4, highWatermark: 8)
     private static let start: Timestamp = 1_700_000_000_000
 
     private static func fixture(_ fileSystem: FileSystemPort) throws -> LogFixture {
@@ -31,11 +32,16 @@ struct SetAsideTailTests {
         try log.completeTruncation(log.prepareTruncation(target, keeping: self.tail).perform())
     }
 
-    /// The offsets of the files in the tail.
+    /// The offsets in the files of the tail, read as the segments of another log.
     private static func kept(_ fileSystem: FileSystemPort) throws -> [Offset] {
-        var fixture = try self.fixture(fileSystem)
-        fixture.folder += "/\(self.tail.name)"
-        return try fixture.open().everything().map(\.base)
+        let source = try self.fixture(fileSystem)
+        let copy = try LogFixture(fileSystem, folder: "/data/copy-0")
+        for name in try source.fileNames where name.hasSuffix(self.tail.suffix) {
+            let bytes = try #require(try fileSystem.contents(of: "\(source.folder)/\(name)", maxBytes: 1000))
+            try fileSystem.replaceContents(
+                of: "\(copy.folder)/\(name.dropLast(self.tail.suffix.count))", with: bytes.array)
+        }
+        return try copy.open().everything().map(\.base)
     }
 
     @Test("has offsets, times and transactions for the elections that it follows")
