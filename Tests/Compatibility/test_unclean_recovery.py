@@ -18,7 +18,9 @@ def test_an_unclean_election_reports_what_is_lost(own_cluster: Cluster) -> None:
     shell.run("produce -t orders", input="kept\n" * 2)
     assert own_cluster.leave(2) == 0
     shell.run("produce -t orders", input="lost\n" * 3)
-    assert own_cluster.leave(1) == 0
+    checkpoint = own_cluster.folder / "1" / "data" / "replication-offset-checkpoint"
+    wait_until(lambda: checkpoint.exists() and "orders 0 5" in checkpoint.read_text(), 30, "the high watermark is saved")
+    own_cluster.kill(1)
     own_cluster.start(2)
 
     wait_until(lambda: shell.run(ELECT, "--dry-run", code=None).returncode == 0, 30, "broker 2 can be elected")

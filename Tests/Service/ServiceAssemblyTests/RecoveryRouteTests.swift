@@ -32,7 +32,7 @@ struct RecoveryRouteTests {
                 POST recoveries {\#(partitions),"leader":2} -> 200 data.elected=[false]; data.error_code=[83]
                 GET losses -> 200 data=[]
                 POST recoveries {\#(partitions),"leader":3}
-                    -> 200 data.0.report.loss=possible; data.0.report.waiting_for=[2]
+                    -> 200 data.elected=[true]; data.0.report.trigger=request; data.0.report.waiting_for=[2]
                 """#)
             api.cluster.node(2).start()
             try api.allow("acme", "DESCRIBE CLUSTER kafka-cluster")

@@ -31,6 +31,7 @@ declare namespace API {
     "groups": GroupSummaryPage;
     "log-dirs": LogDirectoryList;
     "login": LoginMethods;
+    "losses": LossReportList;
     "openapi.json": unknown;
     "overview": Overview;
     "quorum": Quorum;
@@ -518,6 +519,56 @@ declare namespace API {
     methods: ("password" | "bearer" | "certificate" | "anonymous")[];
   }
 
+  interface LossGroup {
+    group: string;
+    offset: Int64;
+  }
+
+  interface LossReplica {
+    broker: number;
+    /** Whether it stated its log before the election. */
+    answered: boolean;
+    /** Whether it has completed the report since. */
+    returned: boolean;
+    /** Of its last record; -1 for an empty log. */
+    last_epoch: number | null;
+    end_offset: Int64 | null;
+    high_watermark: Int64 | null;
+    /** The records that it keeps in the directory of the partition. */
+    set_aside: OffsetSpan | null;
+  }
+
+  interface LossReport {
+    topic: string;
+    partition: number;
+    time: Time;
+    trigger: "config" | "request" | "last_leader";
+    leader: number;
+    leader_epoch: number;
+    /** Of the leader's log at the election. */
+    end_offset: Int64 | null;
+    loss: "certain" | "possible" | "none_found";
+    /** Offsets below a high watermark that the leader lacks. */
+    certainly_lost: OffsetSpan | null;
+    possibly_lost: OffsetSpan | null;
+    /** Of the records that were set aside. */
+    first_record_at: Time | null;
+    last_record_at: Time | null;
+    replicas: LossReplica[];
+    /** The replicas that complete the report when they are in sync again. */
+    waiting_for: number[];
+    /** Ids of producers whose transactions were cut; at most 10 of a replica. */
+    cut_producers: Int64[];
+    /** Groups whose last commit is before the election and beyond the new end. */
+    groups: LossGroup[];
+    /** False if a coordinator did not answer, or there are more than 100. */
+    groups_complete: boolean;
+  }
+
+  interface LossReportList {
+    data: LossReport[];
+  }
+
   interface MonthAvailability {
     time_zone: string;
     month: string;
@@ -553,6 +604,13 @@ declare namespace API {
   interface OffsetReset {
     executed: boolean;
     offsets: ResetOffset[];
+  }
+
+  interface OffsetSpan {
+    /** Null if it is unknown. */
+    first_offset: Int64 | null;
+    /** The offset after the last one; null if it is unknown. */
+    end_offset: Int64 | null;
   }
 
   interface Overview {
@@ -819,6 +877,24 @@ declare namespace API {
     stopped: "end" | "limit" | "bytes" | "time";
     scanned: Scanned;
     partitions: ReadProgress[];
+  }
+
+  interface Recovery {
+    topic: string;
+    partition: number;
+    /** In a dry run, whether it would be. */
+    elected: boolean;
+    leader: number | null;
+    /** Why this partition has failed. */
+    error: string | null;
+    /** Kafka's number of that error. */
+    error_code: number | null;
+    /** Null unless the election is unclean. */
+    report: LossReport | null;
+  }
+
+  interface RecoveryList {
+    data: Recovery[];
   }
 
   interface Replica {
