@@ -158,7 +158,7 @@ let targets: [Target] =
             target("Authorization", ["ApusCore"]),
             target("ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"]),
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
-            target("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives"]),
+            target("Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
             target(
@@ -283,7 +283,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Broker", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives",
                     "KafkaProtocol", "Liveness", "LogStorage", "Networking", "ObjectStore", "Replicas",
-                    "RequestChannels", "Serving", "StoredObjects", "Telemetry",
+                    "RequestChannels", "Serving", "StoredObjects", "Telemetry", "BrokerReports",
                 ]),
             target(
                 "Reporting",
@@ -542,7 +542,8 @@ let targets: [Target] =
             tests("Authorization", ["ApusCore", "TestSupport"]),
             tests("ClusterMetadata", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),
-            tests("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
+            tests(
+                "Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests(
                 "LossReports",
                 ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),

@@ -1,5 +1,6 @@
 package import ApusCore
 package import Broker
+import BrokerReports
 package import ClusterMetadata
 import Configuration
 import EventLoop
@@ -180,7 +181,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         guard epoch != .unknown, let channel = self.idleChannel.take() else { return }
         let report = self.watch.report(
             of: self.localID, epoch: epoch, allowsDemotion: self.configuration.allowsDemotion)
-        channel.send(NodeCallRequest(.livenessReport, payload: report.encoded), timeout: self.callTimeout) { result in
+        channel.send(NodeCallRequest(.livenessReport, payload: report.payload), timeout: self.callTimeout) { result in
             switch (Self.answer(result), result) {
             case (.unsupported, _): self.watch.controllerAnswered(nil)
             case (_, .success(let response)):
@@ -193,7 +194,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
 
     private static func answer(in response: NodeCallResponse) -> LivenessAnswer? {
         do throws(DecodeError) {
-            return try LivenessAnswer(decoding: response.payload)
+            return try LivenessAnswer(payload: response.payload)
         } catch {
             return nil
         }

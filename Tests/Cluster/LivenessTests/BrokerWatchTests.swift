@@ -1,4 +1,5 @@
 import ApusCore
+import BrokerReports
 import ClusterMetadata
 import KafkaPrimitives
 import Liveness
@@ -92,10 +93,10 @@ struct BrokerWatchTests {
         self.tick()
         self.watch.peers.answered(.heard, by: 2, epoch: 7)
         self.tick(9)
-        let bytes = self.report.encoded
-        #expect(try LivenessReport(decoding: bytes) == self.report)
+        let bytes = self.report.payload
+        #expect(try LivenessReport(payload: bytes) == self.report)
         for count in 0..<bytes.count {
-            #expect(throws: DecodeError.self) { try LivenessReport(decoding: bytes[0..<count]) }
+            #expect(throws: DecodeError.self) { try LivenessReport(payload: bytes[0..<count]) }
         }
     }
 }

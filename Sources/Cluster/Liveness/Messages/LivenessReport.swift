@@ -1,8 +1,9 @@
 package import ApusCore
+import BrokerReports
 package import KafkaPrimitives
 
 /// What a broker knows about itself and its peers. It sends this to the active controller with every beat.
-package struct LivenessReport: Equatable, Sendable {
+package struct LivenessReport: Equatable, ReportPart {
     /// A broker of which the sender is a witness.
     package struct Peer: Equatable, Sendable {
         package var id: NodeID
@@ -36,8 +37,6 @@ package struct LivenessReport: Equatable, Sendable {
     package var isStoreConfirmed = false
     package var peers: [Peer] = []
 
-    /// A later version may add fields at the end.
-    private static let version: Int8 = 0
     private static let peerBytes = 16
 
     package init(broker: NodeID, epoch: BrokerEpoch, threshold: Threshold) {
@@ -46,9 +45,7 @@ package struct LivenessReport: Equatable, Sendable {
         self.threshold = threshold
     }
 
-    package init(decoding bytes: ByteSlice) throws(DecodeError) {
-        var reader = ByteReader(untrusted: bytes)
-        _ = try reader.readInt8()
+    package init(from reader: inout ByteReader) throws(DecodeError) {
         self.broker = NodeID(try reader.readInt32())
         self.epoch = BrokerEpoch(try reader.readInt64())
         self.threshold = Threshold(try reader.readInterval())
@@ -67,9 +64,7 @@ package struct LivenessReport: Equatable, Sendable {
         }
     }
 
-    package var encoded: ByteSlice {
-        var writer = ByteWriter()
-        writer.writeInt8(Self.version)
+    package func encode(into writer: inout ByteWriter) {
         writer.writeInt32(self.broker.rawValue)
         writer.writeInt64(self.epoch.rawValue)
         writer.write(self.threshold.interval)
@@ -84,32 +79,24 @@ package struct LivenessReport: Equatable, Sendable {
             writer.writeInt64(peer.epoch.rawValue)
             writer.write(peer.silence)
         }
-        return writer.finish()
     }
 }
 
 /// The controller's answer to a `LivenessReport`.
-package struct LivenessAnswer: Equatable, Sendable {
+package struct LivenessAnswer: Equatable, ReportPart {
     /// Another broker cannot use the object store, and the controller wants to know whether this one can.
     package var asksAboutStore: Bool
-
-    private static let version: Int8 = 0
 
     package init(asksAboutStore: Bool) {
         self.asksAboutStore = asksAboutStore
     }
 
-    package init(decoding bytes: ByteSlice) throws(DecodeError) {
-        var reader = ByteReader(untrusted: bytes)
-        _ = try reader.readInt8()
+    package init(from reader: inout ByteReader) throws(DecodeError) {
         self.asksAboutStore = try reader.readBoolean()
     }
 
-    package var encoded: ByteSlice {
-        var writer = ByteWriter(capacity: 2)
-        writer.writeInt8(Self.version)
+    package func encode(into writer: inout ByteWriter) {
         writer.writeBoolean(self.asksAboutStore)
-        return writer.finish()
     }
 }
 
