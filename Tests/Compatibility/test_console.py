@@ -799,6 +799,20 @@ def test_a_tail_shows_the_end_of_a_burst_with_older_timestamps(site, console):
         expect(console.main.locator("tbody td.wide")).to_have_text([str(n) for n in range(last, last - 200, -1)])
 
 
+def test_a_loss_report_is_shown_with_exact_offsets_and_its_groups_as_text(console):
+    lost = {"first_offset": "2", "end_offset": str(LARGE + 1)}
+    replica = {"broker": 1, "answered": False, "returned": True, "last_epoch": 0, "end_offset": "5", "high_watermark": "5",
+               "set_aside": lost}
+    report = {"topic": "orders", "partition": 0, "time": "2030-01-01T00:00:00Z", "trigger": "request", "leader": 2,
+              "loss": "certain", "certainly_lost": lost, "possibly_lost": {"first_offset": "7", "end_offset": None},
+              "first_record_at": None, "replicas": [replica], "waiting_for": [3], "cut_producers": ["41"],
+              "groups": [{"group": MARKUP, "offset": "5"}], "groups_complete": True}
+    console.page.route("**/apus/v1/losses", lambda route: route.fulfill(json={"data": [report]}))
+    console.open("losses")
+    console.sees("Records lost", f"offsets from 2 to {LARGE:,}", "offsets from 7 on", "no answer; has returned", MARKUP)
+    console.page.unroute("**/apus/v1/losses")
+
+
 def test_findings_that_are_pending_or_recovering_are_shown_as_such(console):
     answer = {"inspector": 0, "inspected_at": "2030-01-01T00:00:00Z", "not_inspected": [], "data": [],
               "pending": [{"check": "broker", "subject": "broker 2", "value": "It does not answer."}]}

@@ -17,13 +17,13 @@ enum LossCheck {
         let certain = recent.filter { $0.verdict == .certain }
         let count =
             (recent.count >= LossReportStore.countMax ? "at least " : "")
-            + Wording.count(Set(recent.map(\.partition)).count, "partition")
+            + Wording.count(Set((certain.isEmpty ? recent : certain).map(\.partition)).count, "partition")
         let shown = (certain + recent.filter { $0.verdict != .certain }).prefix(Self.consequencesMax)
         var seen = Observation(
             check: Self.name, subject: "unclean elections", severity: certain.isEmpty ? .warning : .critical,
             value: certain.isEmpty
                 ? "acknowledged records may be lost in \(count)"
-                : "acknowledged records are lost after elections in \(count)",
+                : "acknowledged records are lost in \(count)",
             cause: "No replica with all records was available, so another one became the leader.",
             remedy: "Start the missing replicas, which set the lost records aside and complete the reports. "
                 + "`apus leaders losses` shows the offsets, and the groups and transactions that are affected.")
