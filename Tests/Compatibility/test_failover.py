@@ -28,7 +28,7 @@ def run(apus, tmp_path, fault, *options):
     scenario = tmp_path / "failover.yaml"
     scenario.write_text(SCENARIO.format(fault=fault))
     done = subprocess.run([apus, "chaos", "run", scenario, "--json", "--dir", tmp_path / "run", *options],
-                          capture_output=True, text=True, timeout=180)
+                          capture_output=True, text=True, timeout=180, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     logs = "".join(log.read_text() for log in tmp_path.glob("run/*/server.log"))
     return json.loads(done.stdout), logs
@@ -52,6 +52,6 @@ def test_a_grey_leader_is_replaced(apus, tmp_path, fault, cause):
 
 def test_the_demo_freezes_a_node(apus, tmp_path):
     done = subprocess.run([apus, "demo", "--freeze", "--records", "6000", "--rate", "1000", "--dir", tmp_path / "demo", "--port",
-                           str(free_port()), "--stop"], capture_output=True, text=True, timeout=180)
+                           str(free_port()), "--stop"], capture_output=True, text=True, timeout=180, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "froze node" in done.stdout, done.stdout

@@ -23,8 +23,10 @@ package struct Controller: ReplicatedStateMachine {
 
     var sessions: BrokerSessions
     var judge: FailoverJudge
-    /// The brokers that were fenced early, and when their sessions would have expired.
+    /// The brokers that were fenced early, and when their sessions may expire.
     var awaited: [NodeID: Instant] = [:]
+    /// That of the image, which would parse it for each partition.
+    private(set) var suspected: Set<NodeID>
     var schedule: Schedule
     var answers = ReplicaAnswers()
     var random: SeededRandom
@@ -56,6 +58,7 @@ package struct Controller: ReplicatedStateMachine {
         self.judge = FailoverJudge(
             threshold: configuration.failoverThreshold, sessionTimeout: configuration.sessionTimeout, image: image,
             now: now)
+        self.suspected = image.suspectedBrokers
         self.schedule = Schedule(configuration, now: now)
         self.partitionChanges = PartitionChangeUsage(
             limits: ClientQuotaLimits(image.clientQuotas), windows: configuration.quotaWindows)
@@ -64,7 +67,7 @@ package struct Controller: ReplicatedStateMachine {
             self.sessions.registered(id, epoch: broker.epoch, at: Offset(broker.epoch.rawValue))
             if broker.isFenced { self.sessions.fenced(id, at: image.lastOffset) }
         }
-        for id in image.suspectedBrokers where image.brokers[id]?.isFenced == true {
+        for id in self.suspected where image.brokers[id]?.isFenced == true {
             self.awaited[id] = self.sessions.deadline(of: id)
         }
         if !image.brokers(in: .demoted).isEmpty { self.schedule.demote() }
@@ -114,6 +117,7 @@ package struct Controller: ReplicatedStateMachine {
             self.reviewCloudOwners()
         case .config(let record)
         where record.name == BrokerListConfig.suspected.rawValue || record.name == BrokerListConfig.demoted.rawValue:
+            self.suspected = self.image.suspectedBrokers
             self.judge.listsChanged(self.image)
             self.schedule.demote()
             self.reviewCloudOwners()
@@ -148,7 +152,7 @@ package struct Controller: ReplicatedStateMachine {
         PartitionPolicy(
             nodeID: self.configuration.nodeID, minInsyncReplicas: self.configuration.minInsyncReplicas,
             isUncleanLeaderElectionEnabled: self.configuration.isUncleanLeaderElectionEnabled,
-            awaited: Set(self.awaited.keys), suspected: self.image.suspectedBrokers)
+            awaited: Set(self.awaited.keys), suspected: self.suspected)
     }
 
     func draft(at offset: Offset) -> RecordDraft {

@@ -3,6 +3,7 @@ package import Broker
 package import ClusterMetadata
 import Configuration
 package import EventLoop
+import Liveness
 import Serving
 
 /// Nudges the clients of this broker when another one was fenced early.
@@ -25,7 +26,7 @@ package final class ClientNudger: NodeComponent {
         let (image, before) = (publication.image, self.services.metadata.current.image)
         let silent = publication.delta.changedBrokers.filter { id in
             image.brokers[id]?.isFenced == true && before.brokers[id]?.isActive == true
-                && image.suspectedBrokers.contains(id) && id != self.services.configuration.nodeID
+                && SuspicionCauses(image).byBroker[id]?.action == .fence && id != self.services.configuration.nodeID
         }
         guard !silent.isEmpty else { return }
         let configuration = FailoverConfiguration(

@@ -22,7 +22,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
 
     private let services: BrokerServices
     private let platform: NodePlatform
-    private let directories: [LogDirectory]
+    private let store: LogStore
     /// The loops on which clients depend.
     private let loops: [EventLoop]
     private let links: BrokerLinks
@@ -51,7 +51,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     ) {
         self.services = services
         self.platform = platform
-        self.directories = store.directories.map(\.directory)
+        self.store = store
         self.loops = platform.dataNetwork.loops.loops + [platform.storage]
         self.links = BrokerLinks(
             access: PeerAccess(
@@ -61,7 +61,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         self.log = log
         self.configuration = FailoverConfiguration(services.configuration.layers)
         self.watch = BrokerWatch(
-            threshold: Threshold(.zero), directoryCount: self.directories.count, loopCount: self.loops.count,
+            threshold: Threshold(.zero), directoryCount: store.directories.count, loopCount: self.loops.count,
             now: platform.clock.monotonic)
         calls.serve(.beat) { [weak self] _, reply in
             guard let self else { return reply(.failure(.stopping)) }
@@ -110,6 +110,9 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         guard self.isRunning, let silence = self.configuration.brokerSilence else { return self.standAside(false) }
         let now = self.loop.now
         self.watch.threshold = Threshold(silence)
+        for index in self.store.directories.indices where self.store.isFailed(directory: index) {
+            self.watch.tookOffline(directory: index)
+        }
         let doubtsStore = self.platform.objectStore?.status.isDoubtful(at: now, patience: silence) == true
         for effect in self.watch.tick(now: now, doubtsStore: doubtsStore) { self.perform(effect) }
         self.report()
@@ -126,7 +129,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             }
         case .flush(let index):
             self.platform.diskProbes.submit {
-                self.directories[index].probe()
+                self.store.directories[index].directory.probe()
                 let end = self.platform.clock.monotonic
                 self.update { $0.flushed(directory: index, now: end) }
             }

@@ -187,7 +187,7 @@ package struct LocalCluster: Sendable {
     /// Shuts down all running nodes and waits. Kills nodes that are still running after `seconds`.
     package func stop(_ nodes: some Sequence<Int>, seconds: Double = 30) {
         let processes = nodes.compactMap { self.process(of: $0) }
-        for process in processes { process.send(signal: SIGTERM) }
+        for process in processes { for signal in [SIGCONT, SIGTERM] { process.send(signal: signal) } }
         for process in processes where !process.waitUntilEnded(seconds: seconds) {
             process.send(signal: SIGKILL)
             _ = process.waitUntilEnded(seconds: 5)

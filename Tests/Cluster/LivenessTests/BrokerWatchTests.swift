@@ -32,6 +32,16 @@ struct BrokerWatchTests {
         #expect(witnesses == [3, 4, 5, 6, 7])
     }
 
+    @Test("Brokers whose ids are grouped by zone have equally many subjects")
+    func evenWitnesses() throws {
+        let image = try image(zones: ["a", "b", "c"].flatMap { Array(repeating: $0, count: 10) })
+        for id in image.brokerIDs {
+            var peers = PeerWatch()
+            peers.follow(image, as: id)
+            #expect(peers.brokers.count == 5)
+        }
+    }
+
     @Test("A peer is silent only after it has answered once, and one of Kafka is called once")
     mutating func firstAnswer() {
         #expect(self.tick() == [.call(2, 7), .call(3, 7), .flush(directory: 0)])
@@ -63,6 +73,14 @@ struct BrokerWatchTests {
         self.watch.turned(loop: 0)
         #expect([self.report.flushWait, self.report.loopStall] == [.zero, .zero])
         #expect([self.report.flushTime, self.report.flushPeak] == [.milliseconds(1200), .milliseconds(1200)])
+    }
+
+    @Test("A directory that is offline may hang")
+    mutating func offline() {
+        self.tick(9)
+        self.watch.tookOffline(directory: 0)
+        #expect(!self.tick(9).contains(.flush(directory: 0)))
+        #expect(self.report.flushWait == .zero)
     }
 
     @Test("The store is probed only while somebody doubts it")

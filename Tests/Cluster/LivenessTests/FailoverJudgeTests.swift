@@ -100,6 +100,16 @@ struct FailoverJudgeTests {
         #expect(try cluster.run(for: 5000) == [])
     }
 
+    @Test("A demotion ends when a broker that does not know it serves")
+    func olderBroker() throws {
+        var cluster = try TestCluster()
+        cluster.edit = { if $0.broker == 3 { $0.flushWait = .seconds(2) } }
+        #expect(try cluster.run(for: 1000) == ["200 3 hung_disk"])
+        try cluster.change(1) { $0.epoch = 8 }
+        cluster.mute = [1]
+        #expect(try cluster.run(for: 20_000) == ["2200 3 recovered"])
+    }
+
     @Test("The probation lasts 30 thresholds, doubles with a relapse, and ends with a restart")
     func probation() throws {
         var cluster = try TestCluster()

@@ -359,7 +359,7 @@ package struct BalancerMachine: Sendable {
             else { continue }
             let preferred = self.image.preferredLeader(of: state, topic: topic.name)
             guard state.leader != preferred, state.isr.contains(preferred), self.image.isActive(preferred),
-                !self.membership.decommissioned.contains(preferred)
+                !self.membership.decommissioned.contains(preferred), !self.image.suspectedBrokers.contains(preferred)
             else { continue }
             elected.append(TopicPartition(topic: topic.name, partition: id.partition))
         }

@@ -35,7 +35,7 @@ extension Controller {
 
     /// Whether a broker that was fenced early has to stay so for now.
     func holds(_ broker: BrokerRegistration, now: Instant) -> Bool {
-        guard self.image.suspectedBrokers.contains(broker.id) else { return false }
+        guard self.suspected.contains(broker.id) else { return false }
         return self.judge.holds(broker, now: now) {
             let policy = self.policy
             var isNeeded = false
@@ -56,7 +56,10 @@ extension Controller {
     /// - Returns: false if there are more partitions than one tick can change.
     func demoteBrokers(_ draft: inout RecordDraft) -> Bool {
         let (demoted, policy) = (self.image.brokers(in: .demoted), self.policy)
-        for partition in self.image.partitions(where: { $0.isr.count > 1 && !demoted.isDisjoint(with: $0.isr) }) {
+        let partitions = self.image.partitions {
+            $0.isr.count > (demoted.contains($0.leader) ? 1 : 2) && !demoted.isDisjoint(with: $0.isr)
+        }
+        for partition in partitions {
             guard draft.records.count < RecordDraft.userRecordsMax else { return false }
             var eligibility = draft.eligibility
             eligibility.excluded = demoted.sorted()

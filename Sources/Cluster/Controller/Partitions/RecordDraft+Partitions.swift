@@ -21,7 +21,7 @@ extension RecordDraft {
             preference: self.image.leaderPreference(ofTopic: topic.name))
         change.suspected = policy.suspected
         if policy.allowsUncleanElection(of: topic.name, in: self.image),
-            policy.awaited.isDisjoint(with: before.isr + before.eligibleLeaders)
+            policy.awaited.isDisjoint(with: before.replicas)
         {
             change.election = .unclean
         }

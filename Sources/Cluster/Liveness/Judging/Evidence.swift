@@ -60,8 +60,6 @@ struct Evidence {
         }
     }
 
-    func isReporting(_ broker: NodeID) -> Bool { self.fresh[broker] != nil }
-
     /// What is wrong with each broker by the measure of `threshold`, whether or not it may have consequences.
     func troubles(_ threshold: Threshold) -> [NodeID: Verdict] {
         var found = self.cuts(threshold)

@@ -34,6 +34,8 @@ package struct FailoverJudge: Sendable {
     private var convictions: [NodeID: Instant] = [:]
     /// The last time in which too many brokers had faults.
     private var commonFault: (start: Instant, end: Instant)?
+    /// Since when an unfenced broker does not take part in demotions; nil if all do.
+    private var disagreement: Instant?
     private var lastReview: Instant
     private var storeInquiryEnd: Instant
     package private(set) var nextReview = Instant.distantFuture
@@ -92,6 +94,7 @@ package struct FailoverJudge: Sendable {
     private mutating func rule(_ image: MetadataImage, now: Instant) -> Ruling? {
         let (suspected, demoted) = (image.suspectedBrokers, image.brokers(in: .demoted))
         self.nextReview = .distantFuture
+        if demoted.isEmpty { self.disagreement = nil }
         guard let own = self.threshold else {
             return suspected.min().map { self.acquit($0, "apus.failover.silence.ms is off", image) }
         }
@@ -107,10 +110,17 @@ package struct FailoverJudge: Sendable {
             self.nextReview = now + (doubted.keys.allSatisfy(suspected.contains) ? own.beat : own.times(1, over: 20))
         }
         for id in suspected.sorted() {
-            let isWell = evidence.isReporting(id) && troubles[id] == nil
+            // After a stall of this controller, reports wait in their sockets.
+            let isHeard = self.testimonies[id].map { now - $0.time < threshold.times(2) } == true
+            let isWell = isHeard && troubles[id] == nil && image.brokers[id]?.isFenced == false
             if let reason = self.endOfProbation(of: id, isWell: isWell, image, threshold, now: now) {
                 return self.acquit(id, reason, image)
             }
+        }
+        self.disagreement = self.agreesToDemotions(image) ? nil : self.disagreement ?? now
+        // A new broker or controller needs a moment for its first report.
+        if let id = demoted.min(), let since = self.disagreement, now - since >= threshold.times(2) {
+            return self.acquit(id, "a broker does not take part in demotions", image)
         }
         let troubled = Set(doubted.filter { $0.value.cause != .store }.keys).subtracting(demoted)
         guard !self.isInCommonFault(isSeen: !Self.isLocal(troubled, image), threshold, now: now) else { return nil }
@@ -118,8 +128,8 @@ package struct FailoverJudge: Sendable {
         for (id, verdict) in troubles.sorted(by: { $0.key < $1.key }) {
             guard self.hasEffect(verdict, image), Self.isLocal(affected.union([id]), image) else { continue }
             self.convict(id, image, threshold, now: now)
-            // Those that have recovered are needed now.
-            var remaining = demoted.filter { troubles[$0] != nil }
+            // Those that have recovered are needed in the ISRs now.
+            var remaining = demoted.filter { troubles[$0] != nil || verdict.cause.action == .relieve }
             if verdict.cause.action == .demote { remaining.insert(id) }
             return Ruling(verdict: verdict, suspected: suspected.union([id]), demoted: remaining)
         }
@@ -142,13 +152,16 @@ package struct FailoverJudge: Sendable {
         case .relieve: return !image.suspectedBrokers.contains(verdict.broker)
         case .acquit: return false
         case .demote:
-            // Other leaders would go on waiting for a follower that the controller has removed from the ISR.
-            let isUnderstood = image.brokers.values.allSatisfy { broker in
-                let report = self.testimonies[broker.id]?.report
-                return broker.isFenced || report?.epoch == broker.epoch && report?.allowsDemotion == true
-            }
-            return isUnderstood && image.isActive(verdict.broker)
+            return self.disagreement == nil && image.isActive(verdict.broker)
                 && !image.brokers(in: .demoted).contains(verdict.broker)
+        }
+    }
+
+    /// Other leaders would go on waiting for a follower that the controller has removed from the ISR, and add it again.
+    private func agreesToDemotions(_ image: MetadataImage) -> Bool {
+        image.brokers.values.allSatisfy { broker in
+            let report = self.testimonies[broker.id]?.report
+            return broker.isFenced || report?.epoch == broker.epoch && report?.allowsDemotion == true
         }
     }
 

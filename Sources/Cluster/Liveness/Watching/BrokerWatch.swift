@@ -20,6 +20,7 @@ package struct BrokerWatch: Sendable {
         /// The probe under way: its start, and its age in ticks.
         var probe: (start: Instant, age: Interval)?
         var latest = Interval.zero
+        var isOffline = false
     }
 
     package var threshold: Threshold
@@ -57,7 +58,7 @@ package struct BrokerWatch: Sendable {
         let isProbeDue = self.tickCount % Self.ticksPerProbe == 0
         if self.tickCount % Self.ticksPerPeriod == 0 { self.peaks = (.zero, self.peaks.current) }
         self.tickCount += 1
-        for index in self.directories.indices {
+        for index in self.directories.indices where !self.directories[index].isOffline {
             if let probe = self.directories[index].probe {
                 self.directories[index].probe?.age = probe.age + step
             } else if isProbeDue {
@@ -85,6 +86,9 @@ package struct BrokerWatch: Sendable {
         self.directories[directory] = Directory(latest: time)
         self.peaks.current = max(self.peaks.current, time)
     }
+
+    /// A directory has failed. It serves no partition any more, so it may hang.
+    package mutating func tookOffline(directory: Int) { self.directories[directory] = Directory(isOffline: true) }
 
     package mutating func turned(loop: Int) { self.pings[loop] = nil }
 

@@ -30,11 +30,21 @@ package struct PeerWatch: Sendable {
 
     package init() {}
 
-    /// The unfenced brokers that watch `subject`: those that follow it in the order of ids, other zones first.
-    static func witnesses(of subject: BrokerRegistration, among unfenced: [BrokerRegistration]) -> [NodeID] {
-        let ring = unfenced.filter { $0.id > subject.id } + unfenced.filter { $0.id < subject.id }
-        let ordered = ring.filter { $0.rack != subject.rack } + ring.filter { $0.rack == subject.rack }
-        return ordered.prefix(Self.witnessesMax).map(\.id)
+    /// The unfenced brokers in an order in which the zones take turns, so that each has about as many subjects.
+    private static func ring(of image: MetadataImage) -> [BrokerRegistration] {
+        var counts: [String?: Int] = [:]
+        let ranked = image.brokerIDs.compactMap { image.brokers[$0] }.filter { !$0.isFenced }.map { broker in
+            counts[broker.rack, default: 0] += 1
+            return (turn: counts[broker.rack] ?? 0, broker: broker)
+        }
+        return ranked.sorted { ($0.turn, $0.broker.id) < ($1.turn, $1.broker.id) }.map(\.broker)
+    }
+
+    /// The brokers that watch the one at `place`: those that follow it, other zones first.
+    private static func witnesses(ofPlace place: Int, in ring: [BrokerRegistration]) -> [NodeID] {
+        let (others, zone) = ((1..<ring.count).lazy.map { ring[(place + $0) % ring.count] }, ring[place].rack)
+        let far = Array(others.filter { $0.rack != zone }.prefix(Self.witnessesMax))
+        return (far + others.filter { $0.rack == zone }.prefix(Self.witnessesMax - far.count)).map(\.id)
     }
 
     /// The brokers that are watched.
@@ -42,9 +52,9 @@ package struct PeerWatch: Sendable {
 
     /// The registrations of brokers have changed.
     package mutating func follow(_ image: MetadataImage, as local: NodeID) {
-        let unfenced = image.brokerIDs.compactMap { image.brokers[$0] }.filter { !$0.isFenced }
+        let ring = Self.ring(of: image)
         var subjects: [NodeID: Subject] = [:]
-        for broker in unfenced where Self.witnesses(of: broker, among: unfenced).contains(local) {
+        for (place, broker) in ring.enumerated() where Self.witnesses(ofPlace: place, in: ring).contains(local) {
             let known = self.subjects[broker.id]
             subjects[broker.id] = known?.epoch == broker.epoch ? known : Subject(epoch: broker.epoch)
         }

@@ -58,7 +58,8 @@ extension PartitionReplica {
         guard leader.pending == nil, !leader.replicas[index].isInSync, leader.replicas[index].isISREligible else {
             return
         }
-        guard !leader.replicas[index].status.isDemoted || leader.isUnderMinISR(self.policy) else { return }
+        let isTooSmall = leader.isr.count < 2 || leader.isUnderMinISR(self.policy)
+        guard !leader.replicas[index].status.isDemoted || isTooSmall else { return }
         let endOffset = leader.replicas[index].logEndOffset
         guard endOffset >= self.highWatermark, endOffset >= leader.epochStartOffset else { return }
         let id = leader.replicas[index].id

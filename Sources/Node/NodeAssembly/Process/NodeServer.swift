@@ -20,6 +20,7 @@ package final class NodeServer: Sendable {
     private let pool: BlockingPool
     private let computing: BlockingPool
     private let quorumFlushes: BlockingPool
+    /// Never stopped, because a thread may wait for a disk that hangs.
     private let diskProbes: BlockingPool
     private let objectStore: ObjectStore?
     private let node: Node
@@ -178,7 +179,6 @@ package final class NodeServer: Sendable {
         self.pool.stop()
         self.computing.stop()
         self.quorumFlushes.stop()
-        self.diskProbes.stop()
         self.log.info("ended", ["clean": LogValue("\(clean)")])
         return clean ? 0 : 1
     }

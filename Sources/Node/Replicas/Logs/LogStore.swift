@@ -448,7 +448,7 @@ extension LogStore {
         if let failure { throw failure }
     }
 
-    func isFailed(directory index: Int) -> Bool { self.failed.withLock { $0.contains(index) } }
+    package func isFailed(directory index: Int) -> Bool { self.failed.withLock { $0.contains(index) } }
 
     /// Marks the log directory at `index` as failed.
     func fail(_ index: Int, _ error: LogError) {

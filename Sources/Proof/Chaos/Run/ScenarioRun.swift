@@ -170,6 +170,7 @@ package struct ScenarioRun {
             for client in stock { client.read(now: now, since: cluster.start) }
             guard now >= nextTick else { return false }
             nextTick = now + Self.tick
+            for client in stock { try client.checkAlive() }
             clients.sampler.tell(running: cluster.processes.running)
             for node in agenda.unexpectedlyDead where reported.insert(node).inserted {
                 cluster.note("node \(node) ended by itself")
