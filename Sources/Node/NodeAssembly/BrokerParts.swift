@@ -61,10 +61,7 @@ package struct BrokerParts: Sendable {
         let forwarded = ForwardedHandler(
             queue: forwarding, metadata: metadata, requestBytesMax: configuration.network.requestBytesMax)
         let topicCreation = AutoTopicCreation(queue: forwarding, configuration: configuration)
-        let interBroker = configuration.listeners.interBrokerName ?? ""
-        let access = PeerAccess(
-            network: platform.dataNetwork, listener: interBroker, tls: try node.security.client(interBroker),
-            login: try node.security.login(to: interBroker, clock: platform.clock))
+        let access = try Self.accessToBrokers(of: node)
         (self.store, self.incarnationID, self.peers) = (store, incarnationID, access)
         self.calls = NodeCalls(
             localID: configuration.nodeID, metadata: metadata, brokers: access, controllers: controllers)
@@ -121,6 +118,13 @@ package struct BrokerParts: Sendable {
                 services: services, store: store, platform: node.platform, peers: peers, calls: calls,
                 controller: channel, log: node.logs.logger("broker")),
         ]
+    }
+
+    private static func accessToBrokers(of node: SharedParts) throws(StartError) -> PeerAccess {
+        let listener = node.configuration.listeners.interBrokerName ?? ""
+        return PeerAccess(
+            network: node.platform.dataNetwork, listener: listener, tls: try node.security.client(listener),
+            login: try node.security.login(to: listener, clock: node.platform.clock))
     }
 
     private static func statementSenders(_ services: BrokerServices, _ calls: NodeCalls, on loop: EventLoop)
