@@ -201,7 +201,7 @@ let targets: [Target] =
                 "Quorum",
                 [
                     "ApusCore", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "KafkaRecords",
-                    "Raft", "LogStorage",
+                    "Raft", "LogStorage", "ClusterMetadata",
                 ]),
             target(
                 "Replicas",

@@ -43,6 +43,8 @@ package struct LossReport: Hashable, Sendable {
         package var wasInSync: Bool
         /// Nil if it did not answer before the election.
         package var answer: Answer?
+        /// Whether it was the last leader, and has come back with a new log.
+        package var hasLostLog = false
         /// Whether it has been in sync since the election.
         package var hasReturned = false
         /// What it has set aside when it returned.
@@ -130,7 +132,8 @@ package struct LossReport: Hashable, Sendable {
 
     /// Whether an operator should look at it. After a crash of all replicas, the last leader usually has everything.
     package var isAlarming: Bool {
-        self.trigger == .lastLeader ? self.verdict == .certain : self.verdict != .noneFound
+        guard self.trigger == .lastLeader else { return self.verdict != .noneFound }
+        return self.verdict == .certain || self.replicas.contains { $0.hasLostLog || $0.tail != nil }
     }
 
     /// The timestamps of the records that returning replicas have set aside.
@@ -182,7 +185,7 @@ package struct LossReport: Hashable, Sendable {
 
     /// Whether a replica may have had records that no statement shows.
     private func mayHaveHadMore(_ replica: Replica) -> Bool {
-        if replica.answer?.divergence == nil, !replica.hasReturned { return true }
+        if replica.hasLostLog || replica.answer?.divergence == nil && !replica.hasReturned { return true }
         guard replica.wasInSync, replica.tail == nil else { return false }
         // A replica that returns with nothing more, or with less than the leader, may have lost its disk.
         return replica.answer.map { $0.endOffset < self.endOffset ?? 0 } ?? true
@@ -216,6 +219,7 @@ extension LossReport.Replica: ReportPart {
     package init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             id: try reader.part(), wasInSync: try reader.readBoolean(), answer: try LossReport.Answer?(from: &reader))
+        self.hasLostLog = try reader.readBoolean()
         self.hasReturned = try reader.readBoolean()
         self.tail = try LostTail?(from: &reader)
     }
@@ -224,6 +228,7 @@ extension LossReport.Replica: ReportPart {
         writer.put(self.id)
         writer.writeBoolean(self.wasInSync)
         writer.put(self.answer)
+        writer.writeBoolean(self.hasLostLog)
         writer.writeBoolean(self.hasReturned)
         writer.put(self.tail)
     }

@@ -9,6 +9,8 @@ package struct ReplicaLog: Hashable, Sendable {
     package let endOffset: Offset
     /// After a crash it is that of the last checkpoint, so later records may have been acknowledged too.
     package let highWatermark: Offset
+    /// Whether the log has neither had a record nor been a leader's.
+    package private(set) var isBlank: Bool
 
     package struct EpochStart: Hashable, Sendable {
         package let epoch: LeaderEpoch
@@ -30,6 +32,7 @@ package struct ReplicaLog: Hashable, Sendable {
         let written = epochs.filter { $0.startOffset < endOffset }
         let known = written.isEmpty && endOffset > 0 ? epochs.prefix(1) : written.suffix(Self.epochsMax)
         self.epochs = Array(known)
+        self.isBlank = epochs.isEmpty && endOffset <= 0
         self.endOffset = max(endOffset, 0)
         self.highWatermark = min(max(highWatermark, 0), self.endOffset)
     }
@@ -74,12 +77,14 @@ package struct ReplicaLog: Hashable, Sendable {
 extension ReplicaLog: ReportPart {
     package init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(epochs: try reader.part(), endOffset: try reader.part(), highWatermark: try reader.part())
+        self.isBlank = try reader.readBoolean()
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(self.epochs)
         writer.put(self.endOffset)
         writer.put(self.highWatermark)
+        writer.writeBoolean(self.isBlank)
     }
 }
 

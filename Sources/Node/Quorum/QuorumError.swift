@@ -14,4 +14,7 @@ package enum QuorumError: Error, Sendable {
     case metadata(MetadataRecordError)
     /// A committed record, or a record of the snapshot at this offset, contradicts the metadata before it.
     case inconsistent(at: Offset, reason: String)
+    /// The leader belongs to a recovered or restored quorum, and this node has the metadata of the one before. It would
+    /// take the logs that the new metadata lacks for those of deleted topics.
+    case replacedQuorum
 }

@@ -10,7 +10,7 @@ struct FailoverCheckTests {
         arguments: [
             ("apus.brokers.demoted", "1:hung_disk", false, "the broker is demoted: Broker 1 has waited for a disk"),
             ("apus.brokers.suspected", "1:blocked", true, "the broker is fenced: Broker 1 has waited for a disk"),
-            ("apus.brokers.suspected", "1:later,x", false, "the broker is suspected: Broker 1 has not answered"),
+            ("apus.brokers.suspected", "1:later,x", false, "the broker is suspected: Broker 1 was listed by hand"),
             ("apus.brokers.suspected", "1:silent", true, nil),
         ] as [(String, String, Bool, String?)])
     func suspected(list: String, causes: String, isFenced: Bool, expected: String?) throws {

@@ -43,7 +43,7 @@ struct LossCheckTests {
             ])
     }
 
-    @Test("finds the return of the last leader only if records are certainly lost")
+    @Test("finds the return of the last leader only if records are lost")
     func lastLeader() throws {
         #expect(try self.seen(self.report(.lastLeader), at: 1) == [])
         #expect(try self.seen(self.report(.lastLeader, completedAt: 1), at: 1).first == "critical")

@@ -37,7 +37,8 @@ extension ClientError {
         let remedy: String? =
             switch code {
             case .unknownTopicOrPartition: "'apus topics describe' shows the topics and their partitions"
-            case .preferredLeaderNotAvailable: "its first replica must be running and in sync"
+            case .preferredLeaderNotAvailable:
+                "its first replica must be running and in sync, and not in apus.brokers.suspected"
             case .eligibleLeadersNotAvailable: "start a broker that has one of its replicas"
             case .offsetOutOfRange: "'apus topics describe --offsets' shows the end of the partition"
             default: nil

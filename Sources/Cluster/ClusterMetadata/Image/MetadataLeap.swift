@@ -15,6 +15,11 @@ package enum MetadataLeap {
         Offset(min(offset.rawValue.addingClamped(Self.offsets), .max - Self.offsets))
     }
 
+    /// Whether a metadata log that ends at `own` is from before a leap that `other` has made.
+    package static func separates(_ own: Offset, from other: Offset) -> Bool {
+        own > 0 && other > own && other.rawValue - own.rawValue >= Self.offsets / 2
+    }
+
     /// Nil if the epoch is negative, or would leave no room for later elections.
     package static func raised(_ epoch: LeaderEpoch) -> LeaderEpoch? {
         (0..<Int32.max - 2 * Self.epochs).contains(epoch.rawValue) ? epoch + Self.epochs : nil

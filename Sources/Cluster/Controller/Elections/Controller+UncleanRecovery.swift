@@ -133,9 +133,11 @@ extension Controller {
         }
         let brokers = change.before.replicas.map(\.description).joined(separator: ", ")
         if let leader, change.uncleanChoice?.candidates.contains(leader) != true {
+            let running = (change.uncleanChoice?.candidates ?? []).map(\.description).joined(separator: ", ")
             return refusal(
                 .eligibleLeadersNotAvailable,
-                "broker \(leader) has no running replica of the partition; choose a running one of brokers \(brokers)")
+                "broker \(leader) has no running replica of the partition; "
+                    + (running.isEmpty ? "start one of brokers \(brokers)" : "choose one of brokers \(running)"))
         }
         let reportCount = draft.lossReports.count
         guard let elected = self.elect(change, leader: leader, trigger: .request, time: time, in: &draft) else {
@@ -176,10 +178,11 @@ extension Controller {
         let inSync = before.isr + before.eligibleLeaders + before.lastKnownEligibleLeaders
         let leaderLog = self.answers.log(of: after.leader, change.id, self.image)
         let replicas = before.replicas.map { id in
-            LossReport.Replica(
-                id: id, wasInSync: inSync.contains(id),
-                answer: self.answers.log(of: id, change.id, self.image).map { LossReport.Answer($0, leader: leaderLog) }
-            )
+            let log = self.answers.log(of: id, change.id, self.image)
+            var replica = LossReport.Replica(
+                id: id, wasInSync: inSync.contains(id), answer: log.map { LossReport.Answer($0, leader: leaderLog) })
+            replica.hasLostLog = log?.isBlank == true && before.lastKnownEligibleLeaders.contains(id)
+            return replica
         }
         draft.lossReports.append(
             LossReport(

@@ -26,7 +26,8 @@ enum FailoverCheck {
         case .slowDisk: ("has flushed far more slowly than the others", "Check its disks, and what else uses them.")
         case .cutOff: ("has lost contact with other brokers", "Check the network and its inter-broker listener.")
         case .store: ("could not use the object store, unlike the others", "Check its route to the store.")
-        case .silent, .sessionExpired, .disconnected, .recovered, nil:
+        case nil: ("was listed by hand or by another release", "The controller takes it off the list by itself.")
+        case .silent, .sessionExpired, .disconnected, .recovered:
             ("has not answered for a while", "Check its machine and network, or raise apus.failover.silence.ms.")
         }
     }

@@ -11,7 +11,9 @@ enum LossCheck {
     private static let consequencesMax = 10
 
     static func observation(in image: MetadataImage, at time: Timestamp, pace: Pace) -> Observation? {
-        let all = LossReportStore.all(in: image)
+        let reports = LossReportStore.all(in: image)
+        // The many partitions of internal topics must not hide those of users.
+        let all = reports.filter { !$0.topic.hasPrefix("__") } + reports.filter { $0.topic.hasPrefix("__") }
         let recent = all.filter { $0.isAlarming && time - $0.changedAt < pace.minutes(Self.minutes).milliseconds }
         guard !recent.isEmpty else { return nil }
         let certain = recent.filter { $0.verdict == .certain }
@@ -19,14 +21,15 @@ enum LossCheck {
             (recent.count >= LossReportStore.countMax ? "at least " : "")
             + Wording.count(Set((certain.isEmpty ? recent : certain).map(\.partition)).count, "partition")
         let shown = (certain + recent.filter { $0.verdict != .certain }).prefix(Self.consequencesMax)
+        let isWaiting = recent.contains { $0.replicas.contains(where: $0.awaits) }
         var seen = Observation(
             check: Self.name, subject: "unclean elections", severity: certain.isEmpty ? .warning : .critical,
             value: certain.isEmpty
                 ? "acknowledged records may be lost in \(count)"
                 : "acknowledged records are lost in \(count)",
             cause: "No replica with all records was available, so another one became the leader.",
-            remedy: "Start the missing replicas, which set the lost records aside and complete the reports. "
-                + "`apus leaders losses` shows the offsets, and the groups and transactions that are affected.")
+            remedy: "`apus leaders losses` shows the offsets, and the groups and transactions that are affected."
+                + (isWaiting ? " Replicas that return set the lost records aside and complete the reports." : ""))
         seen.consequences = shown.map { "\(Wording.partition($0.name)): \(Self.loss(of: $0))" }
         seen.topics = Set(shown.map(\.topic)).sorted()
         return seen

@@ -393,7 +393,13 @@ extension QuorumRuntime {
         guard !self.hasFailed else { return }
         self.hasFailed = true
         // The records on disk remain valid, but a node that cannot write the metadata log must neither vote nor lead.
-        self.log.error("shutting down because of an error in the metadata log", ["error": LogValue("\(error)")])
+        if case .replacedQuorum = error {
+            self.log.error(
+                "shutting down because the quorum was recovered without this node, which has the old metadata log",
+                ["remedy": "apply the plan with 'apus quorum recover', or remove __cluster_metadata-0 from this node"])
+        } else {
+            self.log.error("shutting down because of an error in the metadata log", ["error": LogValue("\(error)")])
+        }
         self.halt()
     }
 }

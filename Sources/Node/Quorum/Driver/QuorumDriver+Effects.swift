@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
@@ -171,6 +172,7 @@ extension QuorumDriver {
     // MARK: Snapshot download
 
     private func appendPiece(of id: OffsetAndEpoch, at position: Int64) throws(QuorumError) {
+        guard !MetadataLeap.separates(self.endOffset, from: id.offset) else { throw .replacedQuorum }
         let payload = self.payload
         try self.stored { () throws(LogError) in
             if position == 0 { self.download = try self.log.beginSnapshot(SnapshotID(id)) }

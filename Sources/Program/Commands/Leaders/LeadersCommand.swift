@@ -127,7 +127,8 @@ enum LeadersCommand {
         let topic = parsed.value("--topic")
         let response = try RouteCall.run(parsed) { try await $0.json("GET", "/losses", query: ["topic": topic]) }
         let texts = response.rows.map { LossText(report: $0) }.map { ([$0.title] + $0.lines).joined(separator: "\n") }
-        let text = texts.isEmpty ? "There are no reports of unclean elections." : texts.joined(separator: "\n\n")
+        let none = "There are no reports of unclean elections\(topic.map { " for the topic '\($0.printable)'" } ?? "")."
+        let text = texts.isEmpty ? none : texts.joined(separator: "\n\n")
         APIView(response).print(or: text + "\n", parsed, terminal)
         return 0
     }

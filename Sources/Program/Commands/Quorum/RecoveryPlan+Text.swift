@@ -41,8 +41,8 @@ extension RecoveryPlan {
             "These partitions get a leader that the metadata does not list as in sync, because it has the best log:",
             self.corrected.map(\.description))
         section(
-            "These partitions wait for a broker without a report. If its disks are lost, elect an unclean leader before "
-                + "it returns:", self.waiting.map(\.description))
+            "These partitions wait for a broker without a report. If its disks are lost and another replica runs, "
+                + "elect that uncleanly before it returns:", self.waiting.map(\.description))
         section(
             "The metadata lacks these replicas. They become stray directories, and stay until you delete them:",
             self.unknownLogs.map {

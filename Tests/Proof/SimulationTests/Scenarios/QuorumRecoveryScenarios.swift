@@ -161,15 +161,16 @@ struct QuorumRecoveryScenarios {
         try site.finish(plan)
     }
 
-    @Test(
-        "Old voters that turn up follow the new one, if they get the plan or reach it first", arguments: [true, false])
-    func lateVoters(getPlan: Bool) throws {
+    @Test("An old voter that turns up stops until it has the plan")
+    func lateVoters() throws {
         let site = try Site(.combined(3), seed: 1)
         defer { site.close() }
         site.stop()
         let plan = try site.recover([1])
         try site.wait("the voter leads the partition") { site.state?.leader == 1 }
-        for id: NodeID in [2, 3] where getPlan { #expect(try site.stopped(id).apply(plan).isChanged) }
+        site.cluster.node(2).start()
+        try site.wait("it has stopped") { !site.cluster.node(2).isRunning }
+        for id: NodeID in [2, 3] { #expect(try site.stopped(id).apply(plan).isChanged) }
         try site.finish(plan)
     }
 }

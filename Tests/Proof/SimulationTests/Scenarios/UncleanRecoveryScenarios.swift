@@ -85,6 +85,20 @@ struct UncleanRecoveryScenarios {
         }
     }
 
+    @Test("Empty logs are alarming only if the last leader has lost its own", arguments: [false, true])
+    func emptyLogs(isReplaced: Bool) throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1"])
+            if isReplaced { try s.write(to: events) } else { try s.pass(.milliseconds(100)) }
+            s.expectLoss(in: events)
+            try s.inflict(.kill(2))
+            try s.wait(forISR: [1], of: events)
+            try s.strike(isReplaced ? .replaceDisk(1) : .kill(1))
+            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
+            #expect(s.lossReports(of: events).map(\.isAlarming) == [isReplaced])
+        }
+    }
+
     @Test("A last leader that returns with an empty disk gives way to a replica with records")
     func emptyLastLeader() throws {
         try Scenario.run(Self.shape) { s in
