@@ -9,8 +9,8 @@ package struct ReplicaLog: Hashable, Sendable {
     package let endOffset: Offset
     /// After a crash it is that of the last checkpoint, so later records may have been acknowledged too.
     package let highWatermark: Offset
-    /// Whether the log has neither had a record nor been a leader's.
-    package private(set) var isBlank: Bool
+    /// Whether the broker has found no log at its start, and has got no record since.
+    package let isBlank: Bool
 
     package struct EpochStart: Hashable, Sendable {
         package let epoch: LeaderEpoch
@@ -25,14 +25,16 @@ package struct ReplicaLog: Hashable, Sendable {
     /// Keeps a statement small. If logs diverge before these epochs, the returning replica reports the offset.
     static let epochsMax = 16
 
-    /// - Parameter epochs: all epochs of the log, in ascending order.
-    package init(epochs: [EpochStart], endOffset: Offset, highWatermark: Offset) {
+    /// - Parameters:
+    ///   - epochs: all epochs of the log, in ascending order.
+    ///   - isNew: whether the current process of the broker has created the log.
+    package init(epochs: [EpochStart], endOffset: Offset, highWatermark: Offset, isNew: Bool = false) {
         // A leader that has appended nothing has no more records than before. But if retention has emptied the log, its
         // first epoch is that of its last record.
         let written = epochs.filter { $0.startOffset < endOffset }
         let known = written.isEmpty && endOffset > 0 ? epochs.prefix(1) : written.suffix(Self.epochsMax)
         self.epochs = Array(known)
-        self.isBlank = epochs.isEmpty && endOffset <= 0
+        self.isBlank = isNew && endOffset <= 0
         self.endOffset = max(endOffset, 0)
         self.highWatermark = min(max(highWatermark, 0), self.endOffset)
     }
@@ -76,8 +78,9 @@ package struct ReplicaLog: Hashable, Sendable {
 
 extension ReplicaLog: ReportPart {
     package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(epochs: try reader.part(), endOffset: try reader.part(), highWatermark: try reader.part())
-        self.isBlank = try reader.readBoolean()
+        self.init(
+            epochs: try reader.part(), endOffset: try reader.part(), highWatermark: try reader.part(),
+            isNew: try reader.readBoolean())
     }
 
     package func encode(into writer: inout ByteWriter) {

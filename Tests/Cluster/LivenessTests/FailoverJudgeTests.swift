@@ -90,6 +90,23 @@ struct FailoverJudgeTests {
         #expect(try cluster.run(for: 20_000) == (isShared ? [] : ["10200 3 slow_disk"]))
     }
 
+    @Test("A slow disk counts although it interrupts the reports, and is blamed for missed beats")
+    func slowWrites() throws {
+        var cluster = try TestCluster()
+        cluster.edit = { if $0.broker == 3 { $0.flushTime = .milliseconds(700) } }
+        let verdicts = try (0..<14).flatMap { _ in
+            cluster.mute = [3]
+            _ = try cluster.run(for: 600)
+            cluster.mute = []
+            return try cluster.run(for: 200)
+        }
+        #expect(verdicts == ["200 3 slow_disk"])
+        cluster = try TestCluster()
+        cluster.edit = { if $0.broker == 3 { $0.flushWait = .milliseconds(700) } }
+        cluster.isCut = { $1 == 3 }
+        #expect(try cluster.run(for: 2000) == ["1000 3 slow_disk"])
+    }
+
     @Test("Nobody is demoted while a broker does not allow it")
     func patientBroker() throws {
         var cluster = try TestCluster()

@@ -11,10 +11,10 @@ struct Testimony: Sendable {
     let slowSince: Instant?
 
     init(_ report: LivenessReport, after previous: Testimony?, now: Instant) {
-        let previous = previous?.report.epoch == report.epoch && previous?.isFresh(at: now) == true ? previous : nil
+        let previous = previous?.report.epoch == report.epoch ? previous : nil
         self.report = report
         self.time = now
-        self.steadySince = previous?.steadySince ?? now
+        self.steadySince = previous.flatMap { $0.isFresh(at: now) ? $0.steadySince : nil } ?? now
         self.slowSince = report.flushTime > report.threshold.half ? previous?.slowSince ?? now : nil
     }
 
@@ -140,7 +140,13 @@ struct Evidence {
                 continue
             }
             let words = broken.sorted { $0.key < $1.key }.map { "broker \($0.key) for \($0.value.milliseconds) ms" }
-            found[id] = Verdict(id, .cutOff, evidence: "no contact with \(words.joined(separator: ", "))")
+            let evidence = "no contact with \(words.joined(separator: ", "))"
+            // A loop that waits for the disk answers no beat.
+            let flush = self.fresh[id].map { max($0.report.flushWait, $0.report.flushTime) } ?? .zero
+            found[id] =
+                flush < threshold.half
+                ? Verdict(id, .cutOff, evidence: evidence)
+                : Verdict(id, .slowDisk, evidence: "\(evidence), while a flush takes \(flush.milliseconds) ms")
         }
         return found
     }

@@ -177,15 +177,16 @@ package struct FailoverJudge: Sendable {
 
     private mutating func convict(_ id: NodeID, _ image: MetadataImage, _ threshold: Threshold, now: Instant) {
         let (lengths, epoch) = (Self.probationLengths, image.brokers[id]?.epoch)
+        // A demoted broker that is fenced has not relapsed, but got worse.
+        let isNewFault = !image.brokers(in: .demoted).contains(id)
         var length = lengths.lowerBound
         if let last = self.probations[id], last.epoch == epoch,
             now - last.lastFault < threshold.times(2 * lengths.upperBound)
         {
-            // A demoted broker that is fenced has not relapsed, but got worse.
-            length = image.brokers(in: .demoted).contains(id) ? last.length : min(last.length * 2, lengths.upperBound)
+            length = isNewFault ? min(last.length * 2, lengths.upperBound) : last.length
         }
         self.probations[id] = Probation(epoch: epoch, start: now, length: length, lastFault: now)
-        self.convictions[id] = now
+        if isNewFault { self.convictions[id] = now }
     }
 
     /// Why the broker is no longer suspected; nil if it still is.

@@ -122,7 +122,14 @@ struct MetadataHandler: Sendable {
         var fenced = self.broker.replication.suspicions.stillListed(now: request.loop.now)
         // Most clients give up their requests to a silent broker only when it is no longer listed.
         if !fenced.isEmpty { fenced.subtract(listing.view.image.suspectedBrokers) }
-        response.brokers = listing.view.listedBrokers(with: fenced).map { broker, endpoint in
+        var listed = listing.view.listedBrokers(with: fenced)
+        // A client goes on asking a broker that answers, unless that is no longer listed.
+        if let aside = listing.view.aside, listed.count > 1,
+            !topics.contains(where: { $0.partitions.contains { $0.leaderId == aside } })
+        {
+            listed.removeAll { $0.broker.id == aside }
+        }
+        response.brokers = listed.map { broker, endpoint in
             var answer = MetadataResponse.MetadataResponseBroker()
             answer.nodeId = broker.id
             answer.host = endpoint.host

@@ -29,7 +29,7 @@ extension Partition {
             guard state.replica.leaderEpoch == leaderEpoch, !state.log.isFailed else { return nil }
             return ReplicaLog(
                 epochs: state.log.epochs.entries.map { ReplicaLog.EpochStart($0.epoch, at: $0.startOffset) },
-                endOffset: state.log.logEndOffset, highWatermark: state.replica.highWatermark)
+                endOffset: state.log.logEndOffset, highWatermark: state.replica.highWatermark, isNew: self.isNew)
         }
     }
 

@@ -28,6 +28,8 @@ package final class Partition: Sendable {
     package let topicPartition: TopicPartition
     /// Whether the records belong to a coordinator.
     package let isInternal: Bool
+    /// Whether this process has created the log.
+    let isNew: Bool
     /// The id of this broker.
     package let localID: NodeID
     /// What clients have written to this replica and read from it.
@@ -83,11 +85,12 @@ package final class Partition: Sendable {
     ///   - effectHandler: must not own the partition.
     package init(
         id: TopicIDPartition, topicPartition: TopicPartition, localID: NodeID, policy: TopicPolicy,
-        highWatermark: Offset, log: sending PartitionLog, effectHandler: any ReplicaEffectHandler
+        highWatermark: Offset, log: sending PartitionLog, isNew: Bool = false, effectHandler: any ReplicaEffectHandler
     ) {
         self.id = id
         self.topicPartition = topicPartition
         self.isInternal = InternalTopic.isInternal(topicPartition.topic)
+        self.isNew = isNew
         self.localID = localID
         self.effectHandler = effectHandler
         let replica = PartitionReplica(

@@ -8,7 +8,7 @@ package struct ListenerView {
     /// Brokers that are not returned as leaders, although they are alive in the image.
     let suspected: Set<NodeID>
     /// A broker that is not returned as leader where another replica is in sync.
-    let aside: NodeID?
+    package let aside: NodeID?
 
     package init(image: MetadataImage, listener: String, suspected: Set<NodeID> = [], aside: NodeID? = nil) {
         self.image = image
@@ -67,6 +67,7 @@ package struct ListenerView {
     /// The broker that clients should use for controller requests, because they cannot connect to the controller. It is
     /// a random reachable broker, or none.
     package func brokerForController(random: inout some RandomNumberGenerator) -> NodeID {
-        self.reachableBrokers.randomElement(using: &random)?.broker.id ?? .none
+        let others = self.reachableBrokers.filter { $0.broker.id != self.aside }
+        return others.randomElement(using: &random)?.broker.id ?? .none
     }
 }

@@ -12,7 +12,7 @@ enum EntryName: Hashable {
     case state
     /// A file that was being deleted or written when the process ended.
     case leftover
-    /// A file that the log does not read: the topic id, the quorum state, a snapshot of the metadata.
+    /// A file that the log does not read: the topic id, the quorum state, a snapshot of the metadata, a lost tail.
     case external
     /// Looks like the log file of a segment, with another number of digits or in upper case.
     case misspelledLog(Offset)
@@ -37,7 +37,9 @@ enum EntryName: Hashable {
             self = .numbered(file.offset, file.kind)
         } else if Self.stateNames.contains(name) {
             self = .state
-        } else if Self.externalNames.contains(name) || SnapshotID(fileName: name) != nil {
+        } else if Self.externalNames.contains(name) || SnapshotID(fileName: name) != nil
+            || TailMark(fileName: name) != nil
+        {
             self = .external
         } else if let file = stem(before: SegmentFileName.cleanedSuffix).flatMap(SegmentFileName.parse) {
             self = .cleaned(file.offset)

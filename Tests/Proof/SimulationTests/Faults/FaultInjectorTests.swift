@@ -28,6 +28,8 @@ import Testing
         injector.unregister = client.unregister
         injector.begin()
         world.run(for: .milliseconds(Int64(faults.count * 400 + 1000)))
+        // A machine without power is silent, so writes to it may still wait.
+        _ = world.run(atMost: .seconds(60)) { client.acknowledged.count > 10 }
         client.stopWriting()
         injector.heal()
         let isAtRest = world.run(atMost: .seconds(120)) { cluster.hasConverged && client.isIdle }

@@ -163,8 +163,8 @@ struct FailoverScenarios {
             try s.inflict(.cutFromNodes(1))
             #expect(try s.result(of: s.beginWrite(to: events, at: 1)) == .notLeaderOrFollower)
             #expect(try s.result(of: s.beginRead(of: events, at: 1)) == .notLeaderOrFollower)
-            #expect(try s.metadata(of: events, at: 1).leader == NodeID.none)
-            #expect(try s.metadata(of: single, at: 1).leader == 1)
+            #expect(try s.metadata(of: events, at: 1) == ([2, 3], NodeID.none))
+            #expect(try s.metadata(of: single, at: 1) == ([1, 2, 3], 1))
         }
     }
 
