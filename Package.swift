@@ -158,9 +158,9 @@ let targets: [Target] =
             target("Authorization", ["ApusCore"]),
             target("ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"]),
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
-            target("Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
+            target("Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
             target(
                 "LossReports",
                 ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
@@ -551,7 +551,7 @@ let targets: [Target] =
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "TestSupport", "LossReports",
+                    "Authorization", "ClusterMetadata", "Quotas", "TestSupport", "LossReports",
                 ],
                 resources: [.copy("Golden")]),
             tests(

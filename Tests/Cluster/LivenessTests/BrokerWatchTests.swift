@@ -83,7 +83,7 @@ struct BrokerWatchTests {
         #expect(self.report.flushWait == .zero)
     }
 
-    @Test("The store is probed only while somebody doubts it")
+    @Test("The store is probed only while a broker doubts it")
     mutating func store() {
         #expect(!self.tick(6).contains(.askStore))
         self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: true))
@@ -93,7 +93,7 @@ struct BrokerWatchTests {
         #expect(self.report.storeOutage == .zero && self.report.isStoreConfirmed)
     }
 
-    @Test("A broker is isolated when nobody answers, but not when the others were killed")
+    @Test("A broker is isolated when no node answers, but not when the others were killed")
     mutating func isolation() {
         self.tick()
         for id: NodeID in [2, 3] { self.watch.peers.answered(.heard, by: id, epoch: 7) }

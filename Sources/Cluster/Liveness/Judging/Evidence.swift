@@ -85,7 +85,7 @@ struct Evidence {
         let isHung = report.flushWait >= threshold.times(3, over: 2)
         let slowTime = testimony.slowSince.map { self.now - $0 } ?? .zero
         guard isHung || slowTime >= threshold.times(10) else { return nil }
-        // A slow disk that most brokers share is no reason to prefer one of them.
+        // A slow disk that most brokers share does not count against one of them.
         let others = self.fresh.values.map(\.report).filter { $0.broker != report.broker }
         let calm = others.count { $0.flushPeak < report.threshold.half }
         guard calm * 2 > others.count || self.demoted.contains(report.broker) else { return nil }
@@ -114,7 +114,7 @@ struct Evidence {
             evidence: "no answer from the object store for \(outage.milliseconds) ms, which \(working) others can use")
     }
 
-    /// Blames broken links between reporting brokers on as few of them as possible. A broker that hears nobody is thus
+    /// Blames broken links between reporting brokers on as few of them as possible. A broker that hears no peer is thus
     /// the suspect itself, and not believed.
     private func cuts(_ threshold: Threshold) -> [NodeID: Verdict] {
         func isSteady(_ id: NodeID) -> Bool {

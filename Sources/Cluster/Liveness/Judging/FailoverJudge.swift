@@ -136,7 +136,7 @@ package struct FailoverJudge: Sendable {
         return nil
     }
 
-    /// Brokers recover from a common fault one by one, and the last is no worse than the others. So the fault counts for
+    /// Brokers recover from a common fault one by one, and the last is not worse than the others. So the fault counts for
     /// as long again after its end, up to a session timeout.
     private mutating func isInCommonFault(isSeen: Bool, _ threshold: Threshold, now: Instant) -> Bool {
         if isSeen {

@@ -3,7 +3,7 @@ package import ApusCore
 /// A broker's part of the failure detection: it calls its peers, probes its own disks, loops and store, and reports.
 ///
 /// It counts time in its own ticks, and a late tick as two beats at most. So a broker that wakes from a pause finds
-/// nobody silent and nothing stalled.
+/// no peer silent and nothing stalled.
 package struct BrokerWatch: Sendable {
     package enum Effect: Equatable, Sendable {
         /// Call a broker, and pass the outcome to `peers.answered`.
@@ -103,7 +103,7 @@ package struct BrokerWatch: Sendable {
     /// Whether the broker has heard neither the controller nor a peer for so long that it has probably been replaced.
     package var isIsolated: Bool {
         let time = self.threshold.times(2)
-        return self.controllerSilence ?? .zero >= time && self.peers.hearsNobody(for: time)
+        return self.controllerSilence ?? .zero >= time && self.peers.areAllSilent(for: time)
     }
 
     package func report(of broker: NodeID, epoch: BrokerEpoch, allowsDemotion: Bool) -> LivenessReport {
@@ -122,7 +122,7 @@ package struct BrokerWatch: Sendable {
     private var flushWait: Interval { self.directories.reduce(.zero) { max($0, $1.probe?.age ?? .zero) } }
 }
 
-/// Probes the object store. Requests cost money, so it does that only while somebody doubts the store.
+/// Probes the object store. Requests cost money, so it does that only while a broker doubts the store.
 private struct StoreWatch {
     var isAskedAbout = false
     /// The time since the first probe that has not succeeded.

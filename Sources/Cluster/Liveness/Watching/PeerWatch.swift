@@ -92,7 +92,7 @@ package struct PeerWatch: Sendable {
     }
 
     /// Whether there are peers, and not even their machines have responded for `time`.
-    func hearsNobody(for time: Interval) -> Bool {
+    func areAllSilent(for time: Interval) -> Bool {
         !self.subjects.isEmpty && self.subjects.values.allSatisfy { !$0.isRefusing && $0.silence ?? .zero >= time }
     }
 }

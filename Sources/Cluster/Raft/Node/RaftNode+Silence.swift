@@ -30,7 +30,7 @@ extension RaftNode {
         self.role = .follower(state)
     }
 
-    /// The former leader that has been silent lately. Nobody waits for its answer.
+    /// The former leader that has been silent lately. Elections and searches do not wait for it.
     func silentVoter(_ now: Instant) -> NodeID? { self.silent.flatMap { now < $0.until ? $0.id : nil } }
 
     /// The timeout of a search for the leader. Other voters may have fallen silent together with the last one.

@@ -23,6 +23,11 @@ package struct NodeCallKind: Hashable, Sendable {
     }
 }
 
+extension NodeCallRequest {
+    /// For callers that need a connection of their own; others use `NodeCalls`.
+    package init(_ kind: NodeCallKind, payload: ByteSlice) { self.init(kind: kind.number, payload: payload) }
+}
+
 /// The reason why a call has no result.
 package enum NodeCallError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The broker is one of Apache Kafka, or does not serve the kind.

@@ -29,9 +29,6 @@ package struct NodeCallRequest: KafkaRequest {
 extension NodeCallRequest {
     package init() { self.init(kind: 0) }
 
-    /// For callers that need a connection of their own; others use `NodeCalls`.
-    package init(_ kind: NodeCallKind, payload: ByteSlice) { self.init(kind: kind.number, payload: payload) }
-
     package init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         self.init(kind: try reader.readInt16(), payload: try reader.readBytes(compact: false))
     }

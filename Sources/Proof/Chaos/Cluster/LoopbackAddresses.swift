@@ -11,7 +11,7 @@ package struct LoopbackAddresses: Equatable, Sendable {
 
     package static let clientPort: UInt16 = 9092
     package static let brokerPort: UInt16 = 9093
-    package static let controllerPort: UInt16 = 9094
+    package static let controllerPort = LinkAddress.controllerPort
 
     package init(network: Int) {
         precondition((1...254).contains(network))

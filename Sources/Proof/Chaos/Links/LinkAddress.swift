@@ -6,6 +6,9 @@ package struct LinkAddress: Hashable, Sendable, CustomStringConvertible {
     package var host: String
     package var port: UInt16
 
+    /// The port of controllers, which some cuts spare.
+    package static let controllerPort: UInt16 = 9094
+
     package init(host: String, port: UInt16) {
         self.host = host
         self.port = port

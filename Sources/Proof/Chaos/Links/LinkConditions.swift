@@ -26,7 +26,7 @@ package struct LinkCondition: Equatable, Sendable {
     /// The condition for a connection to a listener with this port.
     func applied(to port: UInt16) -> LinkCondition {
         var condition = self
-        if self.isCutForBrokers, port != LoopbackAddresses.controllerPort { condition.isCut = true }
+        if self.isCutForBrokers, port != LinkAddress.controllerPort { condition.isCut = true }
         return condition
     }
 }

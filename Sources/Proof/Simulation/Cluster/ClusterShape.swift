@@ -74,7 +74,7 @@ package struct ClusterShape: Hashable, Sendable {
     package var quorumSize: Int { self.controllers.count / 2 + 1 }
 
     package static let clientPort: UInt16 = 9092
-    package static let controllerPort: UInt16 = 9093
+    package static let controllerPort = SimulatedLink.controllerPort
     static let internalPort: UInt16 = 9094
     /// A cluster with this config has a simulated object store.
     static let storeKey = "apus.cloud.store"

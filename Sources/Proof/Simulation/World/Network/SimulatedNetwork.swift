@@ -102,7 +102,7 @@ package final class SimulatedNetwork {
     /// - Parameter port: that of the listener.
     func canPass(from one: SimulatedMachine, to two: SimulatedMachine, port: UInt16) -> Bool {
         let link = self.links[one.index][two.index]
-        return two.hasPower && !link.isCut && (link.brokerCuts == 0 || port == ClusterShape.controllerPort)
+        return two.hasPower && !link.isCut && (link.brokerCuts == 0 || port == SimulatedLink.controllerPort)
     }
 
     /// The time that a piece of `count` bytes needs, in nanoseconds.
@@ -250,6 +250,8 @@ package struct SimulatedLink: Hashable, Sendable {
     package internal(set) var cuts = 0
     /// The number of faults that cut it for all ports but that of controllers.
     var brokerCuts = 0
+
+    package static let controllerPort: UInt16 = 9093
 
     package init(latency: Interval, jitter: Interval, bandwidth: Int64 = 0) {
         self.latency = latency
