@@ -14,6 +14,7 @@ package import Replicas
 package import RequestChannels
 package import Serving
 import StoredObjects
+import Synchronization
 package import Telemetry
 
 /// Drives the `BrokerWatch` of a broker on the control loop.
@@ -35,6 +36,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     private var idleChannel: RequestChannel?
     private var timer: TimerID?
     private var isRunning = false
+    /// Until then the control loop counts as running, so that beats need not wake it. Read on data loops.
+    private let vouchedUntil = Atomic(Int64.min)
     /// Whether the committed metadata says that this process was fenced early.
     private var isConvicted = false
 
@@ -65,6 +68,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             now: platform.clock.monotonic)
         calls.serve(.beat) { [weak self] _, reply in
             guard let self else { return reply(.failure(.stopping)) }
+            let now = self.platform.clock.monotonic
+            guard now.nanoseconds >= self.vouchedUntil.load(ordering: .relaxed) else { return reply(.success(.empty)) }
             self.loop.execute {
                 reply(self.configuration.brokerSilence == nil ? .failure(.refused(.policyViolation)) : .success(.empty))
             }
@@ -110,6 +115,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         guard self.isRunning, let silence = self.configuration.brokerSilence else { return self.standAside(false) }
         let now = self.loop.now
         self.watch.threshold = Threshold(silence)
+        self.vouchedUntil.store((now + self.watch.threshold.times(1, over: 4)).nanoseconds, ordering: .relaxed)
         for index in self.store.directories.indices where self.store.isFailed(directory: index) {
             self.watch.tookOffline(directory: index)
         }
