@@ -42,7 +42,7 @@ GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.M
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
-         "overload", *inspection.MEASUREMENTS, *storage.ALONE]
+         "overload", "watch-idle", *inspection.MEASUREMENTS, *storage.ALONE]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},

@@ -46,6 +46,7 @@ FIGURES = [
     Figure("java-consumer", "the same for a default Java consumer", "s", 2, None, 0.1),
     Figure("overload-changes", "{p.overload_seconds:,} s of overload without a fault: leader changes", "", 0, 0),
     Figure("overload-lost", "the same: lost records", "", 0, 0),
+    Figure("watch-idle", "{p.replicas[partitions]:,} idle replicas: CPU compared with no early failover", "x", 2, 1.2),
     Figure("produce-cpu", "produce, RF 3, acks=all: CPU of all brokers", "s/GB", 2, 2.5, 0.22),
     Figure("produce-time", "the same: the time that the producer needs", "s/GB", 1, None, 1 / 3.5),
     Figure("fetch-cpu", "fetch: CPU of all brokers", "s/GB", 2, 0.33, 0.8),

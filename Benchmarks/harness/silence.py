@@ -5,11 +5,14 @@ import os
 import shlex
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+from . import partitions as many
 from .cluster import Cluster
+from .groups import started
 from .plan import Plan
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -31,7 +34,7 @@ GREY = {
 }
 
 Say = Callable[[str], None]
-Make = Callable[[], Cluster]
+Make = Callable[..., Cluster]
 
 
 def run(cluster: Cluster, nodes: str, faults: Sequence[str], seconds: int, partitions: int = 6,
@@ -114,4 +117,17 @@ def overload(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     return found
 
 
-MEASUREMENTS = {"silent": silent, "grey": grey, "stock-clients": stock_clients, "overload": overload}
+def watch_idle(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    seconds = []
+    for settings in ("apus.failover.silence.ms=0", ""):
+        with started(make, settings) as cluster:
+            many.create(cluster, plan.partitions["partitions"])
+            time.sleep(15)
+            before = cluster.cpu_seconds()
+            time.sleep(3 * plan.partition_seconds)
+            seconds.append(cluster.cpu_seconds() - before)
+    say(f"{kind}: idle without and with early failover {seconds[0]:.2f} and {seconds[1]:.2f} CPU s")
+    return {"watch-idle": seconds[1] / seconds[0]}
+
+
+MEASUREMENTS = {"silent": silent, "grey": grey, "stock-clients": stock_clients, "overload": overload, "watch-idle": watch_idle}
