@@ -7,7 +7,7 @@ import itertools
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaError, Message, Producer, TopicPartition
+from confluent_kafka import OFFSET_END, Consumer, KafkaError, Message, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
@@ -32,7 +32,7 @@ def produce(servers: str) -> None:
 
 def consume(servers: str) -> None:
     consumer = Consumer({"bootstrap.servers": servers, "group.id": "stock"})
-    consumer.assign([TopicPartition("orders", partition) for partition in range(PARTITIONS)])
+    consumer.assign([TopicPartition("orders", partition, OFFSET_END) for partition in range(PARTITIONS)])
     while True:
         if message := consumer.poll(1):
             delivered(message.error(), message)
