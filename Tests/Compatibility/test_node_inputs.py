@@ -101,16 +101,23 @@ def test_the_tools_of_kafka_log_in_with_umlauts_and_change_loggers(umlauts, tmp_
     assert " controller=WARN" in kafka_tool("configs", *to, *loggers, "--describe")
 
 
-def test_share_and_streams_groups_are_not_reported_although_the_metadata_enables_them(apus, tmp_path):
+def test_a_new_cluster_has_share_and_streams_groups_and_an_older_one_after_an_upgrade(apus, tmp_path):
+    def finalized(port):
+        with Wire(port) as wire:
+            answer = wire.ask(ApiVersionsRequest, 4, client_software_name="a", client_software_version="1")
+        return {feature.name for feature in answer.finalized_features}
+
+    older = {"metadata.version", "eligible.leader.replicas.version", "group.version", "transaction.version"}
     node = Node(apus, tmp_path, free_port(), [])
-    assert b"share.version" not in (tmp_path / "data/bootstrap.checkpoint").read_bytes()
+    with serving(node):
+        assert finalized(node.port) == older | {"share.version", "streams.version"}
     shutil.rmtree(tmp_path / "data")
-    run(apus, "storage", "format", "-t", "x", "-c", tmp_path / "server.properties", "-f", "share.version=1", "-f",
-        "streams.version=1")
-    with serving(node), Wire(node.port) as wire:
-        answer = wire.ask(ApiVersionsRequest, 4, client_software_name="a", client_software_version="1")
-    assert {feature.name for feature in answer.finalized_features} == {
-        "metadata.version", "eligible.leader.replicas.version", "group.version", "transaction.version"}
+    run(apus, "storage", "format", "-t", "x", "-c", tmp_path / "server.properties", "-f", "share.version=0", "-f",
+        "streams.version=0")
+    with serving(node):
+        assert finalized(node.port) == older
+        run(apus, "features", "upgrade", "-b", f"127.0.0.1:{node.port}", "--release-version", "4.3")
+        assert finalized(node.port) == older | {"share.version", "streams.version"}
 
 
 def alter(port, *resources, validate_only=False):

@@ -7,11 +7,9 @@ import Testing
 
 @Suite("The bootstrap checkpoint")
 struct BootstrapCheckpointTests {
-    private static let ofKafka = FeatureChoice(levels: [.share: 1, .streams: 1])
-
     @Test("it has the same bytes as in Kafka, except timestamps and checksums")
     func golden() throws {
-        let ours = try Self.batches(ByteSlice(BootstrapCheckpoint(Self.ofKafka).encode(now: 1_795_261_468_163)))
+        let ours = try Self.batches(ByteSlice(BootstrapCheckpoint(FeatureChoice()).encode(now: 1_795_261_468_163)))
         let theirs = try Self.batches(ByteSlice(KafkaFiles.bootstrap))
         #expect(ours == theirs)
     }
@@ -19,7 +17,7 @@ struct BootstrapCheckpointTests {
     @Test("a file of Kafka can be read")
     func decode() throws {
         let checkpoint = try BootstrapCheckpoint(decoding: ByteSlice(KafkaFiles.bootstrap))
-        #expect(checkpoint == BootstrapCheckpoint(Self.ofKafka))
+        #expect(checkpoint == BootstrapCheckpoint(FeatureChoice()))
         #expect(checkpoint.records.count == 6)
     }
 
@@ -48,7 +46,7 @@ struct BootstrapCheckpointTests {
                 nil, [],
                 [
                     "metadata.version=30", "eligible.leader.replicas.version=1", "group.version=1",
-                    "transaction.version=2",
+                    "share.version=1", "streams.version=1", "transaction.version=2",
                 ]
             ),
             ("4.0-IV3", [], ["metadata.version=25", "group.version=1", "transaction.version=2"]),
@@ -65,7 +63,7 @@ struct BootstrapCheckpointTests {
                 nil, ["group.version=0", "share.version=0"],
                 [
                     "metadata.version=30",
-                    "eligible.leader.replicas.version=1", "transaction.version=2",
+                    "eligible.leader.replicas.version=1", "streams.version=1", "transaction.version=2",
                 ]
             ),
         ] as [(String?, [String], [String])])

@@ -41,6 +41,12 @@ extension MetadataImage {
         (self.features[FeatureName.eligibleLeaderReplicas] ?? 0) > 0
     }
 
+    /// Whether `share.version` enables share groups (KIP-932). Otherwise their APIs return UNSUPPORTED_VERSION.
+    package var hasShareGroups: Bool { (self.features[FeatureName.share] ?? 0) > 0 }
+
+    /// Whether `streams.version` enables streams groups (KIP-1071). Otherwise their APIs return UNSUPPORTED_VERSION.
+    package var hasStreamsGroups: Bool { (self.features[FeatureName.streams] ?? 0) > 0 }
+
     package func topic(named name: String) -> TopicImage? {
         self.topicIDs[name].flatMap { self.topics[$0] }.flatMap { ExactText($0.name) == ExactText(name) ? $0 : nil }
     }

@@ -15,8 +15,6 @@ package struct ApiVersionsHandler: Sendable {
     let nodeID: NodeID
 
     package static let versions: ClosedRange<Int16> = 0...5
-    /// Features that the metadata of a cluster from Kafka may enable, and whose APIs a node does not serve.
-    private static let unserved = [FeatureName.share, FeatureName.streams]
 
     package init(
         metadata: PublishedMetadata, supportedFeatures: [String: FeatureRange], clusterID: String, nodeID: NodeID
@@ -75,7 +73,7 @@ package struct ApiVersionsHandler: Sendable {
         response.finalizedFeaturesEpoch = max(-1, snapshot.endOffset.rawValue - 1)
         var levels = snapshot.image.features
         levels[FeatureName.kraft] = self.metadata.kraftVersion
-        for (name, level) in levels.sorted(by: { $0.key < $1.key }) where level > 0 && !Self.unserved.contains(name) {
+        for (name, level) in levels.sorted(by: { $0.key < $1.key }) where level > 0 {
             var feature = ApiVersionsResponse.FinalizedFeatureKey()
             feature.name = name
             feature.minVersionLevel = level

@@ -29,10 +29,9 @@ package struct FeatureChoice: Hashable, Sendable {
         }
     }
 
-    /// The level of a feature. A release does not enable share groups and streams groups, because nodes do not serve them.
+    /// The level of a feature.
     package func level(of feature: ClusterFeature) -> Int16 {
         if let level = self.levels[feature] { return level }
-        guard feature != .share, feature != .streams else { return 0 }
         return self.release.features.first { $0.feature == feature }?.level ?? 0
     }
 

@@ -56,9 +56,9 @@ package struct FeatureLevel: Hashable, Sendable {
 
 extension KafkaRelease {
     /// The levels by name that a running cluster gets with this release, besides `metadata.version`. The quorum's
-    /// feature is only changed by name, and share and streams groups are not served.
+    /// feature is only changed by name.
     package var impliedLevels: [String: Int16] {
-        let implied = self.features.filter { ![.kraft, .share, .streams].contains($0.feature) }
+        let implied = self.features.filter { $0.feature != .kraft }
         return Dictionary(implied.map { ($0.feature.rawValue, $0.level) }, uniquingKeysWith: { $1 })
     }
 }
