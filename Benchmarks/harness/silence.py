@@ -35,6 +35,8 @@ GREY = {
 
 Say = Callable[[str], None]
 Make = Callable[..., Cluster]
+# The limit of a chaos scenario.
+RUN_SECONDS_MAX = 300
 
 
 def run(cluster: Cluster, nodes: str, faults: Sequence[str], seconds: int, partitions: int = 6,
@@ -106,13 +108,15 @@ def overload(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     """Busy processes, 20 for each core, and a storm of producers."""
     spinners = [subprocess.Popen(["sh", "-c", "while :; do :; done"]) for _ in range(20 * (os.cpu_count() or 1))]
     try:
-        storm = f"at: 0 s, storm: 30, rate: 3000, for: {plan.overload_seconds} s"
-        result = run(make(), "{ nodes: 3 }", [storm], plan.overload_seconds)
+        seconds = min(plan.overload_seconds, RUN_SECONDS_MAX)
+        storm = f"at: 0 s, storm: 30, rate: 3000, for: {seconds} s"
+        results = [run(make(), "{ nodes: 3 }", [storm], seconds) for _ in range(plan.overload_seconds // seconds)]
     finally:
         for spinner in spinners:
             spinner.kill()
             spinner.wait()
-    found = {"overload-changes": float(actual(result, "leader-changes")), "overload-lost": float(actual(result, "lost"))}
+    found = {f"overload-{name}": float(sum(actual(result, expectation) for result in results))
+             for name, expectation in (("changes", "leader-changes"), ("lost", "lost"))}
     say(f"{kind}: overload: {found['overload-changes']:.0f} leader changes")
     return found
 
