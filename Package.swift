@@ -179,6 +179,12 @@ let targets: [Target] =
                     "ClusterMetadata",
                 ]),
             target("Transactions", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
+            target(
+                "Shares",
+                [
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
+                    "ClusterMetadata",
+                ]),
             target("Tiering", ["ApusCore", "StoredObjects", "KafkaPrimitives"]),
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
@@ -261,7 +267,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller",
                     "CoordinatorRuntime", "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag",
+                    "RequestChannels", "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag", "Shares",
                 ]),
             target(
                 "Broker",
@@ -270,7 +276,7 @@ let targets: [Target] =
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
                     "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
-                    "WriteAheadLog", "PageCaching",
+                    "WriteAheadLog", "PageCaching", "Shares",
                 ]),
             target(
                 "Balancer",
@@ -317,7 +323,7 @@ let targets: [Target] =
                 "KafkaClient",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "Authorization",
-                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels", "ClusterMetadata", "Lag",
+                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels", "ClusterMetadata", "Lag", "Shares",
                 ])
         ])
     + room(
@@ -431,7 +437,7 @@ let targets: [Target] =
                     "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient", "Authorization",
                     "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly", "ObjectStore",
                     "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones", "Metering", "Throughput",
-                    "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
+                    "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports", "Shares",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -463,7 +469,7 @@ let targets: [Target] =
                 "RecordTools",
                 [
                     "ApusCore", "CommandLineArguments", "EventLoop", "FileSystem", "Groups", "KafkaClient",
-                    "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "StateMachine",
+                    "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "StateMachine", "Shares",
                 ]),
             target(
                 "Commands",

@@ -5,6 +5,7 @@ package import Groups
 import KafkaProtocol
 package import Replicas
 package import Serving
+import Shares
 import Synchronization
 package import Telemetry
 package import Transactions
@@ -13,6 +14,8 @@ package import Transactions
 package final class BrokerCoordinators: NodeComponent {
     package let groups: CoordinatorShards<GroupCoordinator>
     package let transactions: TransactionService
+    package let shares: ShareCoordinators
+    package let shareState: ShareStateClient
     /// For the state machine of the inspector.
     package let management: HostedCoordinator
     package let rebalances = GroupRebalances()
@@ -30,6 +33,9 @@ package final class BrokerCoordinators: NodeComponent {
         topicCreation: AutoTopicCreation, threads: RequestThreads, access: PeerAccess, storage: EventLoop,
         seeds: SeedSource, log: Logger, metrics: MetricRegistry
     ) {
+        self.shares = ShareCoordinators(services: services, log: log)
+        self.shareState = ShareStateClient(
+            self.shares, services: services, topicCreation: topicCreation, access: access)
         let groupMetrics = GroupMetrics()
         let groups = CoordinatorShards.groups(
             services, seeds: seeds, log: log, metrics: groupMetrics, rebalances: self.rebalances)
@@ -58,7 +64,7 @@ package final class BrokerCoordinators: NodeComponent {
     package var observers: [String: any LeadershipObserver] {
         [
             InternalTopic.offsets: self.groups, InternalTopic.transactions: self.transactions.shards,
-            InternalTopic.management: self.management.observer,
+            InternalTopic.shares: self.shares.shards, InternalTopic.management: self.management.observer,
         ]
     }
 
@@ -75,6 +81,7 @@ package final class BrokerCoordinators: NodeComponent {
             + TransactionAPIs.rows(
                 self.services, self.transactions, replicas: self.replicas, topicCreation: self.topicCreation,
                 threads: self.threads)
+            + self.shares.apis
     }
 
     package func brokerServes() {
@@ -107,6 +114,7 @@ package final class BrokerCoordinators: NodeComponent {
     package func stop(completion: @escaping @Sendable () -> Void) {
         self.isStopped.store(true, ordering: .relaxed)
         self.transactions.stop()
+        self.shareState.stop()
         self.census.stop()
         self.storage.execute {
             self.hangingTransactions.stop()
@@ -116,6 +124,7 @@ package final class BrokerCoordinators: NodeComponent {
 
     package func abandon() {
         self.groups.abandon()
+        self.shares.shards.abandon()
         self.management.abandon()
         self.transactions.shards.abandon()
     }

@@ -23,6 +23,7 @@ package struct BrokerParts: Sendable {
     let runtime: BrokerRuntime
     package let coordinators: BrokerCoordinators
     let services: BrokerServices
+    let shares: ShareLeader
     let store: LogStore
     let incarnationID: KafkaUUID
     /// The components in the order of their start.
@@ -75,6 +76,9 @@ package struct BrokerParts: Sendable {
             replicas: LocalReplicas(replicas: replication.replicas, metadata: metadata), producerIDs: producerIDs,
             topicCreation: topicCreation, threads: threads, access: access, storage: platform.storage,
             seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
+        self.shares = ShareLeader(
+            services: self.services, coordinators: self.coordinators.shareState, log: logs.logger("groups"),
+            registry: node.metrics)
         self.runtime = BrokerRuntime(
             self.services, store: store, platform: platform, access: access, calls: self.calls,
             observers: self.coordinators.observers, components: node.components, incarnationID: incarnationID,
@@ -90,7 +94,7 @@ package struct BrokerParts: Sendable {
         self.components =
             [
                 ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
-                self.coordinators, self.calls, self.reporter, self.reports, self.recoveries,
+                self.coordinators, self.shares, self.calls, self.reporter, self.reports, self.recoveries,
                 BrokerAPIs.ofBroker(
                     self.services, store, self.coordinators.transactions, producerIDs: producerIDs,
                     forwarded: forwarded, loggers: node.loggers, configs: node.configChanges),

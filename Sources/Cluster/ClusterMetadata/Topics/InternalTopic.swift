@@ -2,6 +2,7 @@
 package enum InternalTopic {
     package static let offsets = "__consumer_offsets"
     package static let transactions = "__transaction_state"
+    package static let shares = "__share_group_state"
     /// The state of the inspector, which is the leader of its only partition.
     package static let management = "__apus_management"
     /// Figures, findings, reports and usage of the past.
@@ -9,7 +10,7 @@ package enum InternalTopic {
     /// The records that probes write and read.
     package static let probe = "__apus_probe"
     package static let names: Set<String> = [
-        Self.offsets, Self.transactions, "__share_group_state", Self.management, Self.history, Self.probe,
+        Self.offsets, Self.transactions, Self.shares, Self.management, Self.history, Self.probe,
     ]
 
     /// The client id with which brokers write to `history` and `probe`.

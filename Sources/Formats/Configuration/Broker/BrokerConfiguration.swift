@@ -22,6 +22,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
     package let topicDefaults: TopicConfiguration
     package let offsetsTopic: InternalTopicConfiguration
     package let transactionTopic: InternalTopicConfiguration
+    package let shareTopic: InternalTopicConfiguration
     /// `apus.http.listener`: the address that serves metrics and health. An empty host means all interfaces.
     package let httpListener: HTTPListenerAddress?
     /// Nil without `apus.cloud.store`.
@@ -61,6 +62,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
         self.topicDefaults = TopicConfiguration(layers: layers, overrides: [:])
         self.offsetsTopic = .offsets(settings)
         self.transactionTopic = .transactions(settings)
+        self.shareTopic = .shares(settings, layers)
         self.httpListener = try check.httpListener()
         self.management = try ManagementConfiguration(
             ListenerSource(layers: layers, settings: settings), plan: self.listeners)

@@ -25,4 +25,18 @@ package struct InternalTopicConfiguration: Hashable, Sendable {
             segmentBytes: settings.int("transaction.state.log.segment.bytes"),
             minInsyncReplicas: settings.int("transaction.state.log.min.isr"))
     }
+
+    /// `__share_group_state`. Unless its replication factor is set, it has no more replicas than `__consumer_offsets`, so
+    /// that the configuration of a small cluster need not change for share groups.
+    static func shares(_ settings: ConfigSettings, _ layers: ConfigLayers) -> InternalTopicConfiguration {
+        let name = "share.coordinator.state.topic.replication.factor"
+        let limit = layers.properties[name] == nil ? settings.integer("offsets.topic.replication.factor") : .max
+        let replicas = min(settings.integer(name), limit)
+        return InternalTopicConfiguration(
+            partitionCount: Int32(clamping: settings.integer("share.coordinator.state.topic.num.partitions")),
+            replicationFactor: Int16(clamping: replicas),
+            segmentBytes: settings.int("share.coordinator.state.topic.segment.bytes"),
+            minInsyncReplicas: min(settings.int("share.coordinator.state.topic.min.isr"), Int(replicas)),
+            compressionCodec: Int8(clamping: settings.integer("share.coordinator.state.topic.compression.codec")))
+    }
 }

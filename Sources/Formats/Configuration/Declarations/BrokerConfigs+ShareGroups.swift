@@ -89,7 +89,7 @@ extension BrokerConfigs {
             "share.coordinator.snapshot.update.records.per.snapshot", .int, "500", valid: .between(0, 500), .medium,
             "The number of update records between two snapshots of share state."),
         ConfigKey(
-            "share.coordinator.state.topic.compression.codec", .int, "0", .high,
+            "share.coordinator.state.topic.compression.codec", .int, "0", valid: .between(0, 4), .high,
             "The id of the compression codec of the share state topic."),
         ConfigKey(
             "share.coordinator.state.topic.min.isr", .short, "2", valid: .atLeast(1), .high,
@@ -103,7 +103,8 @@ extension BrokerConfigs {
             "How often outdated share state is deleted."),
         ConfigKey(
             "share.coordinator.state.topic.replication.factor", .short, "3", valid: .atLeast(1), .high,
-            "The replication factor of the share state topic."),
+            "The replication factor of the share state topic. If it is not set, offsets.topic.replication.factor limits it."
+        ),
         ConfigKey(
             "share.coordinator.state.topic.segment.bytes", .int, "104857600", valid: .atLeast(1), .high,
             "The segment size of the share state topic."),

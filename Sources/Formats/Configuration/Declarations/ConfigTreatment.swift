@@ -100,6 +100,10 @@ package enum ConfigTreatment: Hashable, Sendable {
         "sasl.kerberos.kinit.cmd": "the Kerberos library requests tickets itself",
         "sasl.kerberos.min.time.before.relogin": Self.tickets,
         "server.max.startup.time.ms": "the startup time is not limited",
+        "share.coordinator.append.linger.ms": "share state is written immediately",
+        "share.coordinator.cached.buffer.max.bytes": Self.coordinators,
+        "share.coordinator.load.buffer.size": Self.loading,
+        "share.coordinator.threads": Self.coordinators,
         "share.fetch.purgatory.purge.interval.requests": Self.purgatory,
         "ssl.keymanager.algorithm": Self.java,
         "ssl.protocol": "ssl.enabled.protocols determines the TLS versions",
@@ -115,7 +119,6 @@ package enum ConfigTreatment: Hashable, Sendable {
     private static let meaninglessByPrefix: [(prefix: String, reason: String)] = [
         ("alter.log.dirs.replication.quota.window.", "moves between log directories are paced evenly"),
         ("group.share.", "share groups are not supported"),
-        ("share.coordinator.", "share groups are not supported"),
         ("group.streams.", "streams groups are not supported"),
         ("remote.log.index.", "apus.cloud.cache.bytes limits the memory for indexes"),
         ("remote.log.manager.copier.", Self.remoteThreads),

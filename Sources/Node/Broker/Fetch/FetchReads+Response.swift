@@ -119,14 +119,7 @@ extension FetchReads {
         guard self.reader.version >= 16, !leaders.isEmpty else { return }
         response.nodeEndpoints = self.services.endpoints(
             of: leaders, listener: request.connection.listenerName
-        ).map { node in
-            var endpoint = FetchResponse.NodeEndpoint()
-            endpoint.nodeId = node.id
-            endpoint.host = node.host
-            endpoint.port = node.port
-            endpoint.rack = node.rack
-            return endpoint
-        }
+        ).map { .init($0) }
     }
 
     private func partitionData(_ index: Int, _ key: FetchPartitionKey) -> FetchResponse.PartitionData {
@@ -162,3 +155,5 @@ extension FetchReads {
         return data
     }
 }
+
+extension FetchResponse.NodeEndpoint: NodeEndpointMessage {}

@@ -171,15 +171,7 @@ struct FetchReads {
 
     /// Takes the pending records that another thread has read.
     mutating func add(_ found: [(index: Int, records: Result<FoundRecords, RecordsUnavailable>)]) {
-        for (index, result) in found {
-            switch result {
-            case .success(let found):
-                self.replies[index].take(found)
-            case .failure(let error):
-                self.replies[index].records = .none
-                self.replies[index].error = error.code
-            }
-        }
+        for (index, result) in found { self.replies[index].take(result) }
     }
 
     /// The result for a client that does not support record batches. If there are records, another thread converts
@@ -207,7 +199,7 @@ struct FetchReads {
 
 extension BrokerServices {
     /// Reads for a consumer from the local log, or from the object store if there is one.
-    fileprivate func fetch(_ fetch: ConsumerFetch, from replica: Partition, budget: FetchBudget, pass: inout ColdPass)
+    func fetch(_ fetch: ConsumerFetch, from replica: Partition, budget: FetchBudget, pass: inout ColdPass)
         -> FetchReply
     {
         self.coldReads?.fetch(fetch, from: replica, budget: budget, pass: &pass) ?? replica.fetch(fetch, budget: budget)

@@ -254,13 +254,8 @@ final class WaitingProduce: DelayedProduce {
         guard !leaders.isEmpty else { return }
         self.response.nodeEndpoints = self.services.endpoints(
             of: leaders, listener: self.request.connection.listenerName
-        ).map { node in
-            var endpoint = ProduceResponse.NodeEndpoint()
-            endpoint.nodeId = node.id
-            endpoint.host = node.host
-            endpoint.port = node.port
-            endpoint.rack = node.rack
-            return endpoint
-        }
+        ).map { .init($0) }
     }
 }
+
+extension ProduceResponse.NodeEndpoint: NodeEndpointMessage {}

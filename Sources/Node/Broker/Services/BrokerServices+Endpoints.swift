@@ -13,6 +13,22 @@ struct NodeAddress {
     let rack: String?
 }
 
+/// The address of a leader in one of the generated responses.
+protocol NodeEndpointMessage {
+    init()
+    var nodeId: NodeID { get set }
+    var host: String { get set }
+    var port: Int32 { get set }
+    var rack: String? { get set }
+}
+
+extension NodeEndpointMessage {
+    init(_ node: NodeAddress) {
+        self.init()
+        (self.nodeId, self.host, self.port, self.rack) = (node.id, node.host, node.port, node.rack)
+    }
+}
+
 extension BrokerServices {
     /// The addresses of `nodes` on `listener` without duplicates, in ascending order of node id. Unreachable nodes are
     /// omitted.

@@ -88,19 +88,7 @@ struct GroupCalls: Sendable {
 
     private static func clientReply(_ reply: CoordinatorReply<GroupAnswer>) -> CoordinatorReply<GroupAnswer> {
         guard case .refused(let error) = reply else { return reply }
-        return .refused(Self.clientError(error))
-    }
-
-    /// The error for the client if the coordinator could not append records. Clients do not expect log errors in
-    /// responses of group APIs.
-    private static func clientError(_ error: ErrorCode) -> ErrorCode {
-        switch error {
-        case .unknownTopicOrPartition, .notEnoughReplicas, .notEnoughReplicasAfterAppend, .requestTimedOut:
-            .coordinatorNotAvailable
-        case .notLeaderOrFollower, .kafkaStorageError: .notCoordinator
-        case .messageTooLarge, .recordListTooLarge, .invalidFetchSize: .unknownServerError
-        default: error
-        }
+        return .refused(error.ofCoordinator)
     }
 }
 

@@ -162,7 +162,9 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
 
     /// How long a request waits until its records are committed.
     private var commitTimeout: Interval {
-        self.services.configuration.settings.interval("offsets.commit.timeout.ms")
+        let isOfShares = self.partition.topicPartition.topic == InternalTopic.shares
+        return self.services.configuration.settings.interval(
+            isOfShares ? "share.coordinator.write.timeout.ms" : "offsets.commit.timeout.ms")
     }
 
     /// This broker is no longer leader of the partition.

@@ -4,10 +4,11 @@ import ClusterMetadata
 import KafkaProtocol
 import Networking
 import Serving
+import Shares
 
-/// FindCoordinator, key 10, versions 0-6: the coordinator of a group or transactional id.
+/// FindCoordinator, key 10, versions 0-6: the coordinator of a group, a transactional id or a share partition.
 ///
-/// Version 0: groups only. 1: key type. 4: several keys. 6: share groups, which are not supported: INVALID_REQUEST. The
+/// Version 0: groups only. 1: key type. 4: several keys. 6: share partitions, for brokers. The
 /// first request creates the internal topic and returns COORDINATOR_NOT_AVAILABLE, after which clients retry.
 struct FindCoordinatorHandler: Sendable {
     let metadata: PublishedMetadata
@@ -19,11 +20,13 @@ struct FindCoordinatorHandler: Sendable {
     private enum KeyType: Int8 {
         case group = 0
         case transaction = 1
+        case share = 2
 
-        var resource: ResourceType {
+        func denial(of key: String, to request: Request) -> ErrorCode? {
             switch self {
-            case .group: .group
-            case .transaction: .transactionalID
+            case .group: request.denial(.group, key)
+            case .transaction: request.denial(.transactionalID, key)
+            case .share: request.clusterDenial()
             }
         }
 
@@ -31,13 +34,7 @@ struct FindCoordinatorHandler: Sendable {
             switch self {
             case .group: InternalTopic.offsets
             case .transaction: InternalTopic.transactions
-            }
-        }
-
-        var replicationFactorConfig: String {
-            switch self {
-            case .group: "offsets.topic.replication.factor"
-            case .transaction: "transaction.state.log.replication.factor"
+            case .share: InternalTopic.shares
             }
         }
     }
@@ -75,18 +72,6 @@ struct FindCoordinatorHandler: Sendable {
         self.topicCreation.create([type.topic], for: nil)
     }
 
-    /// Why the internal topic does not exist.
-    private func absence(of type: KeyType) -> String {
-        guard let refusal = self.topicCreation.refusal(of: type.topic) else {
-            return "the topic \(type.topic) is being created"
-        }
-        let cause = "the topic \(type.topic) cannot be created: \(refusal.reason)"
-        guard refusal.code == .invalidReplicationFactor else { return cause }
-        return cause
-            + " It needs \(type.replicationFactorConfig) brokers that are neither cordoned nor decommissioned; "
-            + "start, uncordon or recommission brokers, or lower that config"
-    }
-
     private func coordinator(
         of key: String, _ type: KeyType?, _ view: ListenerView, _ request: Request
     ) -> Coordinator {
@@ -94,18 +79,23 @@ struct FindCoordinatorHandler: Sendable {
         answer.key = key
         answer.nodeId = .none
         answer.port = -1
-        guard let type else {
+        guard let type, type != .share || request.apiVersion >= 6 else {
             answer.errorCode = .invalidRequest
-            answer.errorMessage = "only the key types group (0) and transaction (1) are supported"
+            answer.errorMessage = "the key types are group (0), transaction (1) and, from version 6 on, share (2)"
             return answer
         }
-        if let denial = request.denial(type.resource, key) {
+        if let denial = type.denial(of: key, to: request) {
             answer.errorCode = denial
+            return answer
+        }
+        guard let key = type == .share ? SharePartitionKey(coordinatorKey: key)?.coordinatorKey : key else {
+            answer.errorCode = .invalidRequest
+            answer.errorMessage = "the key of a share partition has the form group:topicId:partition"
             return answer
         }
         guard let topic = view.image.topic(named: type.topic), !topic.partitions.isEmpty else {
             answer.errorCode = .coordinatorNotAvailable
-            answer.errorMessage = self.absence(of: type)
+            answer.errorMessage = self.topicCreation.absence(of: type.topic)
             return answer
         }
         let partition = topic[CoordinatorKey.partition(of: key, count: topic.partitions.count)]

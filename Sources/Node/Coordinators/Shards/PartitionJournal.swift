@@ -145,8 +145,12 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     private func compression(_ rules: TopicRecordRules) -> CompressionSetting {
         if case .fixed(let setting) = rules.compression { return setting }
         let configuration = self.services.configuration
-        let isOffsets = self.partition.topicPartition.topic == InternalTopic.offsets
-        let topic = isOffsets ? configuration.offsetsTopic : configuration.transactionTopic
+        let topic =
+            switch self.partition.topicPartition.topic {
+            case InternalTopic.offsets: configuration.offsetsTopic
+            case InternalTopic.shares: configuration.shareTopic
+            default: configuration.transactionTopic
+            }
         return CompressionSetting(CompressionCodec(rawValue: topic.compressionCodec) ?? .none)
     }
 

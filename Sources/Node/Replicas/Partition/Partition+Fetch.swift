@@ -39,11 +39,27 @@ package struct FetchReply: Sendable {
     package var byteCount: Int { self.records.count }
 
     /// Takes the result of the read.
-    package mutating func take(_ found: FoundRecords) {
+    fileprivate mutating func take(_ found: FoundRecords) {
         self.records = found.records
         if let position = found.position { self.stored = (position, found.records.count) }
         if let bytes = found.availableBytes { self.availableBytes = bytes }
         if self.abortedTransactions != nil { self.abortedTransactions = found.abortedTransactions }
+    }
+
+    /// Takes the result of pending records.
+    package mutating func take(_ result: Result<FoundRecords, RecordsUnavailable>) {
+        switch result {
+        case .success(let found): self.take(found)
+        case .failure(let error): (self.records, self.error) = (.none, error.code)
+        }
+    }
+
+    /// Leaves out all but some batches of a region.
+    package mutating func keepRecords(at positions: Range<Int>) {
+        guard case .file(let region) = self.records else { return }
+        self.records = .file(region[positions])
+        self.stored?.position.positionInSegment += positions.lowerBound
+        self.stored?.byteCount = positions.count
     }
 
     package static func refusal(_ error: ErrorCode) -> FetchReply {
@@ -136,6 +152,16 @@ extension Partition {
             }
             return reply
         }.completed()
+    }
+
+    /// The leader epoch, and the offsets that a reader with `isolation` sees; nil unless this replica leads.
+    package func leaderBounds(_ isolation: FetchIsolation) -> (epoch: LeaderEpoch, log: LogBounds)? {
+        self.withState { state in
+            guard state.replica.isLeader else { return nil }
+            let start = state.log.logStartOffset
+            let end = state.replica.visibleEnd(isolation, lastStableOffset: state.lastStableOffset)
+            return (state.replica.leaderEpoch, LogBounds(startOffset: start, endOffset: max(start, end)))
+        }
     }
 
     /// What a search in the object store needs. The manifest is nil unless it has all records below the local start.

@@ -83,6 +83,11 @@ enum AccessTable {
         (.describeShareGroupOffsets, [.group(.describe), .topic(.describe)]),
         (.alterShareGroupOffsets, [.group(.read), .topic(.read)]),
         (.deleteShareGroupOffsets, [.group(.delete), .topic(.read)]),
+        (.initializeShareGroupState, [.cluster(.clusterAction)]),
+        (.readShareGroupState, [.cluster(.clusterAction)]),
+        (.writeShareGroupState, [.cluster(.clusterAction)]),
+        (.deleteShareGroupState, [.cluster(.clusterAction)]),
+        (.readShareGroupStateSummary, [.cluster(.clusterAction)]),
         // Transactions. AddPartitionsToTxn needs CLUSTER_ACTION from version 4 on: only brokers send it.
         (.addPartitionsToTxn, [.transactionalID(.write), .topic(.write), .cluster(.clusterAction)]),
         (.addOffsetsToTxn, [.transactionalID(.write), .group(.read)]),

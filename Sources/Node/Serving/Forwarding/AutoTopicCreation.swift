@@ -51,6 +51,22 @@ package final class AutoTopicCreation: Sendable {
     /// Why the controller has refused this broker's last request for an internal topic; nil if it has not. Thread-safe.
     package func refusal(of internalTopic: String) -> Refusal? { self.refusals.withLock { $0[internalTopic] } }
 
+    /// Why the topic of a coordinator does not exist, for an error message. Thread-safe.
+    package func absence(of topic: String) -> String {
+        guard let refusal = self.refusal(of: topic) else { return "the topic \(topic) is being created" }
+        let cause = "the topic \(topic) cannot be created: \(refusal.reason)"
+        guard refusal.code == .invalidReplicationFactor else { return cause }
+        let config =
+            switch topic {
+            case InternalTopic.offsets: "offsets.topic.replication.factor"
+            case InternalTopic.shares: "share.coordinator.state.topic.replication.factor"
+            default: "transaction.state.log.replication.factor"
+            }
+        return cause
+            + " It needs \(config) brokers that are neither cordoned nor decommissioned; "
+            + "start, uncordon or recommission brokers, or lower that config"
+    }
+
     private func noteRefusals(in response: CreateTopicsResponse) {
         for topic in response.topics where InternalTopic.isInternal(topic.name) {
             let exists = topic.errorCode == .noError || topic.errorCode == .topicAlreadyExists
@@ -90,13 +106,19 @@ package final class AutoTopicCreation: Sendable {
         case InternalTopic.transactions:
             shape = self.configuration.transactionTopic
             configs = ["compression.type": "uncompressed", "unclean.leader.election.enable": "false"]
+        case InternalTopic.shares:
+            (shape, configs) = (self.configuration.shareTopic, ["compression.type": "producer", "retention.ms": "-1"])
         default:
             return topic
         }
         topic.numPartitions = shape.partitionCount
         topic.replicationFactor = shape.replicationFactor
         var values = configs.map { ($0.key, $0.value) }
-        values += [("cleanup.policy", "compact"), ("segment.bytes", "\(shape.segmentBytes)")]
+        // The share coordinator needs all updates after a snapshot, which have the same key.
+        values += [
+            ("cleanup.policy", name == InternalTopic.shares ? "delete" : "compact"),
+            ("segment.bytes", "\(shape.segmentBytes)"),
+        ]
         if let minimum = shape.minInsyncReplicas { values.append(("min.insync.replicas", "\(minimum)")) }
         topic.configs = values.map { name, value in
             var config = CreateTopicsRequest.CreatableTopicConfig()

@@ -19,7 +19,7 @@ package struct ProducePlace {
 /// Receives the result of an append with `acks=all`.
 package enum AppendCompletion {
     case produce(any DelayedProduce, ProducePlace)
-    /// The log of a coordinator.
+    /// The log of a coordinator, also one on another broker.
     case journal((ErrorCode) -> Void)
 
     func completed(_ error: ErrorCode) {

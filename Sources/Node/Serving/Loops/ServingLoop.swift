@@ -193,7 +193,8 @@ package final class ServingLoops: DelayedRequests {
         self.wake(fetches: fetches, produces: [])
     }
 
-    private func wake(fetches: [FetchWaiterID], produces: [ProduceCompletion]) {
+    /// Passes events to the loops on which their requests wait. Thread-safe.
+    package func wake(fetches: [FetchWaiterID], produces: [ProduceCompletion]) {
         guard !fetches.isEmpty || !produces.isEmpty else { return }
         for loop in self.all {
             let fetches = fetches.lazy.filter { ServingLoop.index(ofWaiter: $0.rawValue) == loop.index }

@@ -28,4 +28,13 @@ extension Connection {
         }
         if self.isClosed { fetch.end() } else { self.served?.fetch = fetch }
     }
+
+    /// Calls `end` on the loop of the connection when it is closed, in place of an earlier closure. Thread-safe.
+    package func endSessionsWhenClosed(_ end: @escaping @Sendable () -> Void) {
+        guard self.loop.isInEventLoop else {
+            self.loop.execute { self.endSessionsWhenClosed(end) }
+            return
+        }
+        if self.isClosed { end() } else { self.served?.endSessions = end }
+    }
 }

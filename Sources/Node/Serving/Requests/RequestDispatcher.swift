@@ -64,6 +64,7 @@ package final class RequestDispatcher: FrameHandler {
         self.metrics.connectionClosed()
         self.report(reason, of: connection)
         connection.served?.fetch?.end()
+        connection.served?.endSessions?()
         self.closed(connection)
     }
 

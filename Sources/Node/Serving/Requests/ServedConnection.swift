@@ -23,6 +23,8 @@ package final class ServedConnection: @unchecked Sendable {
     package var producerWindow = ProducerWindow()
     /// The latest fetch that had to wait.
     var fetch: ConnectionFetch?
+    /// Ends the share sessions that the connection has opened.
+    var endSessions: (@Sendable () -> Void)?
     /// The client id of the latest request that was the first of its API and version.
     package private(set) var clientID: String?
     /// The version of the last request by API key; -1 for APIs that the peer has not used.

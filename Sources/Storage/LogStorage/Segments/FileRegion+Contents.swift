@@ -1,5 +1,7 @@
+package import ApusCore
 import FileSystem
 package import KafkaPrimitives
+package import KafkaRecords
 
 extension FileRegion {
     /// Reads the region into memory.
@@ -10,5 +12,62 @@ extension FileRegion {
         } catch {
             throw LogError(error)
         }
+    }
+}
+
+/// A batch of a `FileRegion`, without its records.
+package struct BatchOutline: Sendable {
+    /// Nil for a message of an old format, which may contain all offsets since the one before it.
+    package let header: RecordBatchHeader?
+    /// Inclusive.
+    package let lastOffset: Offset
+    /// Its bytes, from the start of the region.
+    package let positions: Range<Int>
+}
+
+extension FileRegion {
+    /// Small batches are read together, and of larger ones only the header.
+    private static let smallBatchBytesMax = 2048
+    private static let outlineBufferBytes = 16 << 10
+
+    /// Calls `body` with each complete batch until it returns false.
+    ///
+    /// - Returns: false if it has stopped because `mayBlock` is false and a header is not in the page cache.
+    package func forEachBatch(mayBlock: Bool, _ body: (BatchOutline) -> Bool) throws(LogError) -> Bool {
+        guard let file = self.owner as? any RegionFile else { preconditionFailure("the region cannot be read") }
+        let buffer = ByteStorage(capacity: min(self.count, Self.outlineBufferBytes))
+        var (buffered, position, previousSize) = (0..<0, 0, 0)
+        while position + StoredBatch.frameSize <= self.count {
+            if min(position + RecordBatchHeader.size, self.count) > buffered.upperBound {
+                let at = self.offset + Int64(position)
+                guard mayBlock || file.isResident(at: at) else { return false }
+                let wanted = previousSize > Self.smallBatchBytesMax ? RecordBatchHeader.size : buffer.capacity
+                let room = min(position == 0 ? Self.smallBatchBytesMax : wanted, self.count - position)
+                let count = file.readRegion(
+                    into: UnsafeMutableRawBufferPointer(start: buffer.base, count: room), at: at)
+                guard count == room else { throw LogError(.storage, "cannot read the batch at position \(at)") }
+                buffered = position..<position + count
+            }
+            let batch = try StoredBatch(
+                at: buffer.base + (position - buffered.lowerBound), available: buffered.upperBound - position,
+                left: .max,
+                position: position)
+            guard let batch, batch.endPosition <= self.count,
+                body(
+                    BatchOutline(
+                        header: batch.header, lastOffset: batch.lastOffset, positions: position..<batch.endPosition))
+            else { break }
+            (position, previousSize) = (batch.endPosition, batch.size)
+        }
+        return true
+    }
+
+    /// A part of the region, by positions from its start.
+    package subscript(positions: Range<Int>) -> FileRegion {
+        precondition(
+            positions.lowerBound >= 0 && positions.upperBound <= self.count, "the part is outside of the region")
+        return FileRegion(
+            owner: self.owner, descriptor: self.descriptor, offset: self.offset + Int64(positions.lowerBound),
+            count: positions.count)
     }
 }

@@ -1,0 +1,319 @@
+package import ApusCore
+
+/// A partition as one share group reads it, on the partition's leader: who holds which record (KIP-932).
+///
+/// | from | to | cause |
+/// |---|---|---|
+/// | loading | active | the stored state is read |
+/// | loading | choosing | it has no start offset |
+/// | loading | rewinding | it has offsets beyond the end of the log |
+/// | choosing | active | the start offset is chosen; records are offered when it is stored |
+/// | rewinding | loading | the state is initialized anew |
+/// | active | loading | the group's offsets were altered or deleted |
+/// | any | ended | another leader, no stored state, or no session and nothing left to store |
+///
+/// Acknowledgements, releases and expiries are stored before they are answered or take effect. They are never undone: a write
+/// that has failed may be stored, so it is repeated. Acquisitions are not stored, and a new leader offers their records again.
+package struct SharePartition: Sendable {
+    private enum Phase: Equatable, Sendable {
+        case loading
+        case choosing
+        case rewinding(to: Offset)
+        case active
+        case ended(ShareRefusal)
+    }
+
+    /// What a fetch does next.
+    package enum OnLook: Sendable {
+        case read(ShareOffer)
+        /// Wait until it is woken, and with `watching` also until the visible end of the log passes that offset.
+        case wait(watching: Offset?)
+        case refuse(ShareRefusal)
+    }
+
+    package var policy: SharePolicy
+    /// The epoch with which the state is read, and the latest one since, with no other leader between.
+    private let leaderEpoch: LeaderEpoch
+    private var latestEpoch: LeaderEpoch
+    private var phase = Phase.loading
+    private var stateEpoch: Int32 = -1
+    private var storedStart = Offset.unknown
+    private var window = DeliveryWindow(startOffset: 0)
+    /// For each session, the number of the read after which it may acquire. The group's offsets may have been altered
+    /// before it came.
+    private var holders: [ShareHolder: UInt64] = [:]
+    private var begunRead: UInt64 = 0
+    private var wantedRead: UInt64 = 0
+    private var line = WaitingLine()
+    /// In ascending order of the write that they wait for.
+    private var acknowledgers: [(waiter: UInt64, write: UInt64)] = []
+    private var call: ShareEffects.Call?
+    private var hasJustRead = false
+    private var retryAt: Instant?
+    private var isFailing = false
+    private var timer = Instant.distantFuture
+    private var stall: (start: Offset, since: Instant)?
+    private var redeliveredCount: Int64 = 0
+
+    private static let retryPause = Interval.milliseconds(50)
+    private static let notLeader = ShareRefusal(.notLeaderOrFollower)
+
+    package init(leaderEpoch: LeaderEpoch, policy: SharePolicy) {
+        (self.leaderEpoch, self.latestEpoch, self.policy) = (leaderEpoch, leaderEpoch, policy)
+    }
+
+    /// Nil unless records are being delivered.
+    package var figures: ShareFigures? {
+        guard self.phase == .active else { return nil }
+        let runs = self.window.runs
+        return ShareFigures(
+            startOffset: self.window.startOffset,
+            finishedCount: runs.reduce(0) { $0 + ($1.isFinished ? $1.length : 0) },
+            acquiredCount: runs.reduce(0) { $0 + ($1.state == .acquired ? $1.length : 0) },
+            redeliveredCount: self.redeliveredCount,
+            stalledSince: self.stall?.start == self.window.startOffset ? self.stall?.since : nil)
+    }
+
+    private var refusal: ShareRefusal? {
+        guard case .ended(let refusal) = self.phase else { return nil }
+        return refusal
+    }
+
+    // MARK: - Sessions
+
+    /// Takes the epoch in which this broker leads now, or nil if it does not. Returns false if the share partition has ended.
+    package mutating func continues(in epoch: LeaderEpoch?, effects: inout ShareEffects) -> Bool {
+        // After a jump, another broker may have been the leader.
+        if let epoch, epoch <= self.latestEpoch + 1 {
+            self.latestEpoch = max(self.latestEpoch, epoch)
+        } else {
+            self.end(Self.notLeader, &effects)
+        }
+        return self.refusal == nil
+    }
+
+    /// A session reads the partition. It has no effect if it did so before.
+    package mutating func attach(_ holder: ShareHolder, now: Instant, effects: inout ShareEffects) {
+        guard self.holders[holder] == nil else { return }
+        self.wantedRead = self.begunRead + 1
+        self.holders[holder] = self.wantedRead
+        self.proceed(now, &effects)
+    }
+
+    /// A session has ended. Its records are released.
+    package mutating func detach(_ holder: ShareHolder, now: Instant, effects: inout ShareEffects) {
+        guard self.holders.removeValue(forKey: holder) != nil else { return }
+        self.window.release(heldBy: holder, self.policy, &effects.tally)
+        self.proceed(now, &effects)
+    }
+
+    /// Applies all acknowledgements, or none.
+    ///
+    /// - Returns: true if `waiter` gets a completion when they are stored; false if there is nothing to store.
+    package mutating func acknowledge(
+        _ acknowledgements: [ShareAcknowledgement], by holder: ShareHolder, waiter: UInt64, now: Instant,
+        effects: inout ShareEffects
+    ) throws(ShareRefusal) -> Bool {
+        if let refusal = self.refusal { throw refusal }
+        guard self.phase == .active else { throw .notAcquired }
+        let mustWait = try self.window.acknowledge(acknowledgements, by: holder, self.policy, now: now, &effects.tally)
+        if mustWait { self.acknowledgers.append((waiter, self.window.changedWrite)) }
+        self.proceed(now, &effects)
+        return mustWait
+    }
+
+    // MARK: - Fetches
+
+    /// A fetch begins. It is woken when it should look again, until it leaves.
+    package mutating func join(_ waiter: UInt64, of holder: ShareHolder, isDemanding: Bool) {
+        self.line.add(WaitingLine.Entry(waiter: waiter, read: self.holders[holder] ?? .max, isDemanding: isDemanding))
+    }
+
+    package mutating func leave(_ waiter: UInt64, effects: inout ShareEffects) {
+        if let next = self.line.remove(waiter) { effects.woken.append(next) }
+    }
+
+    /// - Parameter log: nil if this broker does not lead.
+    package mutating func look(
+        _ waiter: UInt64, of holder: ShareHolder, recordCount: Int64, in log: ShareLog?, now: Instant,
+        effects: inout ShareEffects
+    ) -> OnLook {
+        guard self.continues(in: log?.leaderEpoch, effects: &effects), let log else {
+            return .refuse(self.refusal ?? Self.notLeader)
+        }
+        guard self.isOpen(to: holder) else { return .wait(watching: nil) }
+        if log.startOffset > self.window.startOffset {
+            effects.notice = .skipped(from: self.window.startOffset, to: log.startOffset)
+            self.window.drop(before: log.startOffset)
+            self.window.advance()
+            effects.woken += self.line.watching.filter { $0 != waiter }
+            self.proceed(now, &effects)
+        }
+        if let offer = ShareOffer(self.window, recordCount: recordCount, visibleEnd: log.visibleEnd, self.policy) {
+            return .read(offer)
+        }
+        let isStalled = self.window.span >= self.policy.lockCountMax && log.visibleEnd > self.window.endOffset
+        if isStalled, self.stall?.start != self.window.startOffset { self.stall = (self.window.startOffset, now) }
+        return .wait(watching: self.line.watching.contains(waiter) ? log.visibleEnd : nil)
+    }
+
+    /// Locks records of the offer's batches. Another fetch may have been faster.
+    package mutating func acquire(
+        _ offer: ShareOffer, by holder: ShareHolder, _ demand: ShareDemand, now: Instant, effects: inout ShareEffects
+    ) -> [AcquiredRange] {
+        guard self.isOpen(to: holder) else { return [] }
+        let ranges = Acquisition(offer, from: &self.window, by: holder, demand, self.policy, now: now).ranges
+        for range in ranges {
+            let count = range.lastOffset - range.firstOffset + 1
+            effects.tally.delivered += count
+            guard range.deliveryCount > 1 else { continue }
+            effects.tally.redelivered += count
+            self.redeliveredCount += count
+        }
+        self.proceed(now, &effects)
+        return ranges
+    }
+
+    private func isOpen(to holder: ShareHolder) -> Bool {
+        self.phase == .active && self.storedStart >= 0 && self.holders[holder] ?? .max <= self.line.completedRead
+    }
+
+    // MARK: - Time
+
+    package mutating func tick(now: Instant, effects: inout ShareEffects) {
+        if self.timer <= now { self.timer = .distantFuture }
+        self.window.expire(now: now, self.policy, &effects.tally)
+        self.proceed(now, &effects)
+    }
+
+    /// Begins the next call, sets the timer, or ends.
+    private mutating func proceed(_ now: Instant, _ effects: inout ShareEffects) {
+        guard self.refusal == nil else { return }
+        if let retryAt = self.retryAt, retryAt <= now { self.retryAt = nil }
+        if self.call == nil {
+            guard !self.holders.isEmpty || self.mustWrite else { return self.end(Self.notLeader, &effects) }
+            if self.retryAt == nil, let call = self.nextCall() { (self.call, effects.call) = (call, call) }
+        }
+        let deadline = min(self.window.nextExpiry, self.retryAt ?? .distantFuture)
+        if deadline < self.timer { (self.timer, effects.timer) = (deadline, deadline) }
+    }
+
+    private mutating func end(_ refusal: ShareRefusal, _ effects: inout ShareEffects) {
+        guard self.refusal == nil else { return }
+        self.unload(&effects)
+        self.phase = .ended(refusal)
+        effects.woken += self.line.all
+        effects.hasEnded = true
+    }
+
+    /// Forgets all locks.
+    private mutating func unload(_ effects: inout ShareEffects) {
+        effects.completions += self.acknowledgers.map { .init(waiter: $0.waiter, error: .notLeaderOrFollower) }
+        self.acknowledgers = []
+        self.window = DeliveryWindow(startOffset: 0)
+        self.stall = nil
+        self.phase = .loading
+    }
+}
+
+// MARK: - The share coordinator
+
+extension SharePartition {
+    private var mustWrite: Bool {
+        self.phase == .active
+            && (self.window.changedWrite > self.window.confirmedWrite || self.window.startOffset > self.storedStart)
+    }
+
+    private mutating func nextCall() -> ShareEffects.Call? {
+        switch self.phase {
+        case .ended: return nil
+        case .choosing: return .chooseStart
+        case .rewinding(let offset):
+            return .coordinator(.initialize, ShareState(stateEpoch: self.stateEpoch, startOffset: offset))
+        case .loading, .active: break
+        }
+        // Reads and writes take turns, so that neither holds up the other.
+        let mustRead = self.phase == .loading || self.wantedRead > self.line.completedRead
+        self.hasJustRead = mustRead && !(self.mustWrite && self.hasJustRead)
+        if self.hasJustRead {
+            self.begunRead += 1
+            return .coordinator(.read, ShareState(leaderEpoch: self.leaderEpoch))
+        }
+        guard self.mustWrite else { return nil }
+        var state = self.window.beginWrite()
+        (state.stateEpoch, state.leaderEpoch) = (self.stateEpoch, self.leaderEpoch)
+        return .coordinator(.write, state)
+    }
+
+    /// - Parameter logEnd: the log end offset, which this broker has read as the leader after the answer arrived.
+    package mutating func coordinatorAnswered(
+        _ answer: ShareAnswer, logEnd: Offset, now: Instant, effects: inout ShareEffects
+    ) {
+        guard self.refusal == nil, case .coordinator(let operation, let argument) = self.call.take() else { return }
+        switch answer.error {
+        case .noError where operation == .read: self.load(answer.state, logEnd: logEnd, &effects)
+        case .noError where operation == .write: self.confirm(argument, &effects)
+        case .noError, .fencedStateEpoch: self.unload(&effects)
+        case .fencedLeaderEpoch: self.end(Self.notLeader, &effects)
+        case .invalidRequest:
+            let message =
+                "the share group has no state for the partition; it gets one when a member subscribes to the topic"
+            self.end(ShareRefusal(.unknownTopicOrPartition, message), &effects)
+        default:
+            if !self.isFailing { effects.notice = .coordinatorFailed(answer.error, answer.message) }
+            self.retryAt = now + Self.retryPause
+        }
+        self.isFailing = self.retryAt != nil
+        self.proceed(now, &effects)
+    }
+
+    /// - Parameter offset: nil if the log cannot tell it now.
+    package mutating func startChosen(_ offset: Offset?, now: Instant, effects: inout ShareEffects) {
+        guard self.phase == .choosing, self.call.take() != nil else { return }
+        if let offset, offset >= 0 {
+            self.window = DeliveryWindow(startOffset: offset)
+            self.phase = .active
+        } else {
+            self.retryAt = now + Self.retryPause
+        }
+        self.proceed(now, &effects)
+    }
+
+    private mutating func load(_ stored: ShareState, logEnd: Offset, _ effects: inout ShareEffects) {
+        self.line.completedRead = self.begunRead
+        effects.woken += self.line.all
+        // A group that was deleted and created again can have the same state epoch.
+        let isKnown =
+            stored.stateEpoch == self.stateEpoch && stored.startOffset >= self.storedStart
+            && stored.startOffset <= self.window.endOffset
+        guard self.phase != .active || !isKnown else { return }
+        self.unload(&effects)
+        (self.stateEpoch, self.storedStart) = (stored.stateEpoch, stored.startOffset)
+        guard stored.startOffset >= 0 else { return self.phase = .choosing }
+        let window = DeliveryWindow(startOffset: stored.startOffset, ranges: stored.ranges)
+        guard window.endOffset <= logEnd else {
+            // New records will get these offsets, and must not count as finished.
+            let start = min(window.startOffset, logEnd)
+            effects.notice = .rewinding(from: window.endOffset, to: start)
+            return self.phase = .rewinding(to: start)
+        }
+        (self.window, self.phase) = (window, .active)
+    }
+
+    private mutating func confirm(_ written: ShareState, _ effects: inout ShareEffects) {
+        let wasHeldUp = self.storedStart < 0 || self.window.span >= self.policy.lockCountMax
+        self.storedStart = written.startOffset
+        self.window.confirmWrite()
+        let count = self.acknowledgers.partitioningIndex { $0.write > self.window.confirmedWrite }
+        effects.completions += self.acknowledgers[..<count].map { .init(waiter: $0.waiter, error: .noError) }
+        self.acknowledgers.removeFirst(count)
+        if wasHeldUp || self.window.availableFrom != nil { effects.woken += self.line.watching }
+    }
+}
+
+extension ShareRefusal {
+    /// The leader has no locks of the member.
+    package static let notAcquired = ShareRefusal(
+        .invalidRecordState,
+        "the member holds no record of the partition on this broker; its records are delivered again")
+}

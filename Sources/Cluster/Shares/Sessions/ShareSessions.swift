@@ -1,0 +1,139 @@
+package import ApusCore
+
+/// The share sessions of a broker: one for each group and member, with the partitions that it reads (KIP-932).
+///
+/// ShareFetch and ShareAcknowledge count one epoch. A session ends with epoch -1, or with the connection that opened it.
+package struct ShareSessions: Sendable {
+    package struct Key: Hashable, Sendable {
+        package let group: ExactText
+        package let member: ExactText
+
+        package init(group: String, member: String) {
+            self.group = ExactText(group)
+            self.member = ExactText(member)
+        }
+    }
+
+    /// The part of a request that concerns its session.
+    package struct Request: Sendable {
+        package var key: Key
+        package var epoch: Int32
+        package var connection: UInt64
+        package var added: [TopicIDPartition] = []
+        package var forgotten: [TopicIDPartition] = []
+
+        package init(key: Key, epoch: Int32, connection: UInt64) {
+            self.key = key
+            self.epoch = epoch
+            self.connection = connection
+        }
+    }
+
+    /// A session, as a request has left it.
+    package struct Turn: Hashable, Sendable {
+        package let holder: ShareHolder
+        /// In the order in which they were added.
+        package let partitions: [TopicIDPartition]
+    }
+
+    private struct Session: Sendable {
+        let holder: ShareHolder
+        let connection: UInt64
+        var nextEpoch: Int32 = 1
+        var partitions: [TopicIDPartition] = []
+        var members: Set<TopicIDPartition> = []
+    }
+
+    package static let openingEpoch: Int32 = 0
+    package static let closingEpoch: Int32 = -1
+    /// A consumer has one. The limit keeps a single connection from taking the sessions of all others.
+    package static let countMaxOfConnection = 32
+    /// A request visits all of them on the loop of its connection.
+    package static let partitionCountMax = 5000
+
+    /// `group.share.max.share.sessions`
+    private let countMax: Int
+    private var sessions: [Key: Session] = [:]
+    private var keys: [UInt64: [Key]] = [:]
+    private var lastHolder: UInt64 = 0
+
+    package init(countMax: Int) {
+        self.countMax = countMax
+    }
+
+    package var count: Int { self.sessions.count }
+
+    package func isOpen(_ key: Key, for holder: ShareHolder) -> Bool { self.sessions[key]?.holder == holder }
+
+    /// Opens, continues or closes a session. A refused request changes nothing.
+    package mutating func handle(_ request: Request) throws(ShareRefusal) -> Turn {
+        if request.epoch == Self.openingEpoch { return try self.open(request) }
+        guard let index = self.sessions.index(forKey: request.key) else {
+            throw ShareRefusal(.shareSessionNotFound, "the member has no share session; open one with epoch 0")
+        }
+        let (holder, expected) = (self.sessions.values[index].holder, self.sessions.values[index].nextEpoch)
+        guard request.epoch != Self.closingEpoch else {
+            self.remove(request.key)
+            return Turn(holder: holder, partitions: [])
+        }
+        guard request.epoch == expected else {
+            throw ShareRefusal(.invalidShareSessionEpoch, "the share session expects epoch \(expected)")
+        }
+        try Self.update(&self.sessions.values[index], by: request)
+        self.sessions.values[index].nextEpoch = expected == .max ? 1 : expected + 1
+        return Turn(holder: holder, partitions: self.sessions.values[index].partitions)
+    }
+
+    /// Returns the sessions that have ended with the connection.
+    package mutating func connectionClosed(_ connection: UInt64) -> [(group: ExactText, holder: ShareHolder)] {
+        (self.keys.removeValue(forKey: connection) ?? []).compactMap { key in
+            self.sessions.removeValue(forKey: key).map { (key.group, $0.holder) }
+        }
+    }
+
+    /// A session that replaces another keeps its locks.
+    private mutating func open(_ request: Request) throws(ShareRefusal) -> Turn {
+        let replaced = self.sessions[request.key]
+        guard replaced != nil || self.sessions.count < self.countMax else {
+            throw ShareRefusal(
+                .shareSessionLimitReached,
+                "the broker has \(self.countMax) share sessions; close consumers, or raise group.share.max.share.sessions"
+            )
+        }
+        guard
+            replaced?.connection == request.connection
+                || self.keys[request.connection]?.count ?? 0 < Self.countMaxOfConnection
+        else {
+            throw ShareRefusal(
+                .shareSessionLimitReached,
+                "the connection has \(Self.countMaxOfConnection) share sessions; use a connection for each member")
+        }
+        self.lastHolder += 1
+        var session = Session(
+            holder: replaced?.holder ?? ShareHolder(rawValue: self.lastHolder), connection: request.connection)
+        try Self.update(&session, by: request)
+        self.remove(request.key)
+        self.sessions[request.key] = session
+        self.keys[request.connection, default: []].append(request.key)
+        return Turn(holder: session.holder, partitions: session.partitions)
+    }
+
+    private static func update(_ session: inout Session, by request: Request) throws(ShareRefusal) {
+        guard !request.forgotten.isEmpty || !request.added.allSatisfy(session.members.contains) else { return }
+        let members = session.members.union(request.added).subtracting(request.forgotten)
+        guard members.count <= Self.partitionCountMax else {
+            throw ShareRefusal(
+                .invalidRequest,
+                "a share session can have \(Self.partitionCountMax) partitions of a broker; add members to the group")
+        }
+        var missing = members
+        session.partitions = (session.partitions + request.added).filter { missing.remove($0) != nil }
+        session.members = members
+    }
+
+    private mutating func remove(_ key: Key) {
+        guard let connection = self.sessions.removeValue(forKey: key)?.connection else { return }
+        self.keys[connection]?.removeAll { $0 == key }
+        if self.keys[connection]?.isEmpty == true { self.keys[connection] = nil }
+    }
+}

@@ -1,0 +1,56 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import Configuration
+import EventLoop
+import Metering
+import Replicas
+import Serving
+import Throughput
+
+/// Counts the records of a response: in the traffic of the broker and of their partitions, in the ledger, and against the
+/// throughput of the cluster. A follower's records are metered only if they leave the zone. The topics of the inspection are
+/// neither metered nor the traffic of consumers.
+struct FetchCharge {
+    private let request: Request
+    private let loop: EventLoop
+    private let zone: String?
+    private let isFollower: Bool
+    private let services: BrokerServices
+    private var total = 0
+    private var charged = 0
+
+    /// - Parameter zone: the rack of the reader; nil if it is unknown.
+    init(_ request: Request, on loop: EventLoop, zone: String?, isFollower: Bool, services: BrokerServices) {
+        self.request = request
+        self.loop = loop
+        self.zone = zone
+        self.isFollower = isFollower
+        self.services = services
+    }
+
+    mutating func add(_ count: Int, of replica: Partition) {
+        self.total += count
+        if !self.isFollower { replica.traffic.consumed(bytes: count) }
+        guard !replica.isInternal || !InternalTopic.isOwn(replica.topicPartition.topic) else { return }
+        self.charged += count
+        let ownZone = self.services.configuration.rack
+        let crossesZones = self.zone != nil && ownZone != nil && self.zone != ownZone
+        guard crossesZones || !self.isFollower else { return }
+        self.services.usage.whereNeeded?.count(
+            Usage(bytesOut: self.isFollower ? 0 : Int64(count), bytesAcrossZones: crossesZones ? Int64(count) : 0),
+            of: replica, user: self.isFollower ? nil : self.request.caller.principal.name,
+            on: self.services.loops.servingLoop(of: self.loop))
+    }
+
+    /// - Returns: the throttle time. The connection is not read during this time.
+    func finish() -> Interval {
+        let traffic = self.isFollower ? self.services.traffic.replicated : self.services.traffic.consumed
+        traffic.add(
+            self.isFollower ? self.total : self.charged, zone: self.zone, ownZone: self.services.configuration.rack)
+        guard !self.isFollower, self.charged > 0, let gate = self.services.throughput.whereNeeded else { return .zero }
+        let wait = gate.charge(self.charged, .fetch, to: self.request.caller.account, now: self.loop.now)
+        self.request.leaveUnread(for: wait)
+        return wait
+    }
+}

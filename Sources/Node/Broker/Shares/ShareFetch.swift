@@ -1,0 +1,242 @@
+import ApusCore
+import Authorization
+import ColdReads
+import EventLoop
+import Networking
+import PageCaching
+import Replicas
+import Replication
+import Serving
+import Shares
+import Throughput
+
+/// The partitions of a ShareFetch or a ShareAcknowledge, and the steps on them that do not wait.
+struct ShareFetch {
+    let session: ShareSessions.Key
+    let holder: ShareHolder
+    let settings: ShareSettings
+    /// When the wait for records ends.
+    let deadline: Instant
+    /// Those that the request names, in its order, and then the others of the session.
+    var parts: [SharePart]
+    private(set) var cold: ColdPass
+    private let request: Request
+    private let leader: ShareLeader
+    private let waiter: UInt64
+    /// Nil if the request acquires nothing.
+    private var limits: ShareCall.Limits?
+    /// The indexes of the parts that are fetched. They take turns at being first.
+    private var order: [Int] = []
+    /// What the current pass has yet to read, and its budget.
+    private var unread: ArraySlice<Int> = []
+    private var left: (records: Int64, bytes: Int) = (0, 0)
+    private var throttleTime = Interval.zero
+
+    private static let notLeader = ShareRefusal(.notLeaderOrFollower)
+
+    init(
+        _ request: Request, _ call: ShareCall, session: ShareSessions.Key, _ turn: ShareSessions.Turn, waiter: UInt64,
+        leader: ShareLeader
+    ) {
+        (self.request, self.session, self.holder, self.waiter, self.leader) = (
+            request, session, turn.holder, waiter, leader
+        )
+        self.settings = leader.settings(of: session.group)
+        self.cold = ColdPass(account: request.caller.account)
+        self.deadline = request.loop.now + (call.limits?.maxWait ?? .zero)
+        self.parts = call.partitions.map { SharePart(id: $0.id, isNamed: true) }
+        guard var limits = call.limits, limits.demand.recordCount > 0, !turn.partitions.isEmpty else { return }
+        let services = leader.services
+        limits.maxBytes = min(
+            limits.maxBytes, services.fetchBytesMax, request.fetchBytesMax ?? .max,
+            services.throughput.whereNeeded?.fetchBytesMax(for: request.caller.account) ?? .max)
+        limits.minBytes = min(limits.minBytes, max(limits.maxBytes, 1))
+        self.limits = limits
+        let named = Dictionary(uniqueKeysWithValues: zip(self.parts.lazy.map(\.id), self.parts.indices))
+        let first = Int(call.epoch) % turn.partitions.count
+        for id in turn.partitions[first...] + turn.partitions[..<first] {
+            if named[id] == nil { self.parts.append(SharePart(id: id)) }
+            self.order.append(named[id] ?? self.parts.count - 1)
+        }
+    }
+
+    private var services: BrokerServices { self.leader.services }
+
+    private func replica(of id: TopicIDPartition) -> Result<Partition, ShareRefusal> {
+        if let denial = self.services.denial(of: id.topicID, named: "", self.request, usesIDs: 0...) {
+            return .failure(ShareRefusal(denial))
+        }
+        switch self.services.replica(id) {
+        case .here(let replica): return .success(replica)
+        case .missing(let error): return .failure(ShareRefusal(error))
+        }
+    }
+
+    /// The result tells whether `waiter` gets a completion when the acknowledgements are stored.
+    func acknowledge(_ acknowledgements: [ShareAcknowledgement], in index: Int, waiter: UInt64) -> Result<
+        Bool, ShareRefusal
+    > {
+        self.replica(of: self.parts[index].id).flatMap { replica in
+            let epoch = replica.leaderBounds(.logEnd)?.epoch
+            guard let queue = self.leader.queue(SharePartitionKey(group: self.session.group, partition: replica.id))
+            else {
+                return .failure(epoch == nil ? Self.notLeader : .notAcquired)
+            }
+            let now = self.request.loop.now
+            return queue.change { machine, effects in
+                machine.policy = self.settings.policy
+                _ = machine.continues(in: queue.replica === replica ? epoch : nil, effects: &effects)
+                return Result { () throws(ShareRefusal) in
+                    try machine.acknowledge(
+                        acknowledgements, by: self.holder, waiter: waiter, now: now, effects: &effects)
+                }
+            }
+        }
+    }
+
+    // MARK: - Reading
+
+    /// Joins the lines of the share partitions. Returns false if the request acquires nothing.
+    mutating func join() -> Bool {
+        guard let limits = self.limits else { return false }
+        for index in self.order {
+            switch self.replica(of: self.parts[index].id).flatMap(self.queue) {
+            case .failure(let refusal): self.parts[index].fetchError = refusal
+            case .success(let queue):
+                self.parts[index].queue = queue
+                queue.withMachine { machine in
+                    machine.policy = self.settings.policy
+                    machine.join(self.waiter, of: self.holder, isDemanding: limits.minBytes > 1)
+                }
+            }
+        }
+        return true
+    }
+
+    private func queue(of replica: Partition) -> Result<ShareQueue, ShareRefusal> {
+        if self.request.largeRequestLoop == nil,
+            self.services.steering.whereNeeded?.refusesFetch(of: replica, on: self.request.connection) == true
+        {
+            return .failure(Self.notLeader)
+        }
+        let queue = self.leader.attach(
+            self.holder, of: self.session, account: self.cold.account, to: replica, now: self.request.loop.now)
+        return queue.map { .success($0) } ?? .failure(Self.notLeader)
+    }
+
+    /// Forgets what was read.
+    mutating func beginPass() {
+        self.unread = self.order[...]
+        self.left = (self.limits?.demand.recordCount ?? 0, self.limits?.maxBytes ?? 0)
+        self.cold = ColdPass(account: self.cold.account)
+        for index in self.order { (self.parts[index].read, self.parts[index].watched) = (nil, nil) }
+    }
+
+    /// Continues the pass. Returns a read that a thread that may block must scan for `add`; nil when the pass is complete.
+    mutating func read() -> ShareRead? {
+        while let index = self.unread.first, self.left.records > 0, self.left.bytes > 0 || self.isEmpty {
+            guard var read = self.look(at: index) else {
+                self.unread.removeFirst()
+                continue
+            }
+            guard read.scan(mayBlock: false) else { return read }
+            self.add(read)
+        }
+        return nil
+    }
+
+    /// Whether the pass has found no batch.
+    private var isEmpty: Bool { self.left.bytes == self.limits?.maxBytes }
+
+    private mutating func look(at index: Int) -> ShareRead? {
+        guard let queue = self.parts[index].queue, self.parts[index].fetchError == nil else { return nil }
+        let log = queue.replica.leaderBounds(self.settings.isolation).map {
+            ShareLog(leaderEpoch: $0.epoch, startOffset: $0.log.startOffset, visibleEnd: $0.log.endOffset)
+        }
+        let (waiter, holder, count, now) = (self.waiter, self.holder, self.left.records, self.request.loop.now)
+        switch queue.change({ $0.look(waiter, of: holder, recordCount: count, in: log, now: now, effects: &$1) }) {
+        case .refuse(let refusal): self.parts[index].fetchError = refusal
+        case .wait(let offset): self.parts[index].watched = offset
+        case .read(let offer):
+            self.parts[index].watched = log?.visibleEnd
+            let fetch = ConsumerFetch(
+                fetchOffset: offer.firstOffset, currentLeaderEpoch: nil, lastFetchedEpoch: nil,
+                isolation: self.settings.isolation, mayReadFollower: false)
+            let budget = FetchBudget(bytesMax: self.left.bytes, minOneBatch: self.isEmpty)
+            return ShareRead(offer, self.services.fetch(fetch, from: queue.replica, budget: budget, pass: &self.cold))
+        }
+        return nil
+    }
+
+    /// Takes the scanned read of the next partition.
+    mutating func add(_ read: ShareRead) {
+        guard let index = self.unread.popFirst() else { return }
+        switch read.reply.error {
+        case .noError:
+            self.parts[index].read = read.offer.batches.isEmpty ? nil : read
+            self.left = (self.left.records - read.offer.recordCount, self.left.bytes - read.byteCount)
+        // The log start offset has just passed the offer, which the next pass sees.
+        case .offsetOutOfRange: self.parts[index].watched = .unknown
+        case let error: self.parts[index].fetchError = ShareRefusal(error)
+        }
+    }
+
+    /// Whether the response is sent even without records. A partition that is unknown or forbidden does not end the wait for the
+    /// others, or their consumer would fetch without a pause.
+    var mustAnswer: Bool {
+        let errors = self.order.compactMap { self.parts[$0].fetchError?.code }
+        return self.limits?.minBytes == 0 || errors.count == self.order.count
+            || errors.contains {
+                $0 != .unknownTopicOrPartition && $0 != .unknownTopicID && $0 != .topicAuthorizationFailed
+            }
+    }
+
+    /// Whether the pass has found enough, or waiting would not bring more.
+    var isSatisfied: Bool {
+        var bytes = 0
+        for index in self.order {
+            guard let reply = self.parts[index].read?.reply else { continue }
+            if reply.endsWithSegment { return true }
+            bytes += max(reply.byteCount, reply.availableBytes)
+        }
+        return bytes >= self.limits?.minBytes ?? 0 || self.left.records <= 0 || self.cold.byteCount > 0
+            || self.mustAnswer
+    }
+
+    // MARK: - Responding
+
+    /// Locks the records that the pass has read, if the client's quota allows to send them. Returns true if the response is
+    /// due.
+    mutating func acquire() -> Bool {
+        guard var demand = self.limits?.demand, !self.isEmpty else { return false }
+        self.throttleTime = self.request.fetched((self.limits?.maxBytes ?? 0) - self.left.bytes)
+        guard self.throttleTime == .zero else { return true }
+        let (holder, now, wanted) = (self.holder, self.request.loop.now, demand.recordCount)
+        for index in self.order where demand.recordCount > 0 {
+            guard let offer = self.parts[index].read?.offer, let queue = self.parts[index].queue else { continue }
+            let ranges = queue.change { $0.acquire(offer, by: holder, demand, now: now, effects: &$1) }
+            self.parts[index].acquired = ranges
+            self.parts[index].read?.keep(ranges)
+            demand.recordCount -= ranges.reduce(0) { $0 + ($1.lastOffset - $1.firstOffset + 1) }
+        }
+        return demand.recordCount < wanted
+    }
+
+    /// Leaves the lines, counts the acquired records as consumed, and sends the response.
+    func respond() {
+        var charge = FetchCharge(
+            self.request, on: self.request.loop, zone: nil, isFollower: false, services: self.services)
+        for part in self.parts {
+            guard let queue = part.queue else { continue }
+            queue.change { $0.leave(self.waiter, effects: &$1) }
+            guard !part.acquired.isEmpty, let reply = part.read?.reply else { continue }
+            charge.add(reply.byteCount, of: queue.replica)
+            self.services.storageWork.pageCache.sent(
+                reply, of: queue.replica, to: .consumer(connection: self.request.connection.id, self.cold.account),
+                now: self.request.loop.now)
+        }
+        self.request.respond(
+            with: self.parts, lockDuration: self.settings.policy.lockDuration,
+            throttleTime: max(self.throttleTime, charge.finish()), services: self.services)
+    }
+}

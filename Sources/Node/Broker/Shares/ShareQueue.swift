@@ -1,0 +1,144 @@
+import ApusCore
+import Authorization
+import ColdReads
+import Configuration
+import Coordinators
+import EventLoop
+import LogStorage
+import Replicas
+import Replication
+import Serving
+import Shares
+import Synchronization
+import Telemetry
+
+/// A share partition that this broker leads: its `SharePartition` behind a lock, and the driver of its effects. Thread-safe.
+final class ShareQueue: Sendable {
+    let key: SharePartitionKey
+    let replica: Partition
+    private let machine: Mutex<SharePartition>
+    private let leader: ShareLeader
+    /// The owner of the first session, whose share of the memory a search in the object store takes.
+    private let account: Account
+
+    /// How long one call looks for the coordinator. The leadership is checked between calls.
+    private static let patience = Interval.milliseconds(500)
+    private static let searchTimeout = Interval.seconds(30)
+
+    init(_ key: SharePartitionKey, replica: Partition, epoch: LeaderEpoch, account: Account, leader: ShareLeader) {
+        self.key = key
+        self.replica = replica
+        self.leader = leader
+        self.account = account
+        self.machine = Mutex(SharePartition(leaderEpoch: epoch, policy: SharePolicy()))
+    }
+
+    private var services: BrokerServices { self.leader.services }
+
+    /// Calls `body` with the lock held. The caller must `execute` the effects.
+    func withMachine<Result: Sendable>(_ body: (inout SharePartition) -> Result) -> Result {
+        self.machine.withLock { body(&$0) }
+    }
+
+    /// Calls `body` with the lock held, and then executes the effects.
+    func change<Result: Sendable>(_ body: (inout SharePartition, inout ShareEffects) -> Result) -> Result {
+        var effects = ShareEffects()
+        let result = self.machine.withLock { body(&$0, &effects) }
+        self.execute(effects)
+        return result
+    }
+
+    func execute(_ effects: ShareEffects) {
+        if effects.hasEnded { self.leader.forget(self) }
+        self.leader.metrics.add(effects.tally)
+        if !effects.woken.isEmpty || !effects.completions.isEmpty {
+            self.services.loops.wake(
+                fetches: effects.woken.map { FetchWaiterID(rawValue: $0) },
+                produces: effects.completions.map {
+                    ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0.waiter), error: $0.error)
+                })
+        }
+        if let notice = effects.notice { self.log(notice) }
+        if let instant = effects.timer { self.setTimer(instant) }
+        switch effects.call {
+        case nil: break
+        case .chooseStart: self.services.storageWork.perform { self.chooseStart() }
+        case .coordinator(let operation, let argument):
+            self.leader.coordinators.send(operation, self.key, argument, patience: Self.patience) { answer in
+                self.resume { machine, logEnd, now, effects in
+                    machine.coordinatorAnswered(answer, logEnd: logEnd, now: now, effects: &effects)
+                }
+            }
+        }
+    }
+
+    /// Passes an event that no request brings, unless this broker has lost the leadership.
+    private func resume(_ body: (inout SharePartition, _ logEnd: Offset, Instant, inout ShareEffects) -> Void) {
+        let (bounds, now) = (self.replica.leaderBounds(.logEnd), self.services.clock.monotonic)
+        self.change { machine, effects in
+            guard machine.continues(in: bounds?.epoch, effects: &effects), let bounds else { return }
+            body(&machine, bounds.log.endOffset, now, &effects)
+        }
+    }
+
+    private func setTimer(_ instant: Instant) {
+        let loop = self.services.loops.largeRequests.loop
+        loop.execute { [weak self] in
+            _ = loop.schedule(at: instant) { [weak self] in
+                self?.resume { machine, _, now, effects in machine.tick(now: now, effects: &effects) }
+            }
+        }
+    }
+
+    // MARK: - The start offset
+
+    /// May block on the disk.
+    private func chooseStart() {
+        let settings = self.leader.settings(of: self.key.group)
+        let timestamp =
+            switch settings.reset {
+            case .earliest: ListOffsetsTimestamp.earliest
+            case .latest: ListOffsetsTimestamp.latest
+            case .byDuration(let age): max(self.services.clock.wall - age.milliseconds, 0)
+            }
+        // The end is read first, so that no record falls between it and a search that finds nothing.
+        let end = self.replica.offset(for: Self.query(ListOffsetsTimestamp.latest))
+        let query = Self.query(timestamp)
+        let local = self.replica.offset(for: query)
+        let finish: @Sendable (Result<Offset, OffsetQueryError>) -> Void = { found in
+            let result = found.flatMap { $0 >= 0 ? .success($0) : end.map(\.offset) }
+            let offset: Offset? = if case .success(let offset) = result { offset } else { nil }
+            self.resume { machine, _, now, effects in machine.startChosen(offset, now: now, effects: &effects) }
+        }
+        guard self.replica.needsRemoteSearch(for: query, local: local), let store = self.services.coldReads else {
+            return finish(local.map(\.offset))
+        }
+        store.search(.notOlderThan(timestamp), in: self.replica, for: self.account, timeout: Self.searchTimeout) {
+            finish($0.flatMap { self.replica.offset(for: query, local: local, remote: $0) }.map(\.offset))
+        }
+    }
+
+    private static func query(_ timestamp: Timestamp) -> OffsetQuery {
+        OffsetQuery(timestamp: timestamp, currentLeaderEpoch: nil, isolation: .highWatermark, leaderOnly: true)
+    }
+
+    private func log(_ notice: ShareEffects.Notice) {
+        let (log, group, partition) = (
+            self.leader.log, LogValue(self.key.group.text), LogValue(self.replica.topicPartition)
+        )
+        switch notice {
+        case .rewinding(let from, let to):
+            log.warn(
+                "a share group is beyond the end of the log, as after an unclean election, and is moved back",
+                ["group": group, "partition": partition, "from": LogValue(from), "to": LogValue(to)])
+        case .skipped(let from, let to):
+            log.info(
+                "records were deleted before a share group had finished them",
+                ["group": group, "partition": partition, "from": LogValue(from), "to": LogValue(to)])
+        case .coordinatorFailed(let error, let message):
+            log.warn(
+                "a share partition waits for its share coordinator",
+                ["group": group, "partition": partition, "error": LogValue(error), "reason": LogValue(message ?? "")])
+        }
+    }
+}
