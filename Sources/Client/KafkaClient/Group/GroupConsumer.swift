@@ -56,7 +56,6 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
     private static let connectMax = Interval.milliseconds(250)
     /// Responses may have to wait until a failed replica is removed from the ISR.
     private static let answerMax = Interval.seconds(10)
-    private static let findMax = Interval.seconds(1)
 
     /// - Parameters:
     ///   - coordination: must not be shared with other clients.
@@ -185,30 +184,12 @@ extension GroupConsumer {
 extension GroupConsumer {
     private func findCoordinator() {
         self.isBusy = true
-        self.cluster.anyBroker.ask(
-            FindCoordinatorRequest(group: self.configuration.group), deadline: self.loop.now + .seconds(5),
-            attemptTimeout: Self.findMax
-        ) { [weak self] result in
+        self.cluster.findCoordinator(of: self.configuration.group) { [weak self] result in
             guard let self else { return }
             self.isBusy = false
             switch result {
-            case .success(let response):
-                let coordinator = response.only
-                if coordinator.errorCode == .noError {
-                    self.cluster.learn([
-                        BrokerEndpoint(
-                            node: coordinator.nodeId, host: coordinator.host, port: coordinator.port, rack: nil)
-                    ])
-                    self.membership.foundCoordinator(coordinator.nodeId)
-                } else if GroupErrorAction(coordinator.errorCode) == .fail {
-                    self.membership.fail(
-                        .refused(
-                            coordinator.errorCode, coordinator.errorMessage, "finding the coordinator of the group"))
-                } else {
-                    self.membership.lostCoordinator(now: self.loop.now)
-                }
-            case .failure(let error) where error.code == .timedOut || error.code == .disconnected:
-                self.membership.lostCoordinator(now: self.loop.now)
+            case .success(let node?): self.membership.foundCoordinator(node)
+            case .success(nil): self.membership.lostCoordinator(now: self.loop.now)
             case .failure(let error): self.membership.fail(error)
             }
             self.advance()

@@ -16,6 +16,9 @@ enum ConsumeCommand {
             With --group, the members of the group share the partitions of the topic. The command starts at the committed \
             offsets, and commits the offsets of printed records every 5 seconds and when it exits. --from-beginning only \
             applies to partitions without a committed offset.
+
+            With --share-group, the topic is a queue: each record goes to one member, which accepts it when it has printed it. \
+            The group's configs share.auto.offset.reset and share.isolation.level say which records it reads.
             """,
         options: [
             OptionDeclaration("--topic", short: "-t", value: "NAME", "The topic to read."),
@@ -24,6 +27,7 @@ enum ConsumeCommand {
             ),
             OptionDeclaration("--partition", short: "-p", value: "NUMBER", "Read this partition only."),
             OptionDeclaration("--group", short: "-g", value: "NAME", "Read as a member of this consumer group."),
+            OptionDeclaration("--share-group", value: "NAME", "Read as a member of this share group."),
             .flag("--from-beginning", "Begin with the earliest record."),
             OptionDeclaration(
                 "--offset", short: "-o", value: "OFFSET", "The start offset: earliest, latest or a number."),
@@ -46,11 +50,17 @@ enum ConsumeCommand {
         exclusive: [
             ["--command-config", "--consumer.config"], ["--from-beginning", "--offset"], ["--group", "--partition"],
             ["--group", "--offset"], ["--topic", "--include"], ["--include", "--partition"],
-        ],
+        ]
+            + [
+                "--group", "--partition", "--offset", "--from-beginning", "--exit-at-end", "--isolation-level",
+                "--client-rack",
+            ]
+            .map { ["--share-group", $0] },
         examples: [
             "apus consume --topic greetings --from-beginning --max-messages 10",
             "apus consume -t users -p 0 -o 42 --property print.key=true",
             "apus consume --topic orders --group billing --from-beginning",
+            "apus consume --topic jobs --share-group workers",
         ])
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -62,7 +72,8 @@ enum ConsumeCommand {
         let quiet = try parsed.integer("--timeout-ms", least: 1)
         let configs = try ClientSession.properties(parsed, role: "consumer")
         let start = try self.start(parsed, configs)
-        let group = parsed.value("--group") ?? self.group(in: configs, parsed, terminal)
+        let shareGroup = parsed.value("--share-group")
+        let group = shareGroup ?? parsed.value("--group") ?? self.group(in: configs, parsed, terminal)
         // Signals must be blocked before threads are started. A member leaves its group when it is interrupted.
         if group != nil { try ProcessSignal.takeOver() }
         let session = try ClientSession(parsed, configs)
@@ -82,7 +93,17 @@ enum ConsumeCommand {
         let cluster = session.makeCluster()
         defer { cluster.close() }
         let failure: ClientError?
-        if let group {
+        if let shareGroup {
+            var member = ShareConsumerConfiguration(
+                group: shareGroup, topics: try self.topics(parsed, session).map(\.name))
+            // Each record that it acquires and does not print loses one of its delivery attempts.
+            if let limit {
+                (member.recordCountMax, member.isExact) = (min(member.recordCountMax, Int32(clamping: limit)), true)
+            }
+            let coordination = session.makeCluster()
+            defer { coordination.close() }
+            failure = printer.print(member, coordination: coordination, fetching: cluster)
+        } else if let group {
             failure = try self.print(printer, asMemberOf: group, configuration, parsed, session, cluster)
         } else {
             failure = printer.print(try self.starts(parsed, start, session), configuration, cluster)

@@ -3,6 +3,7 @@ package import CommandLineArguments
 package import EventLoop
 package import KafkaClient
 import KafkaRecords
+package import Shares
 
 /// Prints the records of a consumer or a group member on its loop until the command ends.
 package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
@@ -13,7 +14,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     private let endsAtEnd: Bool
     private let terminal: Terminal
     private let scratch = CompressionScratch()
-    private let ended = OneShot<Result<Void, ClientError>>()
+    private let result = OneShot<Result<Void, ClientError>>()
     private var reader: Reader?
     /// The result of the command; nil while it reads.
     private var outcome: Result<Void, ClientError>?
@@ -22,9 +23,10 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     private var lastArrival = Instant(nanoseconds: 0)
     package private(set) var printedCount = 0
 
-    private enum Reader {
+    private enum Reader: Sendable {
         case partitions(Consumer)
         case group(GroupConsumer)
+        case queue(ShareConsumer)
     }
 
     package init(
@@ -60,8 +62,23 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         _ configuration: GroupConsumerConfiguration, coordination: ClusterClient, fetching: ClusterClient
     ) -> ClientError? {
         let member = GroupConsumer(configuration, coordination: coordination, fetching: fetching, handler: self)
+        return self.print(as: .group(member)) { member.start() }
+    }
+
+    /// The same as a member of a share group, which accepts the records that it prints.
+    package func print(
+        _ configuration: ShareConsumerConfiguration, coordination: ClusterClient, fetching: ClusterClient
+    ) -> ClientError? {
+        var random = SystemRandomNumberGenerator()
+        let member = ShareConsumer(
+            configuration, memberID: .random(using: &random), coordination: coordination, fetching: fetching,
+            handler: self)
+        return self.print(as: .queue(member)) { member.start() }
+    }
+
+    private func print(as reader: Reader, start: @escaping @Sendable () -> Void) -> ClientError? {
         self.loop.execute {
-            self.reader = .group(member)
+            self.reader = reader
             self.lastArrival = self.loop.now
             do throws(SystemError) {
                 try SignalWatch.begin(on: self.loop) { [weak self] signal in
@@ -71,14 +88,14 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
                 // Without signals, the member could not leave its group.
                 return self.end(.failure(ClientError(.system, "\(error)")))
             }
-            member.start()
+            start()
             self.watch()
         }
         return self.waitForEnd()
     }
 
     private func waitForEnd() -> ClientError? {
-        switch self.ended.wait() {
+        switch self.result.wait() {
         case .success: return nil
         case .failure(let error): return error
         }
@@ -92,15 +109,21 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     @discardableResult
     private func write(_ batch: FetchedBatch) -> Offset {
         guard self.outcome == nil else { return batch.firstOffset }
+        return self.write(batch.batch, of: batch.partition) { $0 >= batch.firstOffset } ?? batch.firstOffset
+    }
+
+    /// Returns the offset after the last printed record, or nil if the batch cannot be read.
+    private func write(_ batch: RecordBatchView, of partition: PartitionIndex, where isWanted: (Offset) -> Bool)
+        -> Offset?
+    {
         self.lastArrival = self.loop.now
-        var next = batch.nextOffset
+        var next: Offset? = batch.header.nextOffset
         var output: [UInt8] = []
         do throws(RecordError) {
-            var records = try RecordIterator(batch.batch, scratch: self.scratch)
+            var records = try RecordIterator(batch, scratch: self.scratch)
             while let record = try records.next() {
-                guard record.offset >= batch.firstOffset else { continue }
-                self.format.append(
-                    record, partition: batch.partition, type: batch.batch.header.timestampType, to: &output)
+                guard isWanted(record.offset) else { continue }
+                self.format.append(record, partition: partition, type: batch.header.timestampType, to: &output)
                 self.printedCount += 1
                 if self.printedCount == self.limit {
                     next = record.offset + 1
@@ -109,8 +132,8 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
                 }
             }
         } catch {
-            next = batch.firstOffset
-            self.end(.failure(ClientError(.malformed, "partition \(batch.partition): \(error)")))
+            next = nil
+            self.end(.failure(ClientError(.malformed, "partition \(partition): \(error)")))
         }
         self.terminal.write(output)
         return next
@@ -148,11 +171,12 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         case .partitions(let consumer):
             consumer.close()
             // The records of this call are printed before the command ends.
-            let ended = self.ended
+            let ended = self.result
             self.loop.execute { ended.give(result) }
         case .group(let member):
             // The command ends when the member has left.
             member.leave()
+        case .queue(let member): member.leave()
         }
     }
 }
@@ -166,8 +190,36 @@ extension RecordPrinter: GroupConsumerHandler {
             self.left = Set(partitions.map(\.partition))
             if self.endsAtEnd, partitions.isEmpty { self.end(.success(())) }
         case .released, .committed: break
-        case .ended(let error?): self.ended.give(.failure(error))
-        case .ended(nil): self.ended.give(self.outcome ?? .success(()))
+        case .ended(let error): self.ended(error)
         }
+    }
+}
+
+extension RecordPrinter: ShareConsumerHandler {
+    package func received(_ deliveries: [ShareDelivery], from node: NodeID) {
+        guard case .queue(let member) = self.reader else { return }
+        for delivery in deliveries {
+            var end: Offset = 0
+            for batch in delivery.batches where self.outcome == nil {
+                let isWanted = { (offset: Offset) in !batch.header.isControl && delivery.range(of: offset) != nil }
+                end = self.write(batch, of: delivery.partition.partition, where: isWanted) ?? end
+            }
+            let printed = delivery.acquired.prefix { $0.firstOffset < end }
+            member.acknowledge(
+                printed.map { ShareAcknowledgement($0.firstOffset, min($0.lastOffset, end - 1), .accept) }, of: delivery
+            )
+        }
+        member.proceed(at: node)
+    }
+
+    package func answered(_ acknowledgements: [ShareAcknowledgement], of partition: TopicPartition, error: ErrorCode?) {
+        guard error != .noError, let first = acknowledgements.first else { return }
+        self.terminal.complain(
+            "\(partition): the records from \(first.firstOffset) on may be delivered again: "
+                + (error.map { "\($0)" } ?? "the session with their leader has ended"))
+    }
+
+    package func ended(_ error: ClientError?) {
+        self.result.give(error.map { .failure($0) } ?? self.outcome ?? .success(()))
     }
 }

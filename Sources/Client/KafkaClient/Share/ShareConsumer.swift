@@ -1,0 +1,222 @@
+package import ApusCore
+import EventLoop
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import RequestChannels
+package import Shares
+
+/// A member of a share group (KIP-932). It acquires records from the leaders of its partitions, and sends the acknowledgements
+/// of its handler with the next fetch. Records that are not acknowledged when it ends go to other members.
+///
+/// All methods are called on the loop of its clusters.
+package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
+    // Unchecked: all state is accessed on the loop.
+    private let configuration: ShareConsumerConfiguration
+    private let cluster: ClusterClient
+    private let member: ShareMember
+    private let wake: WakeTimer
+    private weak var handler: (any ShareConsumerHandler)?
+    private var links: [NodeID: ShareLink] = [:]
+    private var linkCount = 0
+    /// Set when the consumer ends: why, and when it stops waiting for its sessions to close.
+    private var ending: (error: ClientError?, by: Instant)?
+    private var isLeaving = false
+
+    private static let retryPause = Interval.milliseconds(50)
+    private static let closeMax = Interval.seconds(5)
+
+    /// - Parameters:
+    ///   - coordination: must not be shared with other clients.
+    ///   - fetching: must not be shared with other clients, and must have the same loop.
+    package init(
+        _ configuration: ShareConsumerConfiguration, memberID: KafkaUUID, coordination: ClusterClient,
+        fetching: ClusterClient, handler: any ShareConsumerHandler
+    ) {
+        precondition(coordination.loop === fetching.loop, "both clients of a member must have the same loop")
+        self.configuration = configuration
+        self.cluster = fetching
+        self.member = ShareMember(configuration, id: memberID.description, cluster: coordination)
+        self.wake = WakeTimer(loop: fetching.loop)
+        self.handler = handler
+    }
+
+    /// Joins the group.
+    package func start() {
+        self.cluster.observe(self)
+        for topic in self.configuration.topics { self.cluster.track(topic) }
+        self.member.assigned = { [weak self] in self?.advance() }
+        self.member.ended = { [weak self] error in
+            guard let self else { return }
+            self.isLeaving = true
+            self.wake.cancel()
+            self.handler?.ended(self.ending?.error ?? error)
+        }
+        self.member.start()
+    }
+
+    /// Queues acknowledgements for the next request to the broker of a delivery.
+    package func acknowledge(_ acknowledgements: [ShareAcknowledgement], of delivery: ShareDelivery) {
+        guard self.links[delivery.node]?.number == delivery.session else {
+            self.handler?.answered(acknowledgements, of: delivery.partition, error: nil)
+            return
+        }
+        self.links[delivery.node]?.add(acknowledgements, of: delivery.id)
+    }
+
+    /// The handler is ready for more records of a broker.
+    package func proceed(at node: NodeID) {
+        self.links[node]?.isBusy = false
+        self.advance()
+    }
+
+    /// Sends the queued acknowledgements, releases all other records, and leaves the group. The last call is `ended`.
+    package func leave() { self.end(nil) }
+
+    package func clusterChanged() { self.advance() }
+
+    private func end(_ error: ClientError?) {
+        self.ending = self.ending ?? (error, self.cluster.loop.now + Self.closeMax)
+        // The handler may be taking a response.
+        self.cluster.loop.execute { self.advance() }
+    }
+
+    // MARK: - Requests
+
+    private func advance() {
+        guard !self.isLeaving else { return }
+        let (now, wanted) = (self.cluster.loop.now, self.partitionsByLeader())
+        for node in Set(wanted.keys).union(self.links.keys).sorted() {
+            self.advance(node, wanted[node] ?? [], now: now)
+        }
+        if let ending = self.ending, self.links.isEmpty || now >= ending.by {
+            self.isLeaving = true
+            return self.member.leave()
+        }
+        let due = self.links.values.lazy.map(\.retryAt).filter { $0 > now } + [self.ending?.by].compactMap(\.self)
+        self.wake.schedule(due.min()) { [weak self] in self?.advance() }
+    }
+
+    private func partitionsByLeader() -> [NodeID: [TopicIDPartition]] {
+        guard self.ending == nil else { return [:] }
+        var wanted = Dictionary(grouping: self.member.assignment) { id in
+            self.name(of: id).flatMap { self.cluster.metadata.partition($0.topic, $0.partition)?.leader } ?? .none
+        }
+        if wanted.removeValue(forKey: .none) != nil { self.cluster.requestRefresh() }
+        return wanted
+    }
+
+    private func name(of id: TopicIDPartition) -> TopicPartition? {
+        self.cluster.metadata.name(of: id.topicID).map { TopicPartition(topic: $0, partition: id.partition) }
+    }
+
+    private func advance(_ node: NodeID, _ wanted: [TopicIDPartition], now: Instant) {
+        if let link = self.links[node], link.isBusy || link.retryAt > now { return }
+        guard let channel = self.cluster.channel(to: node) else { return self.drop(node) }
+        if self.links[node] == nil { self.links[node] = self.makeLink() }
+        guard let step = self.links[node]?.next(wanted, self.configuration, member: self.member.id) else {
+            return self.drop(node)
+        }
+        self.links[node]?.isBusy = true
+        switch step {
+        case .fetch(let request):
+            self.send(request, channel) { consumer, response in consumer.take(response, from: node, requestedAt: now) }
+        case .acknowledge(let request):
+            self.send(request, channel) { consumer, response in
+                consumer.report(response.responses.entries(\.errorCode), of: node)
+                if consumer.links[node]?.isClosing == true { consumer.drop(node) }
+                consumer.proceed(at: node)
+            }
+        }
+    }
+
+    private func makeLink() -> ShareLink {
+        self.linkCount += 1
+        return ShareLink(number: self.linkCount)
+    }
+
+    private func send<Message: KafkaRequest>(
+        _ message: Message, _ channel: RequestChannel, _ take: @escaping (ShareConsumer, Message.Response) -> Void
+    ) where Message.Response: WholeErrorResponse {
+        let (node, timeout) = (channel.peer, self.configuration.waitMax + self.cluster.configuration.requestTimeout)
+        channel.send(message, timeout: timeout) { [weak self] result in
+            guard let self, !self.isLeaving else { return }
+            switch result {
+            case .success(let response) where response.errorCode == .noError: return take(self, response)
+            case .success(let response):
+                if !response.errorCode.isRetriable {
+                    self.end(.refused(response.errorCode, nil, "reading as a share group"))
+                }
+                // Only the end of the connection releases the records of a session that is out of step.
+                channel.reset("the share session has ended")
+            case .failure(.disconnected): self.cluster.requestRefresh()
+            case .failure(let error): self.end(ClientError(error, from: "broker \(node)"))
+            }
+            self.report([], of: node)
+            self.drop(node)
+            self.links[node] = self.makeLink()
+            self.links[node]?.retryAt = self.cluster.loop.now + Self.retryPause
+            self.advance()
+        }
+    }
+
+    // MARK: - Responses
+
+    /// Forgets a session.
+    private func drop(_ node: NodeID) {
+        for (id, acknowledgements) in self.links.removeValue(forKey: node)?.unsent ?? [] {
+            if let name = self.name(of: id) { self.handler?.answered(acknowledgements, of: name, error: nil) }
+        }
+    }
+
+    /// Tells the handler the results for the acknowledgements of the last request.
+    private func report(_ results: [(partition: TopicIDPartition, value: ErrorCode)], of node: NodeID) {
+        let errors = Dictionary(results.lazy.map { ($0, $1) }) { first, _ in first }
+        for (id, acknowledgements) in self.links[node]?.sent ?? [] {
+            if let name = self.name(of: id) { self.handler?.answered(acknowledgements, of: name, error: errors[id]) }
+        }
+    }
+
+    private func take(_ response: ShareFetchResponse, from node: NodeID, requestedAt: Instant) {
+        let results = response.responses.entries(\.self)
+        self.report(results.map { ($0, $1.acknowledgeErrorCode) }, of: node)
+        self.cluster.learn(
+            response.nodeEndpoints.map { BrokerEndpoint(node: $0.nodeId, host: $0.host, port: $0.port, rack: $0.rack) })
+        var deliveries: [ShareDelivery] = []
+        for (id, data) in results {
+            guard let name = self.name(of: id), let session = self.links[node]?.number else { continue }
+            if data.errorCode != .noError { self.note(data, of: name, at: node) }
+            guard case .bytes(let bytes) = data.records, !data.acquiredRecords.isEmpty else { continue }
+            let sequence = RecordBatchSequence(bytes)
+            guard sequence.completeByteCount == bytes.count, sequence.allSatisfy(\.hasValidChecksum) else {
+                self.end(ClientError(.malformed, "\(name) has a batch that is damaged, or has a format before 2"))
+                continue
+            }
+            let acquired = data.acquiredRecords.map {
+                AcquiredRange($0.firstOffset, $0.lastOffset, deliveryCount: $0.deliveryCount)
+            }
+            deliveries.append(
+                ShareDelivery(
+                    partition: name, batches: Array(sequence), acquired: acquired, node: node, requestedAt: requestedAt,
+                    id: id,
+                    session: session))
+        }
+        guard !deliveries.isEmpty, self.ending == nil, let handler = self.handler else { return self.proceed(at: node) }
+        handler.received(deliveries, from: node)
+    }
+
+    private func note(_ data: ShareFetchResponse.PartitionData, of name: TopicPartition, at node: NodeID) {
+        guard data.errorCode.isRetriable && data.errorCode != .corruptMessage || data.errorCode == .unknownServerError
+        else {
+            return self.end(.refused(data.errorCode, data.errorMessage, "reading \(name)"))
+        }
+        let leader = data.currentLeader
+        if data.errorCode == .notLeaderOrFollower, leader.leaderId != .none,
+            self.cluster.learn(leader: leader.leaderId, epoch: leader.leaderEpoch, of: name.topic, name.partition)
+        {
+            return
+        }
+        self.cluster.requestRefresh()
+        self.links[node]?.retryAt = self.cluster.loop.now + Self.retryPause
+    }
+}
