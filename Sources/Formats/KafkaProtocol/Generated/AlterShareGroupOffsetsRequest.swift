@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's AlterShareGroupOffsetsRequest: API key 91, versions 0, flexible from 0.
-public struct AlterShareGroupOffsetsRequest: KafkaRequest {
+public struct AlterShareGroupOffsetsRequest: KafkaRequest, Equatable {
     public typealias Response = AlterShareGroupOffsetsResponse
 
     public static var apiKey: APIKey { .alterShareGroupOffsets }
@@ -43,7 +43,7 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct AlterShareGroupOffsetsRequestTopic: Sendable {
+    public struct AlterShareGroupOffsetsRequestTopic: Sendable, Equatable {
         public var topicName: String = ""
         public var partitions: [AlterShareGroupOffsetsRequestPartition] = []
 
@@ -75,7 +75,7 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
         }
     }
 
-    public struct AlterShareGroupOffsetsRequestPartition: Sendable {
+    public struct AlterShareGroupOffsetsRequestPartition: Sendable, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var startOffset: Offset = 0
 

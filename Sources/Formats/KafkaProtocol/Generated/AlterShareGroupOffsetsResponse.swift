@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's AlterShareGroupOffsetsResponse: versions 0, flexible from 0.
-public struct AlterShareGroupOffsetsResponse: KafkaResponse {
+public struct AlterShareGroupOffsetsResponse: KafkaResponse, Equatable {
     public static var validVersions: ClosedRange<Int16> { 0...0 }
     public static var flexibleVersions: PartialRangeFrom<Int16> { 0... }
 
@@ -45,7 +45,7 @@ public struct AlterShareGroupOffsetsResponse: KafkaResponse {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct AlterShareGroupOffsetsResponseTopic: Sendable {
+    public struct AlterShareGroupOffsetsResponseTopic: Sendable, Equatable {
         public var topicName: String = ""
         public var topicId: TopicID = .zero
         public var partitions: [AlterShareGroupOffsetsResponsePartition] = []
@@ -79,7 +79,7 @@ public struct AlterShareGroupOffsetsResponse: KafkaResponse {
         }
     }
 
-    public struct AlterShareGroupOffsetsResponsePartition: Sendable {
+    public struct AlterShareGroupOffsetsResponsePartition: Sendable, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil

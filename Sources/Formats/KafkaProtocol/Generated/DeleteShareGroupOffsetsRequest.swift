@@ -3,7 +3,7 @@
 public import KafkaPrimitives
 
 /// Kafka's DeleteShareGroupOffsetsRequest: API key 92, versions 0, flexible from 0.
-public struct DeleteShareGroupOffsetsRequest: KafkaRequest {
+public struct DeleteShareGroupOffsetsRequest: KafkaRequest, Equatable {
     public typealias Response = DeleteShareGroupOffsetsResponse
 
     public static var apiKey: APIKey { .deleteShareGroupOffsets }
@@ -42,7 +42,7 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DeleteShareGroupOffsetsRequestTopic: Sendable {
+    public struct DeleteShareGroupOffsetsRequestTopic: Sendable, Equatable {
         public var topicName: String = ""
 
         public init() {}

@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's DeleteShareGroupOffsetsResponse: versions 0, flexible from 0.
-public struct DeleteShareGroupOffsetsResponse: KafkaResponse {
+public struct DeleteShareGroupOffsetsResponse: KafkaResponse, Equatable {
     public static var validVersions: ClosedRange<Int16> { 0...0 }
     public static var flexibleVersions: PartialRangeFrom<Int16> { 0... }
 
@@ -45,7 +45,7 @@ public struct DeleteShareGroupOffsetsResponse: KafkaResponse {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DeleteShareGroupOffsetsResponseTopic: Sendable {
+    public struct DeleteShareGroupOffsetsResponseTopic: Sendable, Equatable {
         public var topicName: String = ""
         public var topicId: TopicID = .zero
         public var errorCode: ErrorCode = .noError

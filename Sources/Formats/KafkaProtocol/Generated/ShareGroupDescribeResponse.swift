@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's ShareGroupDescribeResponse: versions 1, flexible from 0.
-public struct ShareGroupDescribeResponse: KafkaResponse {
+public struct ShareGroupDescribeResponse: KafkaResponse, Equatable {
     public static var validVersions: ClosedRange<Int16> { 1...1 }
     public static var flexibleVersions: PartialRangeFrom<Int16> { 0... }
 
@@ -39,7 +39,7 @@ public struct ShareGroupDescribeResponse: KafkaResponse {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribedGroup: Sendable {
+    public struct DescribedGroup: Sendable, Equatable {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
         public var groupId: String = ""
@@ -91,7 +91,7 @@ public struct ShareGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct Member: Sendable {
+    public struct Member: Sendable, Equatable {
         public var memberId: String = ""
         public var rackId: String? = nil
         public var memberEpoch: Int32 = 0
@@ -137,7 +137,7 @@ public struct ShareGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TopicPartitions: Sendable {
+    public struct TopicPartitions: Sendable, Equatable {
         public var topicId: TopicID = .zero
         public var topicName: String = ""
         public var partitions: [PartitionIndex] = []
@@ -171,7 +171,7 @@ public struct ShareGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct Assignment: Sendable {
+    public struct Assignment: Sendable, Equatable {
         public var topicPartitions: [TopicPartitions] = []
 
         public init() {}

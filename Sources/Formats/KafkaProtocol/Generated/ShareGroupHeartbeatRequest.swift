@@ -3,7 +3,7 @@
 public import KafkaPrimitives
 
 /// Kafka's ShareGroupHeartbeatRequest: API key 76, versions 1, flexible from 0.
-public struct ShareGroupHeartbeatRequest: KafkaRequest {
+public struct ShareGroupHeartbeatRequest: KafkaRequest, Equatable {
     public typealias Response = ShareGroupHeartbeatResponse
 
     public static var apiKey: APIKey { .shareGroupHeartbeat }

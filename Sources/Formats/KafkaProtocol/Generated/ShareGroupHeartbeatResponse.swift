@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's ShareGroupHeartbeatResponse: versions 1, flexible from 0.
-public struct ShareGroupHeartbeatResponse: KafkaResponse {
+public struct ShareGroupHeartbeatResponse: KafkaResponse, Equatable {
     public static var validVersions: ClosedRange<Int16> { 1...1 }
     public static var flexibleVersions: PartialRangeFrom<Int16> { 0... }
 
@@ -47,7 +47,7 @@ public struct ShareGroupHeartbeatResponse: KafkaResponse {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Assignment: Sendable {
+    public struct Assignment: Sendable, Equatable {
         public var topicPartitions: [TopicPartitions] = []
 
         public init() {}
@@ -75,7 +75,7 @@ public struct ShareGroupHeartbeatResponse: KafkaResponse {
         }
     }
 
-    public struct TopicPartitions: Sendable {
+    public struct TopicPartitions: Sendable, Equatable {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionIndex] = []
 
