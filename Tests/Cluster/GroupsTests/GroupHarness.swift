@@ -14,6 +14,8 @@ final class GroupHarness {
     private(set) var log: [(record: EncodedRecord, producer: TransactionalProducer?, marker: GroupRecord?)] = []
     private(set) var now = Instant(nanoseconds: 0)
     private(set) var events: [GroupEvent] = []
+    /// The requests to the share coordinators that have no outcome yet.
+    var shareStateChanges: [ShareStateChange] = []
     private var answers: [CallID: GroupAnswer] = [:]
     private var callCount: UInt64 = 0
     /// If set, appends fail with this error.
@@ -81,7 +83,7 @@ final class GroupHarness {
     var causes: [RebalanceCause] {
         self.events.compactMap { event in
             switch event {
-            case .rebalanceStarted(_, _, let cause, _), .epochBegan(_, _, let cause, _): cause
+            case .rebalanceStarted(_, _, let cause, _), .epochBegan(_, _, _, let cause, _): cause
             case .rebalanceCompleted, .memberExpired: nil
             }
         }
@@ -136,6 +138,7 @@ final class GroupHarness {
                     Issue.record("call \(call.rawValue) was answered twice")
                 }
             case .event(let event): self.events.append(event)
+            case .changeShareState(let change): self.shareStateChanges.append(change)
             }
         }
     }

@@ -12,7 +12,7 @@ struct RebalanceHistoryTests {
         }
         #expect(history["g"].map(\.epoch) == Array(11...30))
         #expect(history["g"].allSatisfy { $0.duration == 7 })
-        history.note(.epochBegan(group: "g", epoch: 1, cause: .memberJoined, member: "new"), at: 20)
+        history.note(.epochBegan(group: "g", .consumer, epoch: 1, cause: .memberJoined, member: "new"), at: 20)
         #expect(history["g"].map(\.reason) == ["Member new"])
     }
 
@@ -21,7 +21,7 @@ struct RebalanceHistoryTests {
         var history = RebalanceHistory()
         let groups = (0...2 * RebalanceHistory.groupsMax).map { GroupID("\($0)") }
         for group in groups {
-            history.note(.epochBegan(group: group, epoch: 1, cause: .memberLeft, member: nil), at: 1)
+            history.note(.epochBegan(group: group, .consumer, epoch: 1, cause: .memberLeft, member: nil), at: 1)
         }
         #expect(groups.firstIndex { !history[$0].isEmpty } == RebalanceHistory.groupsMax)
     }

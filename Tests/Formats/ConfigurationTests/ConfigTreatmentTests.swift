@@ -29,7 +29,7 @@ struct ConfigTreatmentTests {
 
     @Test(
         "Settings of share groups cause a warning at the start",
-        arguments: ["group.share.max.size=10", "share.coordinator.threads=2"])
+        arguments: ["share.coordinator.threads=2"])
     func shareGroups(line: String) throws {
         #expect(
             try self.report(line).configuration?.warnings == [

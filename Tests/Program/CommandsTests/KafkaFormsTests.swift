@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import Commands
+import Configuration
 import Testing
 
 /// Values and files as Kafka's tools take them.
@@ -29,7 +30,7 @@ struct KafkaFormsTests {
             ("PT1S1H", nil), ("-PT1H", nil), ("P999999999D", nil),
         ] as [(String, Int64?)])
     func duration(text: String, milliseconds: Int64?) {
-        #expect(TimeInput.duration(text)?.milliseconds == milliseconds)
+        #expect(Interval(iso8601: text)?.milliseconds == milliseconds)
     }
 
     private static func entry(_ group: String?) -> OffsetFile.Entry {

@@ -20,6 +20,11 @@ package struct TopicImage: Hashable, Sendable {
         return self.partitions.indices.contains(position) ? self.partitions[position] : nil
     }
 
+    /// Whether the partition exists. This is cheaper than reading its state.
+    package func contains(_ index: PartitionIndex) -> Bool {
+        index.rawValue >= 0 && Int(index.rawValue) < self.partitions.count
+    }
+
     /// The indexes of the partitions, ascending.
     package var partitionIndexes: some Collection<PartitionIndex> {
         (0..<Int32(self.partitions.count)).lazy.map { PartitionIndex(rawValue: $0) }

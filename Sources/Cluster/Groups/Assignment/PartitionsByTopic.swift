@@ -1,4 +1,5 @@
 package import ApusCore
+package import ClusterMetadata
 
 /// Partitions by topic id. There are no topics without partitions, and the partitions of each topic are in ascending
 /// order.
@@ -7,6 +8,19 @@ package struct PartitionsByTopic: Equatable, Sendable {
 
     package init() {}
 
+    /// Topics and partitions may be in any order, and may be repeated.
+    package init(_ entries: [(topic: TopicID, partitions: [PartitionIndex])]) {
+        var topics: [TopicID: [PartitionIndex]] = [:]
+        for (topic, partitions) in entries { topics[topic, default: []] += partitions }
+        for (topic, partitions) in topics { self[topic] = partitions }
+    }
+
+    package init(_ partitions: [TopicIDPartition]) {
+        for (topic, partitions) in Dictionary(grouping: partitions, by: \.topicID) {
+            self[topic] = partitions.map(\.partition)
+        }
+    }
+
     package var isEmpty: Bool { self.topics.isEmpty }
 
     package var count: Int { self.topics.values.reduce(0) { $0 + $1.count } }
@@ -14,6 +28,31 @@ package struct PartitionsByTopic: Equatable, Sendable {
     /// The topics in ascending order.
     package var sorted: [(topic: TopicID, partitions: [PartitionIndex])] {
         self.topics.map { (topic: $0.key, partitions: $0.value) }.sorted { $0.topic < $1.topic }
+    }
+
+    /// All partitions in ascending order.
+    package var all: [TopicIDPartition] { self.list(of: self.topics.keys.sorted()) }
+
+    /// The partitions of these topics, in their order.
+    func list(of topics: [TopicID]) -> [TopicIDPartition] {
+        topics.flatMap { topic in self[topic].map { TopicIDPartition(topicID: topic, partition: $0) } }
+    }
+
+    /// The topics that still exist, in ascending order.
+    package func named(in image: MetadataImage) -> [(topic: TopicImage, partitions: [PartitionIndex])] {
+        self.sorted.compactMap { id, partitions in image.topic(id: id).map { (topic: $0, partitions: partitions) } }
+    }
+
+    /// The topics in ascending order, as elements of a message.
+    func entries<Entry>(
+        _ empty: Entry, topic: WritableKeyPath<Entry, TopicID>, partitions: WritableKeyPath<Entry, [PartitionIndex]>
+    ) -> [Entry] {
+        self.sorted.map {
+            var entry = empty
+            entry[keyPath: topic] = $0.topic
+            entry[keyPath: partitions] = $0.partitions
+            return entry
+        }
     }
 
     /// The partitions of a topic. They may be set in any order; duplicates are removed.

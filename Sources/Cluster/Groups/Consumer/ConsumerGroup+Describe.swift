@@ -41,11 +41,10 @@ extension ConsumerGroup {
         _ partitions: PartitionsByTopic, _ image: MetadataImage
     ) -> ConsumerGroupDescribeResponse.Assignment {
         var assignment = ConsumerGroupDescribeResponse.Assignment()
-        assignment.topicPartitions = partitions.sorted.compactMap { topic, partitions in
-            guard let known = image.topic(id: topic) else { return nil }
+        assignment.topicPartitions = partitions.named(in: image).map { topic, partitions in
             var entry = ConsumerGroupDescribeResponse.TopicPartitions()
-            entry.topicId = topic
-            entry.topicName = known.name
+            entry.topicId = topic.id
+            entry.topicName = topic.name
             entry.partitions = partitions
             return entry
         }

@@ -37,12 +37,12 @@ extension ConsumerGroup {
         let image = environment.topics.image
         environment.deadlines.set(
             GroupTimer(group: self.id, purpose: .consumerSession(member: update.after.id)),
-            after: turn.configuration.consumerSessionTimeout(of: self.id, image), &turn)
+            after: turn.configuration.consumerTiming.sessionTimeout(of: self.id, image), &turn)
         var response = ConsumerGroupHeartbeatResponse()
         response.memberId = update.after.id
         response.memberEpoch = update.after.epoch
         response.heartbeatIntervalMs =
-            turn.configuration.consumerHeartbeatInterval(of: self.id, image).wireMilliseconds
+            turn.configuration.consumerTiming.heartbeatInterval(of: self.id, image).wireMilliseconds
         if heartbeat.isFull || update.after.assigned != update.before.assigned {
             response.assignment = Self.answer(update.after.assigned.partitions)
         }
@@ -51,12 +51,7 @@ extension ConsumerGroup {
 
     private static func answer(_ partitions: PartitionsByTopic) -> ConsumerGroupHeartbeatResponse.Assignment {
         var assignment = ConsumerGroupHeartbeatResponse.Assignment()
-        assignment.topicPartitions = partitions.sorted.map { topic, partitions in
-            var answer = ConsumerGroupHeartbeatResponse.TopicPartitions()
-            answer.topicId = topic
-            answer.partitions = partitions
-            return answer
-        }
+        assignment.topicPartitions = partitions.entries(.init(), topic: \.topicId, partitions: \.partitions)
         return assignment
     }
 

@@ -58,7 +58,7 @@ extension ConsumerGroup {
     /// Called when the coordinator has loaded the group. Every member gets a full session timeout to find the new
     /// coordinator.
     func activated(_ environment: inout ConsumerEnvironment, _ turn: inout Turn) {
-        let timeout = turn.configuration.consumerSessionTimeout(of: self.id, environment.topics.image)
+        let timeout = turn.configuration.consumerTiming.sessionTimeout(of: self.id, environment.topics.image)
         for member in self.sortedMembers {
             let session = GroupTimer(group: self.id, purpose: .consumerSession(member: member.id))
             environment.deadlines.set(session, after: member.classicSessionTimeout ?? timeout, &turn)
@@ -75,8 +75,7 @@ extension ConsumerGroup {
     ) {
         guard let member = self.members[id] else { return }
         if case .revocation = timer.purpose, member.state != .unrevoked { return }
-        // If the tombstones cannot be appended, the member is checked again after this time.
-        environment.deadlines.set(timer, after: .seconds(10), &turn)
+        environment.deadlines.set(timer, after: MemberDeadlines.removalRetryInterval, &turn)
         self.remove([member], .memberExpired, &environment, &turn)
         turn.effects.append(.event(.memberExpired(group: self.id, member: id)))
     }

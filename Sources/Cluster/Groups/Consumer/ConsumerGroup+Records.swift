@@ -32,12 +32,7 @@ extension ConsumerGroup {
         key.memberId = member
         guard let target else { return .consumerMemberTarget(key, nil) }
         var value = ConsumerGroupTargetAssignmentMemberValue()
-        value.topicPartitions = target.sorted.map { topic, partitions in
-            var stored = ConsumerGroupTargetAssignmentMemberValue.TopicPartition()
-            stored.topicId = topic
-            stored.partitions = partitions
-            return stored
-        }
+        value.topicPartitions = target.entries(.init(), topic: \.topicId, partitions: \.partitions)
         return .consumerMemberTarget(key, value)
     }
 

@@ -4,7 +4,7 @@ import KafkaProtocol
 import KafkaStoredMessages
 import StateMachine
 
-/// State that all consumer groups of a coordinator share.
+/// State that the groups of a coordinator have in common, except classic ones.
 struct ConsumerEnvironment: Sendable {
     var topics = TopicCatalog()
     var deadlines = MemberDeadlines()
@@ -96,7 +96,7 @@ extension ConsumerGroup {
         let epoch = GroupEpoch.next(after: self.epoch)
         turn.records.append(self.epochRecord(epoch, hash: hash))
         if self.hasTopicsRecord { turn.records.append(self.topicsTombstone) }
-        turn.effects.append(.event(.epochBegan(group: self.id, epoch: epoch, cause: cause, member: member)))
+        turn.effects.append(.event(.epochBegan(group: self.id, .consumer, epoch: epoch, cause: cause, member: member)))
         return epoch
     }
 
@@ -110,7 +110,9 @@ extension ConsumerGroup {
         _ epoch: Int32, _ update: MemberUpdate, _ topics: TopicCatalog, _ turn: inout Turn
     ) -> (epoch: Int32, target: PartitionsByTopic) {
         let previous = self.targets[update.replaced?.id ?? update.after.id] ?? PartitionsByTopic()
-        guard GroupEpoch.has(epoch, passed: self.targetEpoch), self.mayAssign(turn, topics.image) else {
+        guard GroupEpoch.has(epoch, passed: self.targetEpoch),
+            turn.configuration.consumerTiming.mayAssign(self.id, after: self.targetTimestamp, topics.image, turn)
+        else {
             return (self.targetEpoch, previous)
         }
         var members = self.members
@@ -133,14 +135,6 @@ extension ConsumerGroup {
         }
         turn.records.append(self.targetRecord(epoch, turn.context.time))
         return (epoch, target)
-    }
-
-    private func mayAssign(_ turn: Turn, _ image: MetadataImage) -> Bool {
-        let interval = turn.configuration.consumerAssignmentInterval(of: self.id, image).milliseconds
-        guard self.targetTimestamp != 0, interval > 0 else { return true }
-        let (age, overflow) = turn.context.time.rawValue.subtractingReportingOverflow(self.targetTimestamp.rawValue)
-        // A clock that was set back must not delay the group.
-        return overflow || age >= interval || age < 0
     }
 
     /// The server-side assignor that most members request; nil if no member requests one.

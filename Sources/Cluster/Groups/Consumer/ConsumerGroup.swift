@@ -132,11 +132,7 @@ extension ConsumerGroup {
     }
 
     mutating func apply(_ value: ConsumerGroupTargetAssignmentMemberValue?, ofMember id: String) {
-        self.targets[id] = value.map { value in
-            var target = PartitionsByTopic()
-            for topic in value.topicPartitions { target[topic.topicId] += topic.partitions }
-            return target
-        }
+        self.targets[id] = value.map { PartitionsByTopic($0.topicPartitions.map { ($0.topicId, $0.partitions) }) }
     }
 
     mutating func apply(_ value: ConsumerGroupRegularExpressionValue?, ofPattern pattern: String) {

@@ -1,12 +1,15 @@
 import ApusCore
 import StateMachine
 
-/// The session and rebalance deadlines of the members of consumer groups.
+/// The session and rebalance deadlines of the members of all groups except classic ones.
 ///
 /// Deadlines are stored outside the groups because a group may be converted to another type and because the append of
 /// the record that adds or removes a member may fail. When a deadline expires, the current state of the group decides.
 struct MemberDeadlines: Sendable {
     private var deadlines: [GroupTimer: Deadline] = [:]
+
+    /// If the tombstones of an expired member cannot be appended, the member is checked again after this time.
+    static let removalRetryInterval = Interval.seconds(10)
 
     /// Replaces the deadline of `timer`.
     mutating func set(_ timer: GroupTimer, after interval: Interval, _ turn: inout Turn) {

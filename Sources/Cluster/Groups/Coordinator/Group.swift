@@ -10,6 +10,8 @@ enum Group: Sendable {
     case classic(ClassicGroup)
     /// KIP-848.
     case consumer(ConsumerGroup)
+    /// KIP-932.
+    case share(ShareGroup)
     /// A group of a type that is not supported. It was written by another version, and its id stays reserved.
     case unserved(UnservedGroup)
 
@@ -42,6 +44,20 @@ enum Group: Sendable {
             yield &group
         }
     }
+
+    /// The share group, mutable in place; nil for other types.
+    var share: ShareGroup? {
+        get {
+            guard case .share(let group) = self else { return nil }
+            return group
+        }
+        _modify {
+            var group = self.share
+            if group != nil { self = .simple }
+            defer { if let group { self = .share(group) } }
+            yield &group
+        }
+    }
 }
 
 extension Group {
@@ -49,6 +65,7 @@ extension Group {
         switch self {
         case .simple, .classic: .classic
         case .consumer: .consumer
+        case .share: .share
         case .unserved(let group): group.type
         }
     }
@@ -59,6 +76,7 @@ extension Group {
         case .simple: ClassicGroup.Phase.empty.name
         case .classic(let group): group.phase.name
         case .consumer(let group): group.stateName
+        case .share(let group): group.stateName
         case .unserved(let group): group.members.isEmpty ? "Empty" : "Stable"
         }
     }
@@ -68,6 +86,7 @@ extension Group {
         case .simple: ""
         case .classic(let group): group.protocolType ?? ""
         case .consumer: ClassicGroup.consumerProtocolType
+        case .share: GroupType.share.rawValue
         case .unserved(let group): group.type.rawValue
         }
     }
@@ -78,6 +97,7 @@ extension Group {
         case .simple: true
         case .classic(let group): group.phase == .empty
         case .consumer(let group): group.isEmpty
+        case .share(let group): group.isEmpty
         case .unserved(let group): group.members.isEmpty
         }
     }
@@ -88,6 +108,7 @@ extension Group {
         case .simple, .unserved: false
         case .classic: true
         case .consumer(let group): !group.isEmpty
+        case .share(let group): !group.isEmpty
         }
     }
 
@@ -99,6 +120,7 @@ extension Group {
             if committer.generation >= 0 { throw GroupRefusal(.unknownMemberID) }
         case .classic(let group): try group.admitCommit(by: committer)
         case .consumer(let group): try group.admitCommit(by: committer)
+        case .share: throw GroupRefusal(.groupIDNotFound)
         case .unserved(let group): try group.admitCommit()
         }
     }
@@ -113,12 +135,14 @@ extension Group {
 
     /// Checks whether the member may fetch the group's offsets. A fetch without a member id is always allowed.
     func admitFetch(memberID: String?, epoch: Int32) throws(GroupRefusal) {
+        if case .share = self { throw GroupRefusal(.groupIDNotFound) }
         guard case .consumer(let group) = self else { return }
         try group.admitFetch(memberID: memberID, epoch: epoch)
     }
 
     /// Checks whether offsets of topics without subscribers can be deleted.
     func admitOffsetDeletion() throws(GroupRefusal) {
+        if case .share = self { throw GroupRefusal(.groupIDNotFound) }
         guard !self.isEmpty, self.protocolType != ClassicGroup.consumerProtocolType else { return }
         throw GroupRefusal(.nonEmptyGroup)
     }
@@ -128,20 +152,21 @@ extension Group {
         case .simple: false
         case .classic(let group): group.isSubscribed(to: topic)
         case .consumer(let group): group.isSubscribed(to: topic)
+        case .share(let group): group.subscriptions.names[topic] != nil
         case .unserved(let group): !group.members.isEmpty
         }
     }
 
     var offsetExpiry: OffsetExpiry {
         switch self {
-        case .simple, .consumer: .afterCommit
+        case .simple, .consumer, .unserved: .afterCommit
         case .classic(let group): group.offsetExpiry
-        case .unserved(let group): group.type == .share ? .never : .afterCommit
+        case .share: .never
         }
     }
 }
 
-/// A share group or streams group in the log, which this version does not support. Only the group id and the member ids
+/// A streams group in the log, which this version does not support. Only the group id and the member ids
 /// are kept, to protect the group from being overwritten.
 struct UnservedGroup: Equatable, Sendable {
     let type: GroupType
@@ -161,7 +186,6 @@ struct UnservedGroup: Equatable, Sendable {
     }
 
     func admitCommit() throws(GroupRefusal) {
-        if self.type == .share { throw GroupRefusal(.groupIDNotFound) }
         // A streams group accepts offsets only from its members, and this coordinator does not know which of them are
         // alive.
         if !self.members.isEmpty { throw GroupRefusal(.unknownMemberID) }

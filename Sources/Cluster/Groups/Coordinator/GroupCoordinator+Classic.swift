@@ -61,7 +61,7 @@ extension GroupCoordinator {
         switch self.groups[GroupID(request.groupId)]?.group {
         case nil, .simple, .classic: return nil
         case .consumer: return nil
-        case .unserved: return .inconsistentGroupProtocol
+        case .share, .unserved: return .inconsistentGroupProtocol
         }
     }
 

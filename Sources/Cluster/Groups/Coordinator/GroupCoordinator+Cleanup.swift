@@ -28,7 +28,14 @@ extension GroupCoordinator {
             turn.records += deleted.map { self.tombstone(entry.id, $0) }
             // If a group has more to delete, it is visited again after these tombstones are applied.
             guard deleted.count < limit else { break }
-            if round.expires, entry.group.isEmpty, deleted.count == entry.offsets.count, !entry.offsets.hasPending {
+            if case .share(let group) = entry.group {
+                // A share group never expires, because it would lose its positions.
+                if let record = group.recordForDeletedTopics(self.environment.topics.image) {
+                    turn.records.append(record)
+                }
+            } else if round.expires, entry.group.isEmpty, deleted.count == entry.offsets.count,
+                !entry.offsets.hasPending
+            {
                 turn.records += self.tombstones(of: entry)
             }
             round.position += 1
@@ -46,6 +53,7 @@ extension GroupCoordinator {
         switch entry.group {
         case .simple, .classic: [.classicGroupTombstone(entry.id)]
         case .consumer(let group): group.tombstones
+        case .share(let group): group.tombstones
         case .unserved: []
         }
     }
@@ -144,8 +152,14 @@ extension GroupCoordinator {
         return response
     }
 
-    /// The result of DeleteGroups, versions 0-3, for one group. Its offsets are deleted, too.
-    func deleteGroup(_ id: GroupID, _ turn: inout Turn) -> DeleteGroupsResponse.DeletableGroupResult {
+    /// DeleteGroups, versions 0-3, for one group. Its offsets are deleted, too.
+    mutating func deleteGroup(_ id: GroupID, _ call: CallID, _ turn: inout Turn) {
+        if let group = self.groups[id]?.group.share { return self.delete(group, call, &turn) }
+        let result = self.deleteGroup(id, &turn)
+        turn.answer(call, .deleteGroup(result))
+    }
+
+    private func deleteGroup(_ id: GroupID, _ turn: inout Turn) -> DeleteGroupsResponse.DeletableGroupResult {
         var result = DeleteGroupsResponse.DeletableGroupResult()
         result.groupId = id.text
         guard let entry = self.groups[id] else {

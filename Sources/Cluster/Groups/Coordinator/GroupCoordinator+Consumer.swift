@@ -62,7 +62,7 @@ extension GroupCoordinator {
             let group = try ConsumerGroup(classic, &self.environment.topics, &turn)
             group.activated(&self.environment, &turn)
             return group
-        case .consumer, .unserved: throw Self.notConsumerGroup(id)
+        case .consumer, .share, .unserved: throw Self.notConsumerGroup(id)
         }
     }
 
@@ -136,7 +136,7 @@ extension GroupCoordinator {
         if timer.purpose == .conversion { self.groups[timer.group]?.group.classic?.converted(&turn) }
         guard case .consumer(let group) = self.groups[timer.group]?.group else { return }
         switch timer.purpose {
-        case .session, .rebalance: break
+        case .session, .rebalance, .shareSession: break
         case .consumerSession(let member), .revocation(let member), .classicJoin(let member), .classicSync(let member):
             group.deadlinePassed(timer, ofMember: member, &self.environment, &turn)
         case .conversion:
@@ -179,7 +179,7 @@ extension GroupRecord {
         case .consumerMemberTarget(let key, let value): (key.groupId, value == nil)
         case .consumerMemberAssignment(let key, let value): (key.groupId, value == nil)
         case .consumerRegularExpression(let key, let value): (key.groupId, value == nil)
-        case .offset, .classicGroup, .unserved, .marker: nil
+        default: nil
         }
     }
 }
@@ -195,7 +195,7 @@ extension ConsumerGroup {
         case .consumerMemberTarget(let key, let value): self.apply(value, ofMember: key.memberId)
         case .consumerMemberAssignment(let key, let value): self.apply(value, ofMember: key.memberId)
         case .consumerRegularExpression(let key, let value): self.apply(value, ofPattern: key.regularExpression)
-        case .offset, .classicGroup, .unserved, .marker: break
+        default: break
         }
     }
 }

@@ -17,6 +17,7 @@ package struct GroupCoordinator: CoordinatorMachine {
     var transactions: [ProducerID: Set<GroupID>] = [:]
     /// The existing topics, which are empty until `metadataChanged`, and the deadlines of members.
     var environment = ConsumerEnvironment()
+    var shareOperations = ShareOperations()
     /// True after `activated`. Records applied afterwards were written by this coordinator.
     private(set) var isActive = false
     var cleanup = OffsetCleanup()
@@ -66,8 +67,7 @@ package struct GroupCoordinator: CoordinatorMachine {
             turn.answer(call, .deleteOffsets(response))
             return self.finish(turn, isAtomic: false)
         case .deleteGroup(let group):
-            let result = self.deleteGroup(GroupID(group), &turn)
-            turn.answer(call, .deleteGroup(result))
+            self.deleteGroup(GroupID(group), call, &turn)
             return self.finish(turn, isAtomic: false)
         case .describeGroup(let group):
             turn.answer(call, .describeGroup(self.describeGroup(GroupID(group), caller)))
@@ -83,6 +83,17 @@ package struct GroupCoordinator: CoordinatorMachine {
             self.groups[GroupID(group)]?.group.consumer?.resolve(
                 patterns, version: version, &self.environment.topics, &turn)
             turn.answer(call, .resolvePatterns)
+        case .shareHeartbeat(let request): self.shareHeartbeat(request, caller, call, &turn)
+        case .describeShareGroup(let group):
+            turn.answer(call, .describeShareGroup(self.describeShareGroup(GroupID(group))))
+            return self.finish(turn, isImmediate: true)
+        case .listSharePartitions(let group):
+            turn.answer(call, .listSharePartitions(self.sharePartitions(of: GroupID(group))))
+        case .alterShareOffsets(let request): self.alterShareOffsets(request, call, &turn)
+        case .deleteShareOffsets(let request): self.deleteShareOffsets(request, call, &turn)
+        case .shareStateChanged(let group, let id, let error):
+            self.shareStateChanged(id, of: group, error, &turn)
+            turn.answer(call, .shareStateChanged)
         }
         return self.finish(turn)
     }
@@ -120,6 +131,8 @@ extension GroupCoordinator {
         case .consumerGroup, .consumerTopics, .consumerMember, .consumerTarget, .consumerMemberTarget,
             .consumerMemberAssignment, .consumerRegularExpression:
             self.applyConsumerRecord(record)
+        case .shareGroup, .shareMember, .shareTarget, .shareMemberTarget, .shareMemberAssignment, .shareTopics:
+            self.applyShareRecord(record)
         case .unserved(let record): self.apply(record)
         }
     }
@@ -175,6 +188,7 @@ extension GroupCoordinator {
             case .classicGroup(let key, let value?):
                 self.groups[GroupID(key.group)]?.group.classic?.refused(value, error, &turn)
             case .offset(_, nil, _): self.cleanup.refused(context.now)
+            case .shareTopics(let key, _): self.shareOperations.end(context.appendOffset, of: GroupID(key.groupId))
             default: break
             }
         }
@@ -197,6 +211,7 @@ extension GroupCoordinator {
         var turn = Turn(context, self.configuration)
         for position in self.groups.positionRange {
             self.groups[position: position]?.group.classic?.activated(&turn)
+            self.groups[position: position]?.group.share?.activated(&self.environment, &turn)
             if case .consumer(let group) = self.groups[position: position]?.group {
                 group.activated(&self.environment, &turn)
             }
@@ -223,6 +238,7 @@ extension GroupCoordinator {
             case .rebalance: self.groups[entry.timer.group]?.group.classic?.phaseTimerRang(entry.instant, &turn)
             case .consumerSession, .revocation, .classicJoin, .classicSync, .conversion:
                 self.consumerTimerRang(entry.timer, entry.instant, &turn)
+            case .shareSession(let member): self.shareSessionRang(entry, of: member, &turn)
             }
         }
         return self.finish(turn, isImmediate: true)

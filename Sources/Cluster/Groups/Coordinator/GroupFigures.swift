@@ -54,6 +54,7 @@ extension GroupCoordinator {
             case .simple: break
             case .classic(let group): figures.memberCounts[.classic, default: 0] += group.members.count
             case .consumer(let group): figures.memberCounts[.consumer, default: 0] += group.members.count
+            case .share(let group): figures.memberCounts[.share, default: 0] += group.members.count
             case .unserved: continue
             }
             figures.groupCounts[GroupFigures.Kind(entry.group.type, entry.group.stateName), default: 0] += 1

@@ -30,6 +30,7 @@ extension GroupCoordinator {
                 case .simple: 0
                 case .classic(let group): group.members.count
                 case .consumer(let group): group.members.count
+                case .share(let group): group.members.count
                 case .unserved(let group): group.members.count
                 }
             return GroupOutline(

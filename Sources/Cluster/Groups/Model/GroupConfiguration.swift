@@ -1,5 +1,4 @@
 package import ApusCore
-import ClusterMetadata
 
 /// The broker's settings for groups.
 package struct GroupConfiguration: Hashable, Sendable {
@@ -20,21 +19,9 @@ package struct GroupConfiguration: Hashable, Sendable {
     /// `offsets.retention.check.interval.ms`.
     package var offsetRetentionCheckInterval: Interval = .seconds(10 * 60)
 
-    /// `group.consumer.session.timeout.ms`
-    package var consumerSessionTimeout: Interval = .seconds(45)
-    /// `group.consumer.min.session.timeout.ms` and `group.consumer.max.session.timeout.ms`: the limits for the dynamic
-    /// configuration of a group.
-    package var consumerSessionTimeoutRange: ClosedRange<Interval> = .seconds(45) ... .seconds(60)
-    /// `group.consumer.heartbeat.interval.ms`
-    package var consumerHeartbeatInterval: Interval = .seconds(5)
-    /// `group.consumer.min.heartbeat.interval.ms` and `group.consumer.max.heartbeat.interval.ms`: the limits for the
-    /// dynamic configuration of a group.
-    package var consumerHeartbeatIntervalRange: ClosedRange<Interval> = .seconds(5) ... .seconds(15)
-    /// `group.consumer.assignment.interval.ms`: the minimum time between two assignments of a consumer group.
-    package var consumerAssignmentInterval: Interval = .seconds(1)
-    /// `group.consumer.min.assignment.interval.ms` and `group.consumer.max.assignment.interval.ms`: the limits for the
-    /// dynamic configuration of a group.
-    package var consumerAssignmentIntervalRange: ClosedRange<Interval> = .zero ... .seconds(15)
+    package var consumerTiming = GroupTiming(
+        session: "consumer.session.timeout.ms", heartbeat: "consumer.heartbeat.interval.ms",
+        assignment: "consumer.assignment.interval.ms")
     /// `group.consumer.max.size`
     package var consumerMemberCountMax = Int(Int32.max)
     /// `group.consumer.assignors`; the first assignor is the default.
@@ -44,37 +31,16 @@ package struct GroupConfiguration: Hashable, Sendable {
     /// `group.consumer.regex.refresh.interval.ms`
     package var patternRefreshInterval: Interval = .seconds(10 * 60)
 
+    package var shareTiming = GroupTiming(
+        session: "share.session.timeout.ms", heartbeat: "share.heartbeat.interval.ms",
+        assignment: "share.assignment.interval.ms")
+    /// `group.share.max.size`
+    package var shareMemberCountMax = 200
+    /// `group.share.initialize.retry.interval.ms`: after this time without an outcome, a change of share state may be
+    /// repeated or replaced.
+    package var shareRetryInterval: Interval = .seconds(30)
+
     package init() {}
-}
 
-// MARK: - Settings of single groups
-
-extension GroupConfiguration {
     var defaultAssignor: Assignor { self.assignors.first ?? .uniform }
-
-    func consumerSessionTimeout(of group: GroupID, _ image: MetadataImage) -> Interval {
-        Self.value("consumer.session.timeout.ms", of: group, image, self.consumerSessionTimeoutRange)
-            ?? self.consumerSessionTimeout
-    }
-
-    func consumerHeartbeatInterval(of group: GroupID, _ image: MetadataImage) -> Interval {
-        Self.value("consumer.heartbeat.interval.ms", of: group, image, self.consumerHeartbeatIntervalRange)
-            ?? self.consumerHeartbeatInterval
-    }
-
-    func consumerAssignmentInterval(of group: GroupID, _ image: MetadataImage) -> Interval {
-        let range = self.consumerAssignmentIntervalRange
-        if let own = Self.value("consumer.assignment.interval.ms", of: group, image, range) { return own }
-        let dynamic = image.dynamicValue(broker: self.brokerID, key: "group.consumer.assignment.interval.ms")
-        return dynamic.flatMap(Int64.init).map { .milliseconds(max($0, 0)) } ?? self.consumerAssignmentInterval
-    }
-
-    /// The dynamic configuration of the group in milliseconds, limited to the current broker limits.
-    private static func value(
-        _ key: String, of group: GroupID, _ image: MetadataImage, _ range: ClosedRange<Interval>
-    ) -> Interval? {
-        let resource = ConfigResource(kind: .group, name: group.text)
-        guard let value = image.configurations[resource]?[key].flatMap(Int64.init) else { return nil }
-        return min(max(.milliseconds(value), range.lowerBound), range.upperBound)
-    }
 }

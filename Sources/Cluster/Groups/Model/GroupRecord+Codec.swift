@@ -37,6 +37,21 @@ extension GroupRecord {
         case ConsumerGroupRegularExpressionKey.recordType:
             return .consumerRegularExpression(
                 try ConsumerGroupRegularExpressionKey(from: &key, version: 0), try Self.value(record))
+        case ShareGroupMemberMetadataKey.recordType:
+            return .shareMember(try ShareGroupMemberMetadataKey(from: &key, version: 0), try Self.value(record))
+        case ShareGroupMetadataKey.recordType:
+            return .shareGroup(try ShareGroupMetadataKey(from: &key, version: 0), try Self.value(record))
+        case ShareGroupTargetAssignmentMetadataKey.recordType:
+            return .shareTarget(
+                try ShareGroupTargetAssignmentMetadataKey(from: &key, version: 0), try Self.value(record))
+        case ShareGroupTargetAssignmentMemberKey.recordType:
+            return .shareMemberTarget(
+                try ShareGroupTargetAssignmentMemberKey(from: &key, version: 0), try Self.value(record))
+        case ShareGroupCurrentMemberAssignmentKey.recordType:
+            return .shareMemberAssignment(
+                try ShareGroupCurrentMemberAssignmentKey(from: &key, version: 0), try Self.value(record))
+        case ShareGroupStatePartitionMetadataKey.recordType:
+            return .shareTopics(try ShareGroupStatePartitionMetadataKey(from: &key, version: 0), try Self.value(record))
         default:
             return try Self.unserved(type, &key, record)
         }
@@ -55,7 +70,6 @@ extension GroupRecord {
     ) throws(DecodeError) -> GroupRecord? {
         let groupType: GroupType
         switch type {
-        case ShareGroupMemberMetadataKey.recordType...ShareGroupStatePartitionMetadataKey.recordType: groupType = .share
         case StreamsGroupMetadataKey.recordType,
             StreamsGroupMemberMetadataKey.recordType...StreamsGroupTopologyKey.recordType:
             groupType = .streams
@@ -63,9 +77,8 @@ extension GroupRecord {
         }
         // The keys of all these types start with the group id.
         let group = try key.readString(compact: false)
-        let isMember =
-            type == ShareGroupMemberMetadataKey.recordType || type == StreamsGroupMemberMetadataKey.recordType
-        let isGroupItself = type == ShareGroupMetadataKey.recordType || type == StreamsGroupMetadataKey.recordType
+        let isMember = type == StreamsGroupMemberMetadataKey.recordType
+        let isGroupItself = type == StreamsGroupMetadataKey.recordType
         return .unserved(
             UnservedGroupRecord(
                 type: groupType, group: group, member: isMember ? try key.readString(compact: false) : nil,
@@ -103,6 +116,19 @@ extension GroupRecord {
         case .consumerRegularExpression(let key, let value):
             try Self.check(key.regularExpression, "regularExpression")
             return Self.write(ConsumerGroupRegularExpressionKey.recordType, key, value)
+        case .shareMember(let key, let value):
+            if let value { try Self.check(value) }
+            return Self.write(ShareGroupMemberMetadataKey.recordType, key, value)
+        case .shareGroup(let key, let value):
+            return Self.write(ShareGroupMetadataKey.recordType, key, value)
+        case .shareTarget(let key, let value):
+            return Self.write(ShareGroupTargetAssignmentMetadataKey.recordType, key, value)
+        case .shareMemberTarget(let key, let value):
+            return Self.write(ShareGroupTargetAssignmentMemberKey.recordType, key, value)
+        case .shareMemberAssignment(let key, let value):
+            return Self.write(ShareGroupCurrentMemberAssignmentKey.recordType, key, value)
+        case .shareTopics(let key, let value):
+            return Self.write(ShareGroupStatePartitionMetadataKey.recordType, key, value)
         case .unserved(let record):
             return record.bytes
         case .marker:
@@ -140,6 +166,13 @@ extension GroupRecord {
             try self.check(member.clientId, "clientId")
             try self.check(member.clientHost, "clientHost")
         }
+    }
+
+    private static func check(_ value: ShareGroupMemberMetadataValue) throws(UnstorableValue) {
+        try self.check(value.rackId, "rackId")
+        try self.check(value.clientId, "clientId")
+        try self.check(value.clientHost, "clientHost")
+        for topic in value.subscribedTopicNames { try self.check(topic, "subscribedTopicNames") }
     }
 
     private static func check(_ value: ConsumerGroupMemberMetadataValue) throws(UnstorableValue) {

@@ -5,7 +5,7 @@ package import StateMachine
 
 /// A record of `__consumer_offsets`: the key, and the value or nil for a tombstone.
 ///
-/// All records of Kafka 4.3 can be read. Records of unsupported group types (share and streams groups) are kept as
+/// All records of Kafka 4.3 can be read. Records of streams groups, which are not supported, are kept as
 /// `unserved`, so that their group ids stay reserved.
 package enum GroupRecord: Equatable, Sendable {
     /// Types 0 and 1. A transactional commit has a producer and is pending until the commit marker.
@@ -27,6 +27,18 @@ package enum GroupRecord: Equatable, Sendable {
         ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue?)
     /// Type 16.
     case consumerRegularExpression(ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue?)
+    /// Type 10.
+    case shareMember(ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue?)
+    /// Type 11.
+    case shareGroup(ShareGroupMetadataKey, ShareGroupMetadataValue?)
+    /// Type 12.
+    case shareTarget(ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue?)
+    /// Type 13.
+    case shareMemberTarget(ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue?)
+    /// Type 14.
+    case shareMemberAssignment(ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue?)
+    /// Type 15.
+    case shareTopics(ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue?)
     case unserved(UnservedGroupRecord)
     /// The end of a producer's transaction.
     case marker(TransactionalProducer, isCommit: Bool)
@@ -43,7 +55,7 @@ extension GroupRecord: CoordinatorRecord {
     }
 }
 
-/// A record of a share group or streams group: its group id, its member id and its bytes.
+/// A record of a streams group: its group id, its member id and its bytes.
 package struct UnservedGroupRecord: Equatable, Sendable {
     package var type: GroupType
     package var group: String

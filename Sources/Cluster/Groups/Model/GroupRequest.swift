@@ -40,6 +40,14 @@ package enum GroupRequest: Equatable, Sendable {
     /// The result for the regular expressions returned with a heartbeat response. They were matched against all topics
     /// of the metadata at `version`.
     case resolvePatterns(group: String, [ResolvedTopicPattern], version: Offset)
+    case shareHeartbeat(ShareGroupHeartbeatRequest)
+    case describeShareGroup(String)
+    /// Lists the partitions for which a share group has a state in the share coordinators.
+    case listSharePartitions(String)
+    case alterShareOffsets(AlterShareGroupOffsetsRequest)
+    case deleteShareOffsets(DeleteShareGroupOffsetsRequest)
+    /// The outcome of a `ShareStateChange`: the error of any of its partitions, if there was one.
+    case shareStateChanged(group: GroupID, id: Offset, ErrorCode)
 }
 
 /// The response to a `GroupRequest`, for all versions.
@@ -60,6 +68,12 @@ package enum GroupAnswer: Equatable, Sendable {
     case consumerHeartbeat(ConsumerGroupHeartbeatResponse, patterns: [String])
     case describeConsumerGroup(ConsumerGroupDescribeResponse.DescribedGroup)
     case resolvePatterns
+    case shareHeartbeat(ShareGroupHeartbeatResponse)
+    case describeShareGroup(ShareGroupDescribeResponse.DescribedGroup)
+    case listSharePartitions(PartitionsByTopic)
+    case alterShareOffsets(AlterShareGroupOffsetsResponse)
+    case deleteShareOffsets(DeleteShareGroupOffsetsResponse)
+    case shareStateChanged
 }
 
 /// An action that the coordinator requests after the preceding records are committed.
@@ -67,6 +81,7 @@ package enum GroupEffect: CoordinatorEffect, Equatable {
     case answer(CallID, GroupAnswer)
     /// An event for the log and the metrics.
     case event(GroupEvent)
+    case changeShareState(ShareStateChange)
 
     package var answer: (call: CallID, answer: GroupAnswer)? {
         guard case .answer(let call, let answer) = self else { return nil }
@@ -79,8 +94,9 @@ package enum GroupEvent: Equatable, Sendable {
     /// A rebalance of a classic group started. The generation is the one that ends.
     case rebalanceStarted(group: GroupID, generation: Int32, cause: RebalanceCause, reason: String)
     case rebalanceCompleted(group: GroupID, generation: Int32, memberCount: Int)
-    /// A consumer group has a new epoch and computes a new assignment. `member` is the first one that caused it.
-    case epochBegan(group: GroupID, epoch: Int32, cause: RebalanceCause, member: String?)
+    /// A group that is not classic has a new epoch and computes a new assignment. `member` is the first one that
+    /// caused it.
+    case epochBegan(group: GroupID, GroupType, epoch: Int32, cause: RebalanceCause, member: String?)
     /// The session timeout or the rebalance timeout of a member expired.
     case memberExpired(group: GroupID, member: String)
 }

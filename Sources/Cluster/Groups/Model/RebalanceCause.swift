@@ -5,13 +5,13 @@ package enum RebalanceCause: String, CaseIterable, Sendable {
     case subscriptionChanged = "subscription changed"
     /// The leader of a classic group joined again, usually because partitions were added to a topic.
     case leaderRejoined = "leader rejoined"
-    /// Subscribed topics of a consumer group were created, deleted or extended.
+    /// Subscribed topics were created, deleted or extended, or partitions of a share group became ready.
     case topicsChanged = "topics changed"
     case memberLeft = "member left"
     /// A member was silent for longer than its session timeout, or did not take part in a rebalance.
     case memberExpired = "member expired"
     /// The group changed from the consumer protocol to the classic protocol.
     case protocolChanged = "protocol changed"
-    /// The coordinator could not store an assignment, or found more members than `group.max.size`.
+    /// The coordinator could not store an assignment or the state of a share group, or found more members than `group.max.size`.
     case coordinator = "coordinator"
 }

@@ -31,7 +31,7 @@ package struct RebalanceHistory: Sendable {
         switch event {
         case .rebalanceStarted(let group, let generation, let cause, let reason):
             self.add(Entry(time: time, epoch: generation &+ 1, cause: cause, reason: reason), to: group)
-        case .epochBegan(let group, let epoch, let cause, let member):
+        case .epochBegan(let group, _, let epoch, let cause, let member):
             let reason = member.map { "Member \($0)" } ?? ""
             self.add(Entry(time: time, epoch: epoch, cause: cause, reason: reason), to: group)
         case .rebalanceCompleted(let group, let generation, _):

@@ -36,6 +36,8 @@ struct GroupTimer: Hashable, Sendable {
         case classicSync(member: String)
         /// The group was converted or may have to be converted.
         case conversion
+        /// The session timeout of a share group member.
+        case shareSession(member: String)
     }
 
     let group: GroupID

@@ -1,6 +1,6 @@
 /// The configs of groups. If a group has no value, the broker config with the prefix `group.` applies.
 ///
-/// Source: Kafka 4.3, `GroupConfig`, without the configs of share groups and streams groups, which are not implemented.
+/// Source: Kafka 4.3, `GroupConfig`, without the configs of streams groups, which are not implemented.
 enum GroupConfigs {
     static let all: [ConfigKey] = [
         ConfigKey(
@@ -12,5 +12,33 @@ enum GroupConfigs {
         ConfigKey(
             "consumer.session.timeout.ms", .int, "45000", valid: .atLeast(1), .medium,
             "A member that is silent for longer is removed."),
+        ConfigKey(
+            "share.assignment.interval.ms", .int, "1000", valid: .atLeast(0), .medium,
+            "The minimum time between two assignments of the share group."),
+        ConfigKey(
+            "share.auto.offset.reset", .string, "latest", valid: .shareOffsetReset, .medium,
+            "Where the share group begins to read a topic: `earliest`, `latest`, or as in `by_duration:PT1H`."),
+        ConfigKey(
+            "share.delivery.count.limit", .int, "5", valid: .atLeast(2), .medium,
+            "The maximum number of delivery attempts of a record."),
+        ConfigKey(
+            "share.heartbeat.interval.ms", .int, "5000", valid: .atLeast(1), .medium,
+            "How often the share group's members send a heartbeat."),
+        ConfigKey(
+            "share.isolation.level", .string, "read_uncommitted",
+            valid: .oneOf(["read_committed", "read_uncommitted"]),
+            .medium, "With `read_committed`, the share group gets no records of open or aborted transactions."),
+        ConfigKey(
+            "share.partition.max.record.locks", .int, "2000", valid: .atLeast(100), .medium,
+            "The maximum number of in-flight records of a partition."),
+        ConfigKey(
+            "share.record.lock.duration.ms", .int, "30000", valid: .atLeast(1000), .medium,
+            "How long a delivered record is locked for its consumer."),
+        ConfigKey(
+            "share.renew.acknowledge.enable", .boolean, "true", .medium,
+            "Whether consumers may renew the lock of a record."),
+        ConfigKey(
+            "share.session.timeout.ms", .int, "45000", valid: .atLeast(1), .medium,
+            "A member of the share group that is silent for longer is removed."),
     ]
 }

@@ -105,6 +105,7 @@ extension ConfigKey {
         case .throttledReplicas: "* or partition:broker entries separated by commas"
         case .brokerIDs: "distinct broker ids separated by commas"
         case .throughputSchedules: "schedules such as name=night on=daily at=02:30 minutes=60 produce=1000000"
+        case .shareOffsetReset: "earliest, latest, or a duration as in by_duration:PT1H"
         case .principalMapping: "DEFAULT and RULE:pattern/replacement/[LU] entries separated by commas"
         }
     }

@@ -25,6 +25,8 @@ package enum ConfigValidator: Hashable, Sendable {
     case principalMapping
     /// Entries for `ThroughputSchedule`.
     case throughputSchedules
+    /// The text of a `ShareOffsetReset`.
+    case shareOffsetReset
 
     /// - Throws: `ConfigValueError` with Kafka's message if `value` is invalid.
     func check(_ value: ConfigValue, name: String) throws(ConfigValueError) {
@@ -78,6 +80,9 @@ package enum ConfigValidator: Hashable, Sendable {
             } catch {
                 throw ConfigValueError("Invalid schedule in \(name): \(error)")
             }
+        case (.shareOffsetReset, .string(let text)):
+            guard ShareOffsetReset(text) == nil else { return }
+            throw .invalid(text, for: name, "Value must be earliest, latest, or a duration as in by_duration:P1DT2H")
         default: preconditionFailure("the validator of \(name) does not fit its type")
         }
     }

@@ -12,8 +12,9 @@ package enum GroupConfigValidator {
     ) -> String? {
         let overrides = overrides.filter { name, text in
             guard kept.contains(name) else { return true }
-            return ConfigTable.group[name] != nil
-                && Int64(text).map { self.limitProblem(name, $0, layers) == nil } == true
+            guard let key = ConfigTable.group[name] else { return false }
+            // Only numbers are compared with other configs.
+            return key.type == .int && Int64(text).map { self.limitProblem(name, $0, layers) == nil } == true
         }
         var values: [String: Int64] = [:]
         for name in ConfigTable.group.keys.map(\.name) {
@@ -30,9 +31,12 @@ package enum GroupConfigValidator {
                 return error.message
             }
         }
-        let (session, heartbeat) = ("consumer.session.timeout.ms", "consumer.heartbeat.interval.ms")
-        guard let timeout = values[session], let interval = values[heartbeat], timeout <= interval else { return nil }
-        return "\(session) must be greater than \(heartbeat)"
+        for type in ["consumer", "share"] {
+            let (session, heartbeat) = ("\(type).session.timeout.ms", "\(type).heartbeat.interval.ms")
+            guard let timeout = values[session], let interval = values[heartbeat], timeout <= interval else { continue }
+            return "\(session) must be greater than \(heartbeat)"
+        }
+        return nil
     }
 
     /// Returns an error message if dynamic broker configs set a default assignment interval outside its limits.

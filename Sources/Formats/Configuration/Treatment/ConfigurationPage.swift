@@ -7,7 +7,7 @@ package enum ConfigurationPage {
         text += Self.table(
             "## Dynamic broker configs", BrokerConfigs.dynamicOnly, of: .broker)
         text += Self.table("## Topics", TopicConfigs.all, of: .topic)
-        text += Self.table("## Consumer groups", GroupConfigs.all, of: .topic)
+        text += Self.table("## Group configs", GroupConfigs.all, of: .topic)
         return text
     }
 

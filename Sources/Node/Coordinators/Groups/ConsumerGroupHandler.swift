@@ -60,11 +60,7 @@ struct ConsumerGroupHandler: Sendable {
 
     private func refusal(of message: ConsumerGroupHeartbeatRequest, _ request: Request) -> ErrorCode? {
         guard self.isEnabled else { return .unsupportedVersion }
-        if let denial = request.denial(.group, message.groupId) { return denial }
-        for topic in message.subscribedTopicNames ?? [] {
-            if let denial = request.denial(.topic, topic) { return denial }
-        }
-        return nil
+        return request.denial(.group, message.groupId) ?? request.denial(topics: message.subscribedTopicNames ?? [])
     }
 
     private static func refuse(_ request: Request, _ error: ErrorCode, _ message: String? = nil) {
@@ -108,54 +104,30 @@ struct ConsumerGroupHandler: Sendable {
     // MARK: - Descriptions
 
     func describe(_ request: Request) throws {
-        typealias Description = ConsumerGroupDescribeResponse.DescribedGroup
         let message = try request.decode(ConsumerGroupDescribeRequest.self)
-        let groups = message.groupIds.withoutRepetitions
         let waiting = request.withoutBytes()
-        let isEnabled = self.isEnabled
-        let collected = CollectedParts<Description>(count: groups.count) { answers in
+        self.calls.describe(
+            message.groupIds, for: waiting, isEnabled: self.isEnabled,
+            includesOperations: message.includeAuthorizedOperations
+        ) { (groups: [ConsumerGroupDescribeResponse.DescribedGroup]) in
             var response = ConsumerGroupDescribeResponse()
-            response.groups = answers
+            response.groups = groups
             waiting.respond(response)
         }
-        for (place, group) in groups.enumerated() {
-            guard isEnabled else {
-                collected.add(Self.refused(group, .unsupportedVersion), at: place)
-                continue
-            }
-            self.calls.ask(waiting, of: group, .describeConsumerGroup(group)) { reply in
-                switch reply {
-                case .answer(.describeConsumerGroup(var description)):
-                    if description.errorCode == .noError {
-                        Self.hideUnknownTopics(of: &description, from: waiting)
-                        if message.includeAuthorizedOperations {
-                            description.authorizedOperations = waiting.authorizedOperations(on: .group, group)
-                        }
-                    }
-                    collected.add(description, at: place)
-                case .answer: preconditionFailure("the response of the coordinator has another type")
-                case .refused(let error): collected.add(Self.refused(group, error), at: place)
-                }
-            }
-        }
     }
+}
 
-    private static func refused(_ group: String, _ error: ErrorCode) -> ConsumerGroupDescribeResponse.DescribedGroup {
-        var description = ConsumerGroupDescribeResponse.DescribedGroup()
-        description.groupId = group
-        description.errorCode = error
+extension ConsumerGroupDescribeResponse.DescribedGroup: GroupDescription {
+    static func question(_ group: String) -> GroupRequest { .describeConsumerGroup(group) }
+
+    static func of(_ answer: GroupAnswer) -> Self? {
+        guard case .describeConsumerGroup(let description) = answer else { return nil }
         return description
     }
 
-    /// A caller that may not describe one of the group's topics receives an error instead of the members.
-    private static func hideUnknownTopics(
-        of description: inout ConsumerGroupDescribeResponse.DescribedGroup, from request: Request
-    ) {
-        let assignments = description.members.flatMap { [$0.assignment, $0.targetAssignment] }
-        let topics = Set(assignments.flatMap { $0.topicPartitions.map(\.topicName) })
-        guard let denial = topics.sorted().lazy.compactMap({ request.denial(.topic, $0) }).first else { return }
-        description.errorCode = denial
-        description.errorMessage = "The group has described topic(s) that the client is not authorized to describe."
-        description.members = []
+    var topicNames: [String] {
+        self.members.flatMap { $0.assignment.topicPartitions + $0.targetAssignment.topicPartitions }.map(\.topicName)
     }
+
+    mutating func hideTopics() { self.members = [] }
 }

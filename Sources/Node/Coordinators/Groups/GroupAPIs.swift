@@ -7,6 +7,7 @@ enum GroupAPIs {
         let membership = MembershipHandler(calls: calls)
         let administration = GroupAdministrationHandler(calls: calls)
         let consumers = ConsumerGroupHandler(calls: calls, threads: threads)
+        let shares = ShareGroupHandler(calls: calls)
         let commit = OffsetCommitHandler(calls: calls)
         let transactionalCommit = TxnOffsetCommitHandler(calls: calls, gate: gate)
         let fetch = OffsetFetchHandler(calls: calls)
@@ -29,6 +30,8 @@ enum GroupAPIs {
             ServedAPI(.consumerGroupDescribe, 0...1, largeRequests: large) {
                 try consumers.describe($0)
             },
+            ServedAPI(.shareGroupHeartbeat, 1...1) { try shares.heartbeat($0) },
+            ServedAPI(.shareGroupDescribe, 1...1, largeRequests: large) { try shares.describe($0) },
         ]
     }
 }

@@ -131,28 +131,42 @@ extension GroupConfiguration {
         self.offsetMetadataMax = settings.int("offset.metadata.max.bytes")
         self.offsetRetention = .seconds(settings.integer("offsets.retention.minutes") * 60)
         self.offsetRetentionCheckInterval = settings.interval("offsets.retention.check.interval.ms")
-        self.consumerSessionTimeout = settings.interval("group.consumer.session.timeout.ms")
-        self.consumerSessionTimeoutRange = settings.range(
-            "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms")
-        self.consumerHeartbeatInterval = settings.interval("group.consumer.heartbeat.interval.ms")
-        self.consumerHeartbeatIntervalRange = settings.range(
-            "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms")
-        self.consumerAssignmentInterval = settings.interval("group.consumer.assignment.interval.ms")
-        self.consumerAssignmentIntervalRange = settings.range(
-            "group.consumer.min.assignment.interval.ms", "group.consumer.max.assignment.interval.ms")
+        self.consumerTiming.session.read(
+            settings, "group.consumer.session.timeout.ms",
+            between: "group.consumer.min.session.timeout.ms", and: "group.consumer.max.session.timeout.ms")
+        self.consumerTiming.heartbeat.read(
+            settings, "group.consumer.heartbeat.interval.ms",
+            between: "group.consumer.min.heartbeat.interval.ms", and: "group.consumer.max.heartbeat.interval.ms")
+        self.consumerTiming.assignment.read(
+            settings, "group.consumer.assignment.interval.ms",
+            between: "group.consumer.min.assignment.interval.ms", and: "group.consumer.max.assignment.interval.ms")
         self.consumerMemberCountMax = settings.int("group.consumer.max.size")
         self.assignors = settings.list("group.consumer.assignors").compactMap(Assignor.init)
         let policy = settings.string("group.consumer.migration.policy")?.lowercased()
         self.migrationPolicy = policy.flatMap(MigrationPolicy.init) ?? .bidirectional
         self.patternRefreshInterval = settings.interval("group.consumer.regex.refresh.interval.ms")
+        self.shareTiming.session.read(
+            settings, "group.share.session.timeout.ms",
+            between: "group.share.min.session.timeout.ms", and: "group.share.max.session.timeout.ms")
+        self.shareTiming.heartbeat.read(
+            settings, "group.share.heartbeat.interval.ms",
+            between: "group.share.min.heartbeat.interval.ms", and: "group.share.max.heartbeat.interval.ms")
+        self.shareTiming.assignment.read(
+            settings, "group.share.assignment.interval.ms",
+            between: "group.share.min.assignment.interval.ms", and: "group.share.max.assignment.interval.ms")
+        self.shareMemberCountMax = settings.int("group.share.max.size")
+        self.shareRetryInterval = settings.interval("group.share.initialize.retry.interval.ms")
     }
 }
 
-extension ConfigSettings {
-    /// The range between two configs. If the maximum is smaller than the minimum by mistake, it is the minimum.
-    fileprivate func range(_ least: String, _ most: String) -> ClosedRange<Interval> {
-        let least = self.interval(least)
-        return least...max(least, self.interval(most))
+extension GroupTiming.Setting {
+    /// Takes the value and its limits from broker configs. If the maximum is smaller than the minimum by mistake, it is
+    /// the minimum.
+    fileprivate mutating func read(_ settings: ConfigSettings, _ name: String, between least: String, and most: String)
+    {
+        let least = settings.interval(least)
+        self.value = settings.interval(name)
+        self.range = least...max(least, settings.interval(most))
     }
 }
 
@@ -170,9 +184,9 @@ extension Logger {
             self.info(
                 "group is stable",
                 ["group": LogValue("\(group)"), "generation": LogValue(generation), "members": LogValue(memberCount)])
-        case .epochBegan(let group, let epoch, let cause, _):
+        case .epochBegan(let group, let type, let epoch, let cause, _):
             self.info(
-                "consumer group rebalances",
+                type == .share ? "share group rebalances" : "consumer group rebalances",
                 ["group": LogValue("\(group)"), "epoch": LogValue(epoch), "cause": LogValue(cause.rawValue)])
         case .memberExpired(let group, let member):
             self.info(

@@ -15,6 +15,7 @@ final class GroupMetrics: Sendable {
     private static let states: [GroupType: [String]] = [
         .classic: ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"],
         .consumer: ["Empty", "Assigning", "Reconciling", "Stable"],
+        .share: ["Empty", "Stable"],
     ]
 
     init() {
@@ -28,8 +29,8 @@ final class GroupMetrics: Sendable {
         switch event {
         case .rebalanceStarted(_, _, let cause, _):
             self.rebalances[Rebalance(type: .classic, cause: cause)]?.increment()
-        case .epochBegan(_, _, let cause, _):
-            self.rebalances[Rebalance(type: .consumer, cause: cause)]?.increment()
+        case .epochBegan(_, let type, _, let cause, _):
+            self.rebalances[Rebalance(type: type, cause: cause)]?.increment()
         case .rebalanceCompleted: break
         case .memberExpired: self.expiredMembers.increment()
         }

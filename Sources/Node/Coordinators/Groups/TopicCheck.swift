@@ -25,6 +25,16 @@ struct TopicCheck {
     }
 }
 
+extension Request {
+    /// The error for the first of the topics that the caller may not use; nil if it may use all.
+    func denial(topics: [String]) -> ErrorCode? {
+        for topic in topics {
+            if let denial = self.denial(.topic, topic) { return denial }
+        }
+        return nil
+    }
+}
+
 /// The error for a part of a request.
 struct RequestRefusal: Error {
     let code: ErrorCode

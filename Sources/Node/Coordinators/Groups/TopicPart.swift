@@ -1,5 +1,4 @@
 import ApusCore
-import ClusterMetadata
 import Groups
 import KafkaProtocol
 import Networking
@@ -27,13 +26,6 @@ extension OffsetFetchRequest.OffsetFetchRequestTopics: PartitionedTopic {
     var partitions: [PartitionIndex] {
         get { self.partitionIndexes }
         set { self.partitionIndexes = newValue }
-    }
-}
-
-extension TopicImage {
-    /// Whether the partition exists. This is cheaper than reading its state.
-    func contains(_ index: PartitionIndex) -> Bool {
-        index.rawValue >= 0 && Int(index.rawValue) < self.partitions.count
     }
 }
 

@@ -1,5 +1,6 @@
 package import ApusCore
 import CommandLineArguments
+import Configuration
 
 /// Times and durations in the forms of Kafka's tools.
 package enum TimeInput {
@@ -23,34 +24,9 @@ package enum TimeInput {
         guard let text = parsed.value(option), text.uppercased().contains("P") else {
             return try parsed.interval(option, least: .zero)
         }
-        guard let duration = self.duration(text) else {
+        guard let duration = Interval(iso8601: text) else {
             throw parsed.invalid(option, "a duration such as P1DT2H30M or 7d")
         }
         return duration
-    }
-
-    /// Reads `PnDTnHnMn.nS`, of which parts may be left out. Nil for other text, and above 100 years.
-    package static func duration(_ text: String) -> Interval? {
-        var rest = Array(text.trimmed.uppercased().utf8)[...]
-        guard rest.popFirst() == UInt8(ascii: "P"), !rest.isEmpty, rest.last != UInt8(ascii: "T") else { return nil }
-        var milliseconds: Int64 = 0
-        func take(_ letter: Unicode.Scalar, worth unit: Int64) {
-            let number = rest.prefix { (0x30...0x39).contains($0) || (letter == "S" && $0 == UInt8(ascii: ".")) }
-            let parts = number.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-            guard rest.dropFirst(number.count).first == UInt8(ascii: letter), parts.count <= 2,
-                let whole = Int(digits: parts[0]),
-                let thousandths = Int(digits: (parts.dropFirst().flatMap(\.self) + Array("000".utf8)).prefix(3))
-            else { return }
-            milliseconds += Int64(whole) * unit + Int64(thousandths)
-            rest = rest.dropFirst(number.count + 1)
-        }
-        take("D", worth: 86_400_000)
-        if rest.first == UInt8(ascii: "T") {
-            rest.removeFirst()
-            take("H", worth: 3_600_000)
-            take("M", worth: 60_000)
-            take("S", worth: 1000)
-        }
-        return rest.isEmpty && milliseconds <= 36_525 * 86_400_000 ? .milliseconds(milliseconds) : nil
     }
 }

@@ -75,6 +75,13 @@ extension AccessCase {
             request.groupIds = ["reports"]
             return try $0.ask(request, through: $1).groups.first?.errorCode
         },
+        AccessCase("ShareGroupHeartbeat", [Self.group(.read)], denial: .groupAuthorizationFailed) {
+            try $0.ask(made(ShareGroupHeartbeatRequest()) { $0.groupId = "reports" }, through: $1).errorCode
+        },
+        AccessCase("ShareGroupDescribe", [Self.group(.describe)], denial: .groupAuthorizationFailed) {
+            let request = made(ShareGroupDescribeRequest()) { $0.groupIds = ["reports"] }
+            return try $0.ask(request, through: $1).groups.first?.errorCode
+        },
         // The response omits groups that the caller may not describe.
         AccessCase("ListGroups", [Self.group(.describe)], [.cluster(.describe)], denial: .groupAuthorizationFailed) {
             node, client in

@@ -242,6 +242,11 @@ struct OrderCases {
                 ($0.rebalanceTimeoutMs, $0.subscribedTopicNames, $0.topicPartitions) = (600_000, [self.topic], [])
             },
             OrderedRequest(ConsumerGroupDescribeRequest.self, 1) { $0.groupIds = ["new"] },
+            OrderedRequest(ShareGroupHeartbeatRequest.self, 1, hasAfterEffects: true) {
+                ($0.groupId, $0.memberId, $0.memberEpoch) = ("shared", "m", self.number % 2 == 0 ? 0 : -1)
+                $0.subscribedTopicNames = [self.topic]
+            },
+            OrderedRequest(ShareGroupDescribeRequest.self, 1) { $0.groupIds = ["shared"] },
         ]
     }
 

@@ -63,7 +63,7 @@ extension [UInt8] {
     }
 }
 
-/// The number of members of a consumer group for each subscription.
+/// The number of members of a group for each subscription.
 struct SubscriptionCounts: Equatable, Sendable {
     /// The number of members by topic name.
     private(set) var names: [String: Int] = [:]
@@ -87,13 +87,21 @@ struct SubscriptionCounts: Equatable, Sendable {
         }
     }
 
+    mutating func add(names: [String]) {
+        for name in names { self.names[name, default: 0] += 1 }
+    }
+
+    mutating func remove(names: [String]) {
+        for name in names { self.names.decrease(name) }
+    }
+
     mutating func add(_ member: ConsumerMember) {
-        for name in member.metadata.subscribedTopicNames { self.names[name, default: 0] += 1 }
+        self.add(names: member.metadata.subscribedTopicNames)
         if !member.pattern.isEmpty { self.patterns[member.pattern, default: 0] += 1 }
     }
 
     mutating func remove(_ member: ConsumerMember) {
-        for name in member.metadata.subscribedTopicNames { self.names.decrease(name) }
+        self.remove(names: member.metadata.subscribedTopicNames)
         if !member.pattern.isEmpty { self.patterns.decrease(member.pattern) }
     }
 }

@@ -1,0 +1,215 @@
+import ApusCore
+import ClusterMetadata
+import KafkaProtocol
+import KafkaStoredMessages
+import StateMachine
+
+extension ShareGroup {
+    /// Processes a heartbeat of a new or existing member.
+    mutating func heartbeat(
+        _ request: ShareGroupHeartbeatRequest, _ caller: GroupCaller, _ environment: inout ConsumerEnvironment,
+        _ operations: inout ShareOperations, _ turn: inout Turn
+    ) throws(GroupRefusal) -> ShareGroupHeartbeatResponse {
+        let before = try self.admit(request, turn.configuration)
+        var member = before
+        member.update(request, caller)
+        var subscriptions = self.subscriptions
+        var cause: RebalanceCause?
+        if member.topicNames != before.topicNames {
+            subscriptions.remove(names: before.topicNames)
+            subscriptions.add(names: member.topicNames)
+            try subscriptions.checkGrowth(from: self.subscriptions)
+            cause = self.members[member.id] == nil ? .memberJoined : .subscriptionChanged
+        }
+        if member != before { turn.records.append(self.memberRecord(member.id, member.metadata)) }
+        var epoch = self.epoch
+        if cause != nil || self.settledRevision != environment.topics.revision {
+            epoch = self.review(subscriptions, cause, by: member.id, &environment.topics, &operations, &turn)
+        }
+        let image = environment.topics.image
+        let (targetEpoch, target) = self.renewTarget(epoch, member, image, &turn)
+        if member.epoch != targetEpoch || cause != nil { self.move(&member, to: target, targetEpoch, image, &turn) }
+        let timing = turn.configuration.shareTiming
+        environment.deadlines.set(self.sessionTimer(member.id), after: timing.sessionTimeout(of: self.id, image), &turn)
+        var response = ShareGroupHeartbeatResponse()
+        response.memberId = member.id
+        response.memberEpoch = member.epoch
+        response.heartbeatIntervalMs = timing.heartbeatInterval(of: self.id, image).wireMilliseconds
+        // A member that sends its previous epoch has missed the response with its assignment.
+        let isBehind = request.memberEpoch != before.epoch
+        if isBehind || request.subscribedTopicNames != nil || member.assigned != before.assigned {
+            var assignment = ShareGroupHeartbeatResponse.Assignment()
+            assignment.topicPartitions = member.assigned.entries(.init(), topic: \.topicId, partitions: \.partitions)
+            response.assignment = assignment
+        }
+        return response
+    }
+
+    /// The member that sent the heartbeat. With epoch 0, it may be a new one.
+    private func admit(
+        _ request: ShareGroupHeartbeatRequest, _ configuration: GroupConfiguration
+    ) throws(GroupRefusal) -> ShareMember {
+        guard let member = self.members[request.memberId] else {
+            guard self.members.count < configuration.shareMemberCountMax else {
+                throw GroupRefusal(
+                    .groupMaxSizeReached,
+                    "Share group \(self.id) is full with \(self.members.count) members. Stop a member, or raise "
+                        + "group.share.max.size.")
+            }
+            guard request.memberEpoch == 0 else { throw self.unknownMember(request.memberId) }
+            return ShareMember(id: request.memberId)
+        }
+        guard [0, member.epoch, member.previousEpoch].contains(request.memberEpoch) else {
+            throw GroupRefusal(
+                .fencedMemberEpoch,
+                "Member \(member.id) has epoch \(member.epoch), not \(request.memberEpoch). It must join again with "
+                    + "epoch 0.")
+        }
+        return member
+    }
+
+    private func unknownMember(_ id: String) -> GroupRefusal {
+        GroupRefusal(.unknownMemberID, "Share group \(self.id) has no member \(id). It must join with epoch 0.")
+    }
+
+    // MARK: - Epochs and topics
+
+    /// Compares the group with the subscribed topics. Begins a new epoch if the target is outdated, and initializes
+    /// partitions that have no state.
+    ///
+    /// - Parameter cause: why the epoch must change; nil if only the topics can be a reason.
+    /// - Returns: the current group epoch.
+    private mutating func review(
+        _ subscriptions: SubscriptionCounts, _ cause: RebalanceCause?, by member: String,
+        _ catalog: inout TopicCatalog, _ operations: inout ShareOperations, _ turn: inout Turn
+    ) -> Int32 {
+        let image = catalog.image
+        let subscribed = subscriptions.names.keys.compactMap { image.topic(named: $0) }.sorted { $0.id < $1.id }
+        let missing = subscribed.flatMap(self.topics.missingStarts)
+        let busy = operations.busyTopics(of: self.id, turn.context.now)
+        let starts = missing.filter { !busy.contains($0.partition.topicID) }
+        let hash = catalog.hash(of: subscriptions.names.keys)
+        var epoch = self.epoch
+        if let cause {
+            epoch = self.beginEpoch(cause, by: member, hash: hash, &turn)
+        } else if hash != self.metadataHash || self.hasUnassignedPartitions(of: subscribed) {
+            epoch = self.beginEpoch(.topicsChanged, hash: hash, &turn)
+        } else if self.topics.mayHaveState(starts) {
+            // With the new state epoch, the share coordinator refuses the earlier request if that arrives late.
+            epoch = self.beginEpoch(.coordinator, hash: hash, &turn)
+        }
+        if !starts.isEmpty {
+            self.begin(.initialize(starts, stateEpoch: epoch), for: nil, image, &operations, &turn)
+        } else if let record = self.recordForDeletedTopics(image) {
+            turn.records.append(record)
+        } else if missing.isEmpty, epoch == self.epoch {
+            self.settledRevision = catalog.revision
+        }
+        return epoch
+    }
+
+    /// Whether the target of the current epoch lacks partitions, because they were initialized after it was computed.
+    private func hasUnassignedPartitions(of subscribed: [TopicImage]) -> Bool {
+        guard !GroupEpoch.has(self.epoch, passed: self.targetEpoch) else { return false }
+        var assigned: [TopicID: Set<PartitionIndex>] = [:]
+        for member in self.members.keys {
+            for (topic, partitions) in self.targets[member]?.topics ?? [:] {
+                assigned[topic, default: []].formUnion(partitions)
+            }
+        }
+        return subscribed.contains { !assigned[$0.id, default: []].isSuperset(of: self.topics.initialized[$0.id]) }
+    }
+
+    /// - Returns: the new epoch. It is valid once its record is applied.
+    private func beginEpoch(_ cause: RebalanceCause, by member: String? = nil, hash: Int64, _ turn: inout Turn) -> Int32
+    {
+        let epoch = GroupEpoch.next(after: self.epoch)
+        turn.records.append(self.epochRecord(epoch, hash: hash))
+        turn.effects.append(.event(.epochBegan(group: self.id, .share, epoch: epoch, cause: cause, member: member)))
+        return epoch
+    }
+
+    // MARK: - Assignments
+
+    /// Computes a new target assignment if the group epoch is newer than the target, unless the last assignment is too
+    /// recent.
+    ///
+    /// - Returns: the epoch of the target assignment and the member's part of it.
+    private func renewTarget(
+        _ epoch: Int32, _ member: ShareMember, _ image: MetadataImage, _ turn: inout Turn
+    ) -> (epoch: Int32, target: PartitionsByTopic) {
+        var own = self.targets[member.id] ?? PartitionsByTopic()
+        guard GroupEpoch.has(epoch, passed: self.targetEpoch),
+            turn.configuration.shareTiming.mayAssign(self.id, after: self.targetTimestamp, image, turn)
+        else { return (self.targetEpoch, own) }
+        var members = self.members
+        members[member.id] = member
+        let assignees = members.values.sorted { $0.id < $1.id }.map { member in
+            Assignor.Member(
+                id: member.id, topics: member.topicNames.compactMap { image.topicIDs[$0] }.sorted(),
+                previous: self.targets[member.id] ?? PartitionsByTopic())
+        }
+        for (assignee, target) in zip(assignees, SimpleAssignment.assign(self.topics.initialized, to: assignees)) {
+            if assignee.id == member.id { own = target }
+            if target != self.targets[assignee.id] { turn.records.append(self.memberTargetRecord(assignee.id, target)) }
+        }
+        turn.records.append(self.targetRecord((epoch, turn.context.time)))
+        return (epoch, own)
+    }
+
+    /// Gives a member its target. That may be older than the member's subscription, and then has too many topics.
+    private func move(
+        _ member: inout ShareMember, to target: PartitionsByTopic, _ epoch: Int32, _ image: MetadataImage,
+        _ turn: inout Turn
+    ) {
+        let subscribed = Set(member.topicNames.compactMap { image.topicIDs[$0] })
+        let assigned = PartitionsByTopic(target.sorted.filter { subscribed.contains($0.topic) })
+        guard member.epoch != epoch || member.assigned != assigned else { return }
+        if member.epoch != epoch { member.previousEpoch = member.epoch }
+        member.epoch = epoch
+        member.assigned = assigned
+        turn.records.append(self.assignmentRecord(member.id, member))
+    }
+}
+
+// MARK: - Leaving
+
+extension ShareGroup {
+    /// Processes a heartbeat with epoch -1.
+    func leave(
+        _ id: String, _ catalog: inout TopicCatalog, _ turn: inout Turn
+    ) throws(GroupRefusal) -> ShareGroupHeartbeatResponse {
+        guard let member = self.members[id] else { throw self.unknownMember(id) }
+        self.remove(member, .memberLeft, &catalog, &turn)
+        var response = ShareGroupHeartbeatResponse()
+        response.memberId = id
+        response.memberEpoch = -1
+        return response
+    }
+
+    /// Called when the coordinator has loaded the group. Every member gets a full session timeout to find it.
+    func activated(_ environment: inout ConsumerEnvironment, _ turn: inout Turn) {
+        let timeout = turn.configuration.shareTiming.sessionTimeout(of: self.id, environment.topics.image)
+        for id in self.members.keys.sorted() { environment.deadlines.set(self.sessionTimer(id), after: timeout, &turn) }
+    }
+
+    func sessionExpired(of id: String, _ environment: inout ConsumerEnvironment, _ turn: inout Turn) {
+        guard let member = self.members[id] else { return }
+        environment.deadlines.set(self.sessionTimer(id), after: MemberDeadlines.removalRetryInterval, &turn)
+        self.remove(member, .memberExpired, &environment.topics, &turn)
+        turn.effects.append(.event(.memberExpired(group: self.id, member: id)))
+    }
+
+    private func remove(
+        _ member: ShareMember, _ cause: RebalanceCause, _ catalog: inout TopicCatalog, _ turn: inout Turn
+    ) {
+        var subscriptions = self.subscriptions
+        subscriptions.remove(names: member.topicNames)
+        turn.records += self.tombstones(ofMember: member.id)
+        _ = self.beginEpoch(cause, by: member.id, hash: catalog.hash(of: subscriptions.names.keys), &turn)
+    }
+
+    private func sessionTimer(_ member: String) -> GroupTimer {
+        GroupTimer(group: self.id, purpose: .shareSession(member: member))
+    }
+}

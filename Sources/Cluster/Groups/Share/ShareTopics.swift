@@ -1,0 +1,107 @@
+import ApusCore
+import ClusterMetadata
+import KafkaStoredMessages
+
+/// The partitions for which a share group has, or may have, a state in the share coordinators.
+///
+///     none         -> initializing   a member subscribes to the topic, partitions are added, or offsets are altered
+///     initializing -> initialized    the share coordinators have stored the state; the partitions can be assigned
+///     any          -> deleting       the offsets of the topic or the whole group are to be deleted
+///     deleting     -> none           the share coordinators have deleted the state
+///     deleting     -> initializing   the deletion failed, and the topic is used again
+///     any          -> none           the topic was deleted
+///
+/// Each step is in the log before the share coordinators are asked, so the group knows of all state that it has.
+struct ShareTopics: Equatable, Sendable {
+    private(set) var initializing = PartitionsByTopic()
+    private(set) var initialized = PartitionsByTopic()
+    private(set) var deleting: Set<TopicID> = []
+
+    private typealias Value = ShareGroupStatePartitionMetadataValue
+
+    init() {}
+
+    init(_ value: ShareGroupStatePartitionMetadataValue) {
+        self.initializing = PartitionsByTopic(value.initializingTopics.map { ($0.topicId, $0.partitions) })
+        self.initialized = PartitionsByTopic(value.initializedTopics.map { ($0.topicId, $0.partitions) })
+        self.deleting = Set(value.deletingTopics.map(\.topicId))
+    }
+
+    var all: Set<TopicID> { self.deleting.union(self.initializing.topics.keys).union(self.initialized.topics.keys) }
+
+    /// The value of the record, without topics that no longer exist.
+    func value(_ image: MetadataImage) -> ShareGroupStatePartitionMetadataValue {
+        var value = Value()
+        value.initializingTopics = Self.stored(self.initializing, image)
+        value.initializedTopics = Self.stored(self.initialized, image)
+        value.deletingTopics = self.deleting.sorted().compactMap { image.topic(id: $0) }.map { topic in
+            var stored = Value.TopicInfo()
+            stored.topicId = topic.id
+            stored.topicName = topic.name
+            return stored
+        }
+        return value
+    }
+
+    private static func stored(_ partitions: PartitionsByTopic, _ image: MetadataImage) -> [Value.TopicPartitionsInfo] {
+        partitions.named(in: image).map { topic, partitions in
+            var stored = Value.TopicPartitionsInfo()
+            stored.topicId = topic.id
+            stored.topicName = topic.name
+            stored.partitions = partitions
+            return stored
+        }
+    }
+
+    /// The partitions of a topic that are not initialized, with the offsets at which the group begins to read them.
+    ///
+    /// All partitions that a topic has at one time are initialized together. Later ones were therefore added while the
+    /// group was reading the topic. They begin at offset 0, because producers may use them before any member does.
+    func missingStarts(of topic: TopicImage) -> [ShareStateChange.Start] {
+        let initialized = self.initialized[topic.id]
+        guard initialized.count < topic.partitions.count else { return [] }
+        let known = Set(initialized)
+        return (0..<topic.partitions.count).partitionIndexes.filter { !known.contains($0) }.map { partition in
+            let isAdded = initialized.last.map { $0 < partition } ?? false
+            return ShareStateChange.Start(
+                TopicIDPartition(topicID: topic.id, partition: partition), offset: isAdded ? 0 : -1)
+        }
+    }
+
+    /// Whether one of the partitions may have a state already, or may still get one from an earlier request.
+    func mayHaveState(_ starts: [ShareStateChange.Start]) -> Bool {
+        PartitionsByTopic(starts.map(\.partition)).topics.contains { topic, partitions in
+            self.deleting.contains(topic)
+                || !Set(self.initializing[topic] + self.initialized[topic]).isDisjoint(with: partitions)
+        }
+    }
+
+    /// Notes a change before it is requested.
+    mutating func begin(_ action: ShareStateChange.Action) {
+        switch action {
+        case .initialize(let starts, _):
+            for (topic, partitions) in PartitionsByTopic(starts.map(\.partition)).topics {
+                self.deleting.remove(topic)
+                self.initializing[topic] += Set(partitions).subtracting(self.initialized[topic])
+            }
+        case .delete(let partitions):
+            for topic in Set(partitions.map(\.topicID)) {
+                self.deleting.insert(topic)
+                self.initializing[topic] = []
+                self.initialized[topic] = []
+            }
+        }
+    }
+
+    /// Notes a change that has succeeded for all of its partitions.
+    mutating func complete(_ action: ShareStateChange.Action) {
+        switch action {
+        case .initialize(let starts, _):
+            for (topic, partitions) in PartitionsByTopic(starts.map(\.partition)).topics {
+                self.initializing[topic] = Array(Set(self.initializing[topic]).subtracting(partitions))
+                self.initialized[topic] += partitions
+            }
+        case .delete(let partitions): self.deleting.subtract(partitions.map(\.topicID))
+        }
+    }
+}
