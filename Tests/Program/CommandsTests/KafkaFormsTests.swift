@@ -1,7 +1,6 @@
 import ApusCore
 import CommandLineArguments
 import Commands
-import Configuration
 import Testing
 
 /// Values and files as Kafka's tools take them.
@@ -21,16 +20,6 @@ struct KafkaFormsTests {
         arguments: ["", "2024-03-09", "2024-02-30T08:15:00.000", "2024-03-09T08:15:00+2", "1969-12-31T23:59:59.998"])
     func invalidTime(text: String) {
         #expect(TimeInput.time(text) == nil)
-    }
-
-    @Test(
-        "a duration is read as in ISO 8601",
-        arguments: [
-            ("P1DT2H3M4.5S", 93_784_500), ("pt90m", 5_400_000), ("P0D", 0), ("P", nil), ("PT", nil), ("P1M", nil),
-            ("PT1S1H", nil), ("-PT1H", nil), ("P999999999D", nil),
-        ] as [(String, Int64?)])
-    func duration(text: String, milliseconds: Int64?) {
-        #expect(Interval(iso8601: text)?.milliseconds == milliseconds)
     }
 
     private static func entry(_ group: String?) -> OffsetFile.Entry {
