@@ -19,6 +19,7 @@ package final class BrokerCoordinators: NodeComponent {
     /// For the state machine of the inspector.
     package let management: HostedCoordinator
     package let rebalances = GroupRebalances()
+    private let ends: PartitionEnds
     private let census: GroupCensus
     private let hangingTransactions: HangingTransactions
     private let services: CoordinatorServices
@@ -38,11 +39,11 @@ package final class BrokerCoordinators: NodeComponent {
             self.shares, services: services, topicCreation: topicCreation, access: access)
         let groupMetrics = GroupMetrics()
         let groups = CoordinatorShards.groups(
-            services, seeds: seeds, log: log, metrics: groupMetrics, rebalances: self.rebalances)
+            services, seeds: seeds, log: log, metrics: groupMetrics, rebalances: self.rebalances,
+            shareState: ShareStateDriver(client: self.shareState, metadata: services.metadata, log: log))
         self.groups = groups
-        self.census = GroupCensus(
-            shards: groups, ends: PartitionEnds(services: services, replicas: replicas, access: access),
-            services: services)
+        self.ends = PartitionEnds(services: services, replicas: replicas, access: access)
+        self.census = GroupCensus(shards: groups, ends: self.ends, services: services)
         groupMetrics.register(metrics, self.census)
         self.transactions = TransactionService(
             services: services, replicas: replicas, producerIDs: producerIDs, access: access
@@ -78,6 +79,7 @@ package final class BrokerCoordinators: NodeComponent {
         let calls = GroupCalls(services: self.services, shards: self.groups)
         return [ServedAPI(.findCoordinator, FindCoordinatorRequest.validVersions) { try finder.handle($0) }]
             + GroupAPIs.rows(calls, gate: self.transactions.gate, threads: self.threads)
+            + GroupAPIs.shareOffsetRows(calls, state: self.shareState, ends: self.ends, threads: self.threads)
             + TransactionAPIs.rows(
                 self.services, self.transactions, replicas: self.replicas, topicCreation: self.topicCreation,
                 threads: self.threads)
@@ -115,7 +117,7 @@ package final class BrokerCoordinators: NodeComponent {
         self.isStopped.store(true, ordering: .relaxed)
         self.transactions.stop()
         self.shareState.stop()
-        self.census.stop()
+        self.ends.stop()
         self.storage.execute {
             self.hangingTransactions.stop()
             completion()

@@ -34,4 +34,18 @@ enum GroupAPIs {
             ServedAPI(.shareGroupDescribe, 1...1, largeRequests: large) { try shares.describe($0) },
         ]
     }
+
+    /// The APIs for the offsets of share groups, which the share coordinators store.
+    static func shareOffsetRows(
+        _ calls: GroupCalls, state: ShareStateClient, ends: PartitionEnds, threads: RequestThreads
+    ) -> [ServedAPI] {
+        let descriptions = DescribeShareOffsetsHandler(calls: calls, state: state, ends: ends)
+        let changes = ShareOffsetChangeHandler(calls: calls, ends: ends)
+        let large = threads.proportional
+        return [
+            ServedAPI(.describeShareGroupOffsets, 0...1, largeRequests: large) { try descriptions.handle($0) },
+            ServedAPI(.alterShareGroupOffsets, 0...0, largeRequests: large) { try changes.alter($0) },
+            ServedAPI(.deleteShareGroupOffsets, 0...0, largeRequests: large) { try changes.delete($0) },
+        ]
+    }
 }

@@ -138,7 +138,9 @@ struct GroupAdministrationHandler: Sendable {
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error): response.errorCode = error
             }
-            if response.errorCode == .noError { response.topics = refused.merged(with: response.topics) }
+            if response.errorCode == .noError {
+                response.topics = refused.merged(with: response.topics, name: \.name, \.partitions)
+            }
             waiting.note(change, response: response)
             waiting.respond(response)
         }
@@ -156,22 +158,5 @@ struct GroupAdministrationHandler: Sendable {
             return result
         }
         return answer
-    }
-}
-
-extension [OffsetDeleteResponse.OffsetDeleteResponseTopic] {
-    /// Clients look up topics by name, so each topic must occur only once.
-    fileprivate func merged(with others: Self) -> Self {
-        var places = Dictionary(self.enumerated().map { ($1.name, $0) }) { first, _ in first }
-        var merged = self
-        for topic in others {
-            if let place = places[topic.name] {
-                merged[place].partitions += topic.partitions
-            } else {
-                places[topic.name] = merged.count
-                merged.append(topic)
-            }
-        }
-        return merged
     }
 }

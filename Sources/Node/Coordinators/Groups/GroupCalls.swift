@@ -96,7 +96,7 @@ extension CoordinatorShards where Machine == GroupCoordinator {
     /// Creates the coordinators for the partitions of `__consumer_offsets`.
     static func groups(
         _ services: CoordinatorServices, seeds: SeedSource, log: Logger, metrics: GroupMetrics,
-        rebalances: GroupRebalances
+        rebalances: GroupRebalances, shareState: ShareStateDriver
     )
         -> CoordinatorShards
     {
@@ -112,11 +112,15 @@ extension CoordinatorShards where Machine == GroupCoordinator {
                 publication.image, deletedTopics: delta.deletedTopics, hasNewTopics: !delta.createdTopics.isEmpty,
                 hasChangedTopics: !delta.deletedTopics.isEmpty || !delta.changedPartitions.isEmpty
                     || !delta.changedBrokers.isEmpty)
-        } perform: { effect, _ in
-            guard case .event(let event) = effect else { return }
-            log.note(event)
-            metrics.note(event)
-            rebalances.note(event, at: services.clock.wall)
+        } perform: { effect, shard in
+            switch effect {
+            case .answer: break
+            case .changeShareState(let change): shareState.perform(change, for: shard)
+            case .event(let event):
+                log.note(event)
+                metrics.note(event)
+                rebalances.note(event, at: services.clock.wall)
+            }
         }
     }
 }

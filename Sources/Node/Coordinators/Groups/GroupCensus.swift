@@ -51,9 +51,6 @@ final class GroupCensus: Sendable {
     /// so it must not be called on an event loop.
     var current: Reading { self.recent.value(now: self.clock.monotonic) { self.read() } }
 
-    /// Closes the connections to other brokers.
-    func stop() { self.ends.stop() }
-
     private func read() -> Reading {
         let image = self.metadata.current.image
         let partitions = self.shards.activePartitions

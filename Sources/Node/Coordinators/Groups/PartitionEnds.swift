@@ -3,15 +3,16 @@ import ClusterMetadata
 import Configuration
 import KafkaProtocol
 import LogStorage
+import Networking
 import Replicas
 import Replication
 import Serving
 
-/// Finds the high watermarks of partitions, also of those with a leader on another broker.
+/// Finds the high watermarks and log start offsets of partitions, also of those with a leader on another broker.
 final class PartitionEnds: Sendable {
     private let services: CoordinatorServices
     private let replicas: LocalReplicas
-    private let queues: PeerQueues<HighWatermarkBatch>
+    private let queues: PeerQueues<PartitionEndBatch>
 
     init(services: CoordinatorServices, replicas: LocalReplicas, access: PeerAccess) {
         self.services = services
@@ -24,38 +25,70 @@ final class PartitionEnds: Sendable {
     /// The high watermarks that were available in time. Do not call it on an event loop.
     func highWatermarks(of partitions: Set<TopicPartition>, patience: Interval) -> [TopicPartition: Offset] {
         let image = self.services.metadata.current.image
-        var found: [TopicPartition: Offset] = [:]
+        let byLeader = Self.byLeader(partitions, image)
+        let awaited = AwaitedValues<[TopicPartition: Offset]>(count: byLeader.count)
+        for (leader, partitions) in byLeader {
+            self.ask(
+                leader, .init(timestamp: ListOffsetsTimestamp.latest, partitions: partitions) { awaited.add($0) }, image
+            )
+        }
+        return Self.merged(awaited.wait(atMost: patience))
+    }
+
+    /// Finds the offsets of those partitions whose leaders respond. `completion` is called once, on any thread.
+    ///
+    /// - Parameter timestamp: `ListOffsetsTimestamp.earliest` or `latest`.
+    func offsets(
+        at timestamp: Timestamp, of partitions: Set<TopicPartition>,
+        completion: @escaping @Sendable ([TopicPartition: Offset]) -> Void
+    ) {
+        let image = self.services.metadata.current.image
+        let byLeader = Self.byLeader(partitions, image)
+        let parts = CollectedParts<[TopicPartition: Offset]>(count: byLeader.count) { completion(Self.merged($0)) }
+        for (place, (leader, partitions)) in byLeader.enumerated() {
+            self.ask(leader, .init(timestamp: timestamp, partitions: partitions) { parts.add($0, at: place) }, image)
+        }
+    }
+
+    private static func byLeader(
+        _ partitions: Set<TopicPartition>, _ image: MetadataImage
+    ) -> [(leader: NodeID, partitions: [TopicPartition])] {
         var byLeader: [NodeID: [TopicPartition]] = [:]
         for partition in partitions {
             guard let state = image.partition(partition), state.hasLeader else { continue }
-            if state.leader == self.services.configuration.nodeID {
-                found[partition] = self.localEnd(of: partition)
-            } else {
-                byLeader[state.leader, default: []].append(partition)
-            }
+            byLeader[state.leader, default: []].append(partition)
         }
-        let awaited = AwaitedValues<[TopicPartition: Offset]>(count: byLeader.count)
-        for (leader, partitions) in byLeader {
-            let item = HighWatermarkBatch.Item(partitions: partitions.sorted()) { awaited.add($0) }
-            if !self.queues.add(item, to: leader, image) { awaited.add([:]) }
-        }
-        for ends in awaited.wait(atMost: patience) { found.merge(ends) { $1 } }
-        return found
+        return byLeader.sorted { $0.key < $1.key }.map { ($0.key, $0.value.sorted()) }
     }
 
-    private func localEnd(of name: TopicPartition) -> Offset? {
+    private static func merged(_ parts: [[TopicPartition: Offset]]) -> [TopicPartition: Offset] {
+        parts.reduce(into: [:]) { $0.merge($1) { $1 } }
+    }
+
+    private func ask(_ leader: NodeID, _ item: PartitionEndBatch.Item, _ image: MetadataImage) {
+        guard leader == self.services.configuration.nodeID else {
+            if !self.queues.add(item, to: leader, image) { item.completion([:]) }
+            return
+        }
+        var found: [TopicPartition: Offset] = [:]
+        for partition in item.partitions { found[partition] = self.localEnd(of: partition, at: item.timestamp) }
+        item.completion(found)
+    }
+
+    private func localEnd(of name: TopicPartition, at timestamp: Timestamp) -> Offset? {
         guard case .here(let partition) = self.replicas.replica(name) else { return nil }
         let query = OffsetQuery(
-            timestamp: ListOffsetsTimestamp.latest, currentLeaderEpoch: nil, isolation: .highWatermark, leaderOnly: true
+            timestamp: timestamp, currentLeaderEpoch: nil, isolation: .highWatermark, leaderOnly: true
         )
         guard case .success(let end) = partition.offset(for: query) else { return nil }
         return end.offset
     }
 }
 
-/// ListOffsets, key 2, to another broker: the high watermarks of the partitions that it leads.
-enum HighWatermarkBatch: PeerBatch {
+/// ListOffsets, key 2, to another broker: one end of partitions that it leads.
+enum PartitionEndBatch: PeerBatch {
     struct Item: Sendable {
+        var timestamp: Timestamp
         /// In ascending order, without duplicates.
         var partitions: [TopicPartition]
         /// Called once with the offsets that the broker returned.
@@ -68,7 +101,7 @@ enum HighWatermarkBatch: PeerBatch {
     static func request(for items: [Item]) -> ListOffsetsRequest {
         var request = ListOffsetsRequest()
         request.replicaId = .none
-        for partition in items.flatMap(\.partitions) {
+        for (partition, timestamp) in items.flatMap({ item in item.partitions.map { ($0, item.timestamp) } }) {
             if request.topics.last?.name != partition.topic {
                 var topic = ListOffsetsRequest.ListOffsetsTopic()
                 topic.name = partition.topic
@@ -76,7 +109,7 @@ enum HighWatermarkBatch: PeerBatch {
             }
             var wanted = ListOffsetsRequest.ListOffsetsPartition()
             wanted.partitionIndex = partition.partition
-            wanted.timestamp = ListOffsetsTimestamp.latest
+            wanted.timestamp = timestamp
             request.topics[request.topics.count - 1].partitions.append(wanted)
         }
         return request

@@ -35,6 +35,25 @@ extension Request {
     }
 }
 
+extension Array {
+    /// Joins the topics of two parts of a response. Clients look up topics by name, so each must occur only once.
+    func merged<Partition>(
+        with others: Self, name: (Element) -> String, _ partitions: WritableKeyPath<Element, [Partition]>
+    ) -> Self {
+        var places: [String: Int] = [:]
+        var merged: Self = []
+        for topic in self + others {
+            if let place = places[name(topic)] {
+                merged[place][keyPath: partitions] += topic[keyPath: partitions]
+            } else {
+                places[name(topic)] = merged.count
+                merged.append(topic)
+            }
+        }
+        return merged
+    }
+}
+
 /// The error for a part of a request.
 struct RequestRefusal: Error {
     let code: ErrorCode

@@ -34,6 +34,8 @@ struct ChangeOutcome {
 private protocol SummarizedResponse {}
 
 extension OffsetDeleteResponse: SummarizedResponse {}
+extension AlterShareGroupOffsetsResponse: SummarizedResponse {}
+extension DeleteShareGroupOffsetsResponse: SummarizedResponse {}
 extension ElectLeadersResponse: SummarizedResponse {}
 extension AlterPartitionReassignmentsResponse: SummarizedResponse {}
 extension UpdateFeaturesResponse: SummarizedResponse {}

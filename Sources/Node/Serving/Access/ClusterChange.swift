@@ -58,6 +58,14 @@ extension OffsetDeleteRequest: ClusterChange {
     package var subjects: [String] { ["group:\(self.groupId)"] + self.topics.map { "topic:\($0.name)" } }
 }
 
+extension AlterShareGroupOffsetsRequest: ClusterChange {
+    package var subjects: [String] { ["group:\(self.groupId)"] + self.topics.map { "topic:\($0.topicName)" } }
+}
+
+extension DeleteShareGroupOffsetsRequest: ClusterChange {
+    package var subjects: [String] { ["group:\(self.groupId)"] + self.topics.map { "topic:\($0.topicName)" } }
+}
+
 extension CreateTopicsRequest: ClusterChange {
     package var subjects: [String] { self.validateOnly ? [] : self.topics.map { "topic:\($0.name)" } }
 }

@@ -79,6 +79,18 @@ extension OffsetDeleteRequest: GuardedChange {
     }
 }
 
+extension AlterShareGroupOffsetsRequest: GuardedChange {
+    func guardedResources(for principal: Principal, in image: MetadataImage) -> [GuardedResource] {
+        [GuardedResource.group(self.groupId)] + self.topics.map { GuardedResource.topic($0.topicName) }
+    }
+}
+
+extension DeleteShareGroupOffsetsRequest: GuardedChange {
+    func guardedResources(for principal: Principal, in image: MetadataImage) -> [GuardedResource] {
+        [GuardedResource.group(self.groupId)] + self.topics.map { GuardedResource.topic($0.topicName) }
+    }
+}
+
 extension CreateDelegationTokenRequest: GuardedChange {
     func guardedResources(for principal: Principal, in image: MetadataImage) -> [GuardedResource] {
         let owner = self.owner(or: principal)

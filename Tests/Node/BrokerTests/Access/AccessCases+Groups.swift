@@ -82,6 +82,15 @@ extension AccessCase {
             let request = made(ShareGroupDescribeRequest()) { $0.groupIds = ["reports"] }
             return try $0.ask(request, through: $1).groups.first?.errorCode
         },
+        AccessCase("DescribeShareGroupOffsets", [Self.group(.describe)], denial: .groupAuthorizationFailed) {
+            try $0.ask(DescribeShareGroupOffsetsRequest.of("reports"), through: $1).groups.first?.errorCode
+        },
+        AccessCase("AlterShareGroupOffsets", [Self.group(.read)], denial: .groupAuthorizationFailed) {
+            try $0.ask(AlterShareGroupOffsetsRequest.of("reports", offset: -1), through: $1).errorCode
+        },
+        AccessCase("DeleteShareGroupOffsets", [Self.group(.delete)], denial: .groupAuthorizationFailed) {
+            try $0.ask(DeleteShareGroupOffsetsRequest.of("reports"), through: $1).errorCode
+        },
         // The response omits groups that the caller may not describe.
         AccessCase("ListGroups", [Self.group(.describe)], [.cluster(.describe)], denial: .groupAuthorizationFailed) {
             node, client in

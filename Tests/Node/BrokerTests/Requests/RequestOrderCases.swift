@@ -247,6 +247,9 @@ struct OrderCases {
                 $0.subscribedTopicNames = [self.topic]
             },
             OrderedRequest(ShareGroupDescribeRequest.self, 1) { $0.groupIds = ["shared"] },
+            OrderedRequest(AlterShareGroupOffsetsRequest.self, 0) { $0 = .of("queue", topic: self.topic, offset: 0) },
+            OrderedRequest(DeleteShareGroupOffsetsRequest.self, 0) { $0 = .of("queue", topic: self.topic) },
+            OrderedRequest(DescribeShareGroupOffsetsRequest.self, 1) { $0 = .of("queue") },
         ]
     }
 

@@ -147,7 +147,7 @@ final class TestNode: @unchecked Sendable {
         try self.alter(resourceType: 2, topic, key, to: value)
     }
 
-    private func alter(resourceType: Int8, _ name: String, _ key: String, to value: String) throws -> ErrorCode {
+    func alter(resourceType: Int8, _ name: String, _ key: String, to value: String) throws -> ErrorCode {
         var config = IncrementalAlterConfigsRequest.AlterableConfig()
         config.name = key
         config.value = value

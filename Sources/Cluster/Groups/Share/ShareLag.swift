@@ -1,0 +1,16 @@
+package import ApusCore
+
+/// How far a share group is behind in a partition.
+package enum ShareLag {
+    /// The number of offsets that the group has yet to finish; nil if one of the arguments is unknown, which is negative.
+    ///
+    /// The group's start offset may be below the log start. It is then unknown whether the finished offsets are among
+    /// the deleted ones, and the result is the largest possible number.
+    ///
+    /// - Parameter finishedCount: the acknowledged and archived offsets from `start` on.
+    package static func records(from start: Offset, finishedCount: Int32, logStart: Offset, end: Offset) -> Int64? {
+        guard start >= 0, finishedCount >= 0, logStart >= 0, end >= 0 else { return nil }
+        let unfinished = max(end.rawValue - start.rawValue, 0) - Int64(finishedCount)
+        return max(min(unfinished, end.rawValue - logStart.rawValue), 0)
+    }
+}

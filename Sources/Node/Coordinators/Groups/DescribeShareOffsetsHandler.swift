@@ -1,0 +1,159 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import Groups
+import KafkaProtocol
+import Networking
+import Replicas
+import Serving
+import Shares
+
+/// DescribeShareGroupOffsets, key 90, versions 0-1: the start offsets that the share coordinators have stored.
+///
+/// Version 1: the lag. Unlike Kafka's, it is never negative, and deleted records do not count.
+struct DescribeShareOffsetsHandler: Sendable {
+    let calls: GroupCalls
+    let state: ShareStateClient
+    let ends: PartitionEnds
+
+    private typealias Wanted = DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup
+    private typealias GroupResult = DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup
+    private typealias TopicResult = DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic
+    private typealias PartitionResult = DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
+
+    /// The result of a group without its lags, and the stored states from which they are computed.
+    private struct Draft: Sendable {
+        var result = GroupResult()
+        var states: [TopicPartition: ShareState] = [:]
+
+        init(_ group: String, _ error: ErrorCode = .noError, _ message: String? = nil) {
+            self.result.groupId = group
+            self.result.errorCode = error
+            self.result.errorMessage = message
+        }
+    }
+
+    func handle(_ request: Request) throws {
+        var seen: Set<ExactText> = []
+        let groups = try request.decode(DescribeShareGroupOffsetsRequest.self).groups.filter {
+            seen.insert(ExactText($0.groupId)).inserted
+        }
+        let waiting = request.withoutBytes()
+        let drafts = CollectedParts<Draft>(count: groups.count) { self.respond(to: waiting, with: $0) }
+        for (place, group) in groups.enumerated() {
+            self.describe(group, for: waiting) { drafts.add($0, at: place) }
+        }
+    }
+
+    private func describe(_ wanted: Wanted, for request: Request, completion: @escaping @Sendable (Draft) -> Void) {
+        let group = wanted.groupId
+        if let refusal = self.calls.shareRefusal(of: group, request) {
+            return completion(Draft(group, refusal.code, refusal.message))
+        }
+        let image = self.calls.services.metadata.current.image
+        if let topics = wanted.topics {
+            let results = topics.map { topic in
+                let denial = request.denial(.topic, topic.topicName)
+                let id = denial == nil ? image.topicIDs[topic.topicName] : nil
+                return Self.result(
+                    topic.topicName, id ?? .zero, topic.partitions.withoutRepetitions, denial ?? .noError)
+            }
+            return self.read(results, of: group, image, completion: completion)
+        }
+        self.calls.askAdmitted(request, of: group, .listSharePartitions(group)) { reply in
+            switch reply {
+            case .answer(.listSharePartitions(let partitions)):
+                let results = partitions.named(in: image).filter { request.mayList(.topic, $0.topic.name) }.map {
+                    Self.result($0.topic.name, $0.topic.id, $0.partitions, .noError)
+                }
+                self.read(results, of: group, image, completion: completion)
+            case .answer: preconditionFailure("the response of the coordinator has another type")
+            case .refused(let error): completion(Draft(group, error))
+            }
+        }
+    }
+
+    /// The result for partitions that have no state.
+    private static func result(
+        _ name: String, _ id: TopicID, _ partitions: [PartitionIndex], _ error: ErrorCode
+    ) -> TopicResult {
+        var topic = TopicResult()
+        topic.topicName = name
+        topic.topicId = id
+        topic.partitions = partitions.map { index in
+            var partition = PartitionResult()
+            partition.partitionIndex = index
+            partition.startOffset = .unknown
+            partition.leaderEpoch = 0
+            partition.errorCode = error
+            return partition
+        }
+        return topic
+    }
+
+    /// Fills in what the share coordinators have for those of the partitions that exist.
+    private func read(
+        _ topics: [TopicResult], of group: String, _ image: MetadataImage,
+        completion: @escaping @Sendable (Draft) -> Void
+    ) {
+        let places = topics.indices.flatMap { topic in
+            let known = image.topic(id: topics[topic].topicId)
+            let partitions = topics[topic].partitions
+            return partitions.indices.filter { known?.contains(partitions[$0].partitionIndex) == true }.map {
+                (topic, $0)
+            }
+        }
+        let answers = CollectedParts<ShareAnswer>(count: places.count) { answers in
+            var draft = Draft(group)
+            draft.result.topics = topics
+            for ((topic, partition), answer) in zip(places, answers) {
+                var result = topics[topic].partitions[partition]
+                if answer.error != .noError {
+                    result.errorCode = answer.isRetriable ? .coordinatorNotAvailable : answer.error
+                    result.errorMessage = "Cannot read the group's state: \(answer.message ?? "\(answer.error)")"
+                } else if answer.state.startOffset >= 0 {
+                    result.startOffset = answer.state.startOffset
+                    result.leaderEpoch = answer.state.leaderEpoch
+                    let name = TopicPartition(topic: topics[topic].topicName, partition: result.partitionIndex)
+                    draft.states[name] = answer.state
+                }
+                draft.result.topics[topic].partitions[partition] = result
+            }
+            completion(draft)
+        }
+        for (place, (topic, partition)) in places.enumerated() {
+            let index = topics[topic].partitions[partition].partitionIndex
+            let key = SharePartitionKey(
+                group: ExactText(group), partition: TopicIDPartition(topicID: topics[topic].topicId, partition: index))
+            self.state.send(.summarize, key, patience: ShareStateDriver.patience) { answers.add($0, at: place) }
+        }
+    }
+
+    /// Adds the lags. That of a partition whose leader does not respond stays -1.
+    private func respond(to request: Request, with drafts: [Draft]) {
+        let partitions = request.apiVersion >= 1 ? Set(drafts.flatMap(\.states.keys)) : []
+        let bounds = CollectedParts<[TopicPartition: Offset]>(count: 2) { bounds in
+            var response = DescribeShareGroupOffsetsResponse()
+            response.groups = drafts.map { Self.addingLags(to: $0, starts: bounds[0], ends: bounds[1]) }
+            request.respond(response)
+        }
+        self.ends.offsets(at: ListOffsetsTimestamp.earliest, of: partitions) { bounds.add($0, at: 0) }
+        self.ends.offsets(at: ListOffsetsTimestamp.latest, of: partitions) { bounds.add($0, at: 1) }
+    }
+
+    private static func addingLags(
+        to draft: Draft, starts: [TopicPartition: Offset], ends: [TopicPartition: Offset]
+    ) -> GroupResult {
+        var result = draft.result
+        for (topicPlace, topic) in draft.result.topics.enumerated() {
+            for (place, partition) in topic.partitions.enumerated() {
+                let name = TopicPartition(topic: topic.topicName, partition: partition.partitionIndex)
+                guard let state = draft.states[name], let end = ends[name] else { continue }
+                let lag = ShareLag.records(
+                    from: state.startOffset, finishedCount: state.finishedCount, logStart: starts[name] ?? 0, end: end)
+                result.topics[topicPlace].partitions[place].lag = lag ?? -1
+            }
+        }
+        return result
+    }
+}
