@@ -135,7 +135,6 @@ extension Group {
 
     /// Checks whether the member may fetch the group's offsets. A fetch without a member id is always allowed.
     func admitFetch(memberID: String?, epoch: Int32) throws(GroupRefusal) {
-        if case .share = self { throw GroupRefusal(.groupIDNotFound) }
         guard case .consumer(let group) = self else { return }
         try group.admitFetch(memberID: memberID, epoch: epoch)
     }

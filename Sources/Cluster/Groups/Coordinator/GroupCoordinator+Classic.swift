@@ -10,6 +10,10 @@ extension GroupCoordinator {
             return
         }
         let id = GroupID(request.groupId)
+        if let type = self.groups[id]?.group.type, type != .classic, type != .consumer {
+            turn.answer(call, .join(ClassicGroup.refusal(.inconsistentGroupProtocol, memberID: "")))
+            return
+        }
         let isNewMember = request.memberId.isEmpty
         if !isNewMember, self.groups[id]?.group.hasMembership != true {
             turn.answer(call, .join(ClassicGroup.refusal(.unknownMemberID, memberID: request.memberId)))
@@ -58,11 +62,7 @@ extension GroupCoordinator {
         guard timeout >= self.configuration.sessionTimeoutMin, timeout <= self.configuration.sessionTimeoutMax else {
             return .invalidSessionTimeout
         }
-        switch self.groups[GroupID(request.groupId)]?.group {
-        case nil, .simple, .classic: return nil
-        case .consumer: return nil
-        case .share, .unserved: return .inconsistentGroupProtocol
-        }
+        return nil
     }
 
     mutating func sync(_ request: SyncGroupRequest, _ call: CallID, _ turn: inout Turn) {

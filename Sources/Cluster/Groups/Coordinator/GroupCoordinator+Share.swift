@@ -118,14 +118,12 @@ extension GroupCoordinator {
 
     mutating func deleteShareOffsets(_ request: DeleteShareGroupOffsetsRequest, _ call: CallID, _ turn: inout Turn) {
         let id = GroupID(request.groupId)
-        let waiter = ShareOperations.Waiter.deleteOffsets(call, .init())
         do throws(GroupRefusal) {
             try Self.checkIsNamed(id)
-            guard !request.topics.isEmpty else { return waiter.succeed(&turn) }
             try self.shareGroup(id).deleteOffsets(
                 request, call, self.environment.topics.image, &self.shareOperations, &turn)
         } catch {
-            waiter.fail(error, &turn)
+            ShareOperations.Waiter.deleteOffsets(call, .init()).fail(error, &turn)
         }
     }
 
