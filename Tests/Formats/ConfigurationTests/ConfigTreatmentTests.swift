@@ -27,14 +27,10 @@ struct ConfigTreatmentTests {
         #expect(report.configuration?.warnings == report.warnings)
     }
 
-    @Test(
-        "Settings of share groups cause a warning at the start",
-        arguments: ["share.coordinator.threads=2"])
-    func shareGroups(line: String) throws {
-        #expect(
-            try self.report(line).configuration?.warnings == [
-                "f:13: \(line) is ignored: share groups are not supported"
-            ])
+    @Test("Share groups have one assignor")
+    func shareAssignors() throws {
+        #expect(try self.report("group.share.assignors=simple").configuration?.warnings == [])
+        #expect(try self.report("group.share.assignors=com.example.Assignor").configuration == nil)
     }
 
     @Test("Unsupported settings that operators rely on prevent the start; all are reported at once")

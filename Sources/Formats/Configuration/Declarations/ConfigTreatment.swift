@@ -64,6 +64,7 @@ package enum ConfigTreatment: Hashable, Sendable {
 
     private static let refused: [String: String] = [
         "transaction.two.phase.commit.enable": "two-phase commit is not supported",
+        "group.share.persister.class.name": "Java classes are not supported",
         "security.providers": "Java classes are not supported",
     ]
 

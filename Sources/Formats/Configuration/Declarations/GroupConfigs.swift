@@ -1,4 +1,5 @@
-/// The configs of groups. If a group has no value, the broker config with the prefix `group.` applies.
+/// The configs of groups. If a group has no value, the broker config with the prefix `group.` applies, if there is
+/// one.
 ///
 /// Source: Kafka 4.3, `GroupConfig`, without the configs of streams groups, which are not implemented.
 enum GroupConfigs {

@@ -37,6 +37,9 @@ package struct ConfigResolver: Sendable {
         ConfigTable.group.keys.filter { Self.isWanted($0, names) }.map { key in
             let brokerName = "group.\(key.name)"
             var synonyms = self.synonyms(of: brokerName, names: [brokerName], isSensitive: false)
+            if ConfigTable.broker[brokerName] == nil {
+                synonyms = [.init(name: key.name, value: key.defaultText, source: .defaultValue)]
+            }
             if let value = overrides[key.name] {
                 synonyms.insert(.init(name: key.name, value: value, source: .dynamicGroup), at: 0)
             }
