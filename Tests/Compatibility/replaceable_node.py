@@ -18,7 +18,10 @@ class Node:
 
     def _run(self, program, *arguments):
         environment = {"PATH": "/usr/bin:/bin:/usr/local/bin", "KAFKA_HEAP_OPTS": "-Xmx384m", "KAFKA_JIT": "1"}
-        environment["KAFKA_PROPERTIES"] = "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=2"
+        environment["KAFKA_PROPERTIES"] = (
+            "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=2\n"
+            "share.coordinator.state.topic.num.partitions=2\nshare.coordinator.state.topic.replication.factor=1\n"
+            "share.coordinator.state.topic.min.isr=1")
         if program != "kafka":
             environment["BROKER"] = self.program
         with open(self.folder / "cluster.out", "ab") as output:

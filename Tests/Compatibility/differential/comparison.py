@@ -122,6 +122,11 @@ def probes(step):
             Step(step.number, "DescribeGroups", 6, {"Groups": [step.fields["GroupId"]]}),
             Step(step.number, "ConsumerGroupDescribe", 1, {"GroupIds": [step.fields["GroupId"]]}),
         ]
+    if step.api == "ShareGroupHeartbeat":
+        return [Step(step.number, "ShareGroupDescribe", 1, {"GroupIds": [step.fields["GroupId"]]})]
+    if step.api in ("AlterShareGroupOffsets", "DeleteShareGroupOffsets"):
+        groups = [{"GroupId": step.fields["GroupId"], "Topics": None}]
+        return [Step(step.number, "DescribeShareGroupOffsets", 1, {"Groups": groups})]
     if name := step.fields.get("TransactionalId", step.fields.get("V3AndBelowTransactionalId")):
         return [Step(step.number, "DescribeTransactions", 0, {"TransactionalIds": [name]})]
     return []
@@ -155,6 +160,8 @@ class Run:
                 side.await_metadata()
             if step.api in END_TRANSACTIONS:
                 side.await_markers()
+            if step.api == "ShareGroupHeartbeat" and ended[0][1].get("MemberEpoch", 0) > 0:
+                side.await_share_state(step.fields["GroupId"])
             if "~short" in str(step.fields):
                 side.await_timeout("~short")
             if self.waiting or step.api in AWAIT_MEMBERS:

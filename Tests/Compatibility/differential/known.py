@@ -4,8 +4,9 @@ import collections
 import typing
 
 from differential.batches import LENGTH_END
-from differential.comparison import END_TRANSACTIONS, MAY_WAIT, flatten, key_of
+from differential.comparison import END_TRANSACTIONS, MAY_WAIT, Difference, flatten, key_of
 from differential.planted import LAST_EPOCH
+from differential.side import Step
 
 UNKNOWN_SERVER_ERROR, INVALID_TOPIC, REBALANCE_IN_PROGRESS, INVALID_REQUEST = -1, 17, 27, 42
 INVALID_TXN_STATE, BROKER_ID_NOT_REGISTERED, TRANSACTION_ABORTABLE, INVALID_REGULAR_EXPRESSION = 48, 102, 120, 128
@@ -385,6 +386,76 @@ def invalid_expression_first(difference):
     )
 
 
+# Share groups
+
+
+def accepted(difference: Difference, api: str) -> list[Step]:
+    """The steps of an API for which Kafka had no error as a whole."""
+    return [step for step, kafka, _ in difference.run.ended if step.api == api and kafka.get("ErrorCode") == 0]
+
+
+def is_share_assignment(difference: Difference) -> bool:
+    return difference.step.api.startswith("ShareGroup") and "Assignment" in difference.field.split(".")
+
+
+@known()
+def other_share_assignment(difference: Difference) -> bool:
+    group = difference.step.fields.get("GroupId") or difference.keys[:1] and difference.keys[0]
+    heartbeats = [step.fields for step in accepted(difference, "ShareGroupHeartbeat")]
+    return is_share_assignment(difference) and len({one["MemberId"] for one in heartbeats if one["GroupId"] == group}) > 1
+
+
+@known()
+def share_assignment_again(difference: Difference) -> bool:
+    kafka, _ = difference.responses
+    if not is_share_assignment(difference) or difference.step.api != "ShareGroupHeartbeat":
+        return False
+    return kafka["Assignment"] is None and difference.step.fields["MemberEpoch"] < kafka["MemberEpoch"]
+
+
+@known(ends_run=True)
+def share_offset_out_of_range(difference: Difference) -> bool:
+    return difference.step.api == "AlterShareGroupOffsets" and difference.apus.count(OFFSET_OUT_OF_RANGE) > 0
+
+
+@known(ends_run=True)
+def epoch_of_altered_offsets(difference: Difference) -> bool:
+    if not difference.step.api.startswith("ShareGroup") or not difference.field.endswith("Epoch"):
+        return False
+    return bool(accepted(difference, "AlterShareGroupOffsets")) and difference.apus > difference.kafka
+
+
+@known(ends_run=True)
+def partitions_beside_altered(difference: Difference) -> bool:
+    is_more = difference.field == "Groups.Topics.Partitions" and not difference.kafka
+    return is_more and bool(accepted(difference, "AlterShareGroupOffsets"))
+
+
+@known(ends_run=True)
+def failed_alter_of_new_group(difference: Difference) -> bool:
+    def has_failed(step: Step, kafka: dict) -> bool:
+        codes = [partition["ErrorCode"] for topic in kafka["Responses"] for partition in topic["Partitions"]]
+        return all(codes) and step.fields["GroupId"] in (difference.step.fields.get("GroupId"), *difference.keys[:1])
+
+    altered = accepted(difference, "AlterShareGroupOffsets")
+    return any(has_failed(step, kafka) for step, kafka, _ in difference.run.ended if step in altered)
+
+
+@known()
+def share_offsets_of_no_partition(difference: Difference) -> bool:
+    if difference.step.api != "DescribeShareGroupOffsets" or UNKNOWN_SERVER_ERROR not in errors(difference.responses[0]):
+        return False
+    return any(not topic["Partitions"] for group in difference.step.fields["Groups"] for topic in group["Topics"] or [])
+
+
+@known()
+def start_of_added_partition(difference: Difference) -> bool:
+    if difference.step.api != "DescribeShareGroupOffsets" or not difference.field.endswith(("StartOffset", "Lag")):
+        return False
+    has_grown = any(step.api == "CreatePartitions" for step in difference.run.steps)
+    return has_grown and int(difference.keys[-1]) >= 2 and set(difference.kafka) == {-1}
+
+
 # Topics and configs
 
 
@@ -419,8 +490,8 @@ def own_configs(difference):
 
 
 @known()
-def share_and_streams_configs(difference):
-    return difference.field == "Results.Configs" and difference.keys[-1].startswith(("share.", "streams."))
+def streams_configs(difference):
+    return difference.field == "Results.Configs" and difference.keys[-1].startswith("streams.")
 
 
 @known(ends_run=True)

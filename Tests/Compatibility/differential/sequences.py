@@ -37,7 +37,12 @@ ODD_TOPIC_CONFIGS = [
 BROKER_CONFIGS = [("log.retention.ms", "86400000"), ("log.cleanup.policy", "delete"), ("message.max.bytes", "200000")]
 ODD_BROKER_CONFIGS = [("log.retention.ms", None), ("log.retention.ms", "x"), ("node.id", "5"), ("unknown", "1")]
 GROUP_CONFIGS = [("consumer.session.timeout.ms", "500000"), ("consumer.heartbeat.interval.ms", "6000")]
+GROUP_CONFIGS += [("share.auto.offset.reset", "by_duration:P1DT1H"), ("share.delivery.count.limit", "10")]
+GROUP_CONFIGS += [("share.isolation.level", "read_committed"), ("share.renew.acknowledge.enable", "FALSE")]
 ODD_GROUP_CONFIGS = [("consumer.session.timeout.ms", "1"), ("consumer.session.timeout.ms", None), ("unknown", "1")]
+ODD_GROUP_CONFIGS += [("share.auto.offset.reset", value) for value in ("none", "Latest", "by_duration:", " earliest")]
+ODD_GROUP_CONFIGS += [("share.delivery.count.limit", "11"), ("share.partition.max.record.locks", "4001")]
+ODD_GROUP_CONFIGS += [("share.record.lock.duration.ms", "14999"), ("share.isolation.level", "READ_COMMITTED")]
 
 
 def subscription(topics):
@@ -687,6 +692,25 @@ THEMES = {
     "classic": CLASSIC | OFFSETS | {"FindCoordinator": 1},
     "consumer": CONSUMER | OFFSETS | {"CreatePartitions": 0.3, "DescribeGroups": 0.5},
     "migration": CLASSIC | CONSUMER | OFFSETS | {"ConsumerGroupHeartbeat": 8},
+    "share": OFFSETS
+    | {
+        "ShareGroupHeartbeat": 16,
+        "ShareGroupDescribe": 2,
+        "DescribeShareGroupOffsets": 4,
+        "AlterShareGroupOffsets": 3,
+        "DeleteShareGroupOffsets": 2,
+        "DeleteGroups": 2,
+        "OffsetCommit": 0.5,
+        "OffsetFetch": 0.5,
+        "JoinGroup": 0.2,
+        "SyncGroup": 0.2,
+        "Heartbeat": 0.2,
+        "LeaveGroup": 0.2,
+        "ConsumerGroupHeartbeat": 0.3,
+        "Produce": 2,
+        "CreatePartitions": 0.3,
+        "DeleteTopics": 0.2,
+    },
     "transactions": {
         "InitProducerId": 4,
         "AddPartitionsToTxn": 4,

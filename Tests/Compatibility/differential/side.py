@@ -38,6 +38,14 @@ group.consumer.assignment.interval.ms=0
 group.consumer.assignor.offload.enable=false
 group.consumer.session.timeout.ms=600000
 group.consumer.max.session.timeout.ms=600000
+group.share.assignment.interval.ms=0
+group.share.assignor.offload.enable=false
+group.share.session.timeout.ms=600000
+group.share.max.session.timeout.ms=600000
+group.share.max.size=3
+share.coordinator.state.topic.num.partitions=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
 transaction.abort.timed.out.transaction.cleanup.interval.ms=50
 max.incremental.fetch.session.cache.slots=100000
 log.cleaner.backoff.ms=200
@@ -321,6 +329,23 @@ class Side:
     def await_groups(self):
         """Waits until the group coordinator has handled the requests that it has received."""
         self.own.ask("Heartbeat", 0, GroupId="ready", MemberId="ready")
+
+    def await_share_state(self, group: str) -> None:
+        """Waits until a share group has initialized the partitions of the topics that its members subscribe to."""
+        group = self._real("", group)
+        [described] = self.own.ask("ShareGroupDescribe", 1, GroupIds=[group])["Groups"]
+        names = {name for member in described["Members"] for name in member["SubscribedTopicNames"]}
+
+        def partitions(topics: list[dict], field: str) -> set[tuple[str, int]]:
+            named = [topic for topic in topics if topic[field] in names]
+            return {(topic[field], one["PartitionIndex"]) for topic in named for one in topic["Partitions"]}
+
+        def is_initialized() -> bool:
+            [found] = self.own.ask("DescribeShareGroupOffsets", 0, Groups=[{"GroupId": group, "Topics": None}])["Groups"]
+            return partitions(found["Topics"], "TopicName") == wanted
+
+        wanted = partitions(self.own.ask("Metadata", 9, Topics=None)["Topics"], "Name")
+        wait_until(is_initialized, 20, "the partitions are initialized", pause=0.003)
 
     def clean(self):
         """Removes the topics of the run, and everything that has no prefix."""
