@@ -3,7 +3,7 @@
 public import KafkaPrimitives
 
 /// Kafka's StreamsGroupDescribeRequest: API key 89, versions 0-1, flexible from 0.
-public struct StreamsGroupDescribeRequest: KafkaRequest {
+public struct StreamsGroupDescribeRequest: KafkaRequest, Equatable {
     public typealias Response = StreamsGroupDescribeResponse
 
     public static var apiKey: APIKey { .streamsGroupDescribe }

@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's StreamsGroupDescribeResponse: versions 0-1, flexible from 0.
-public struct StreamsGroupDescribeResponse: KafkaResponse {
+public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
     public static var validVersions: ClosedRange<Int16> { 0...1 }
     public static var flexibleVersions: PartialRangeFrom<Int16> { 0... }
 
@@ -39,7 +39,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribedGroup: Sendable {
+    public struct DescribedGroup: Sendable, Equatable {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
         public var groupId: String = ""
@@ -117,7 +117,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct Topology: Sendable {
+    public struct Topology: Sendable, Equatable {
         public var epoch: Int32 = 0
         public var subtopologies: [Subtopology]? = nil
 
@@ -152,7 +152,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct Subtopology: Sendable {
+    public struct Subtopology: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var sourceTopics: [String] = []
         public var repartitionSinkTopics: [String] = []
@@ -228,7 +228,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct Member: Sendable {
+    public struct Member: Sendable, Equatable {
         public var memberId: String = ""
         public var memberEpoch: Int32 = 0
         public var instanceId: String? = nil
@@ -327,7 +327,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct Endpoint: Sendable {
+    public struct Endpoint: Sendable, Equatable {
         public var host: String = ""
         public var port: UInt16 = 0
 
@@ -346,7 +346,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TaskOffset: Sendable {
+    public struct TaskOffset: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var partition: PartitionIndex = 0
         public var offset: Offset = 0
@@ -368,7 +368,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct Assignment: Sendable {
+    public struct Assignment: Sendable, Equatable {
         public var activeTasks: [TaskIds] = []
         public var standbyTasks: [TaskIds] = []
         public var warmupTasks: [TaskIds] = []
@@ -426,7 +426,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TaskIds: Sendable {
+    public struct TaskIds: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
 
@@ -457,7 +457,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct KeyValue: Sendable {
+    public struct KeyValue: Sendable, Equatable {
         public var key: String = ""
         public var value: String = ""
 
@@ -476,7 +476,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TopicInfo: Sendable {
+    public struct TopicInfo: Sendable, Equatable {
         public var name: String = ""
         public var partitions: Int32 = 0
         public var replicationFactor: Int16 = 0
@@ -513,7 +513,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TopologyDescription: Sendable {
+    public struct TopologyDescription: Sendable, Equatable {
         public var subtopologies: [TopologyDescriptionSubtopology] = []
         public var globalStores: [TopologyDescriptionGlobalStore] = []
 
@@ -556,7 +556,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TopologyDescriptionSubtopology: Sendable {
+    public struct TopologyDescriptionSubtopology: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var nodes: [TopologyDescriptionNode] = []
 
@@ -587,7 +587,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TopologyDescriptionNode: Sendable {
+    public struct TopologyDescriptionNode: Sendable, Equatable {
         public var name: String = ""
         public var nodeType: Int8 = 0
         public var sourceTopics: [String] = []
@@ -654,7 +654,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse {
         }
     }
 
-    public struct TopologyDescriptionGlobalStore: Sendable {
+    public struct TopologyDescriptionGlobalStore: Sendable, Equatable {
         public var source: TopologyDescriptionNode = TopologyDescriptionNode()
         public var processor: TopologyDescriptionNode = TopologyDescriptionNode()
 

@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's StreamsGroupHeartbeatRequest: API key 88, versions 0-1, flexible from 0.
-public struct StreamsGroupHeartbeatRequest: KafkaRequest {
+public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
     public typealias Response = StreamsGroupHeartbeatResponse
 
     public static var apiKey: APIKey { .streamsGroupHeartbeat }
@@ -183,7 +183,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Topology: Sendable {
+    public struct Topology: Sendable, Equatable {
         public var epoch: Int32 = 0
         public var subtopologies: [Subtopology] = []
 
@@ -214,7 +214,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         }
     }
 
-    public struct Subtopology: Sendable {
+    public struct Subtopology: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var sourceTopics: [String] = []
         public var sourceTopicRegex: [String] = []
@@ -320,7 +320,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         }
     }
 
-    public struct CopartitionGroup: Sendable {
+    public struct CopartitionGroup: Sendable, Equatable {
         public var sourceTopics: [Int16] = []
         public var sourceTopicRegex: [Int16] = []
         public var repartitionSourceTopics: [Int16] = []
@@ -378,7 +378,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         }
     }
 
-    public struct KeyValue: Sendable {
+    public struct KeyValue: Sendable, Equatable {
         public var key: String = ""
         public var value: String = ""
 
@@ -397,7 +397,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         }
     }
 
-    public struct TopicInfo: Sendable {
+    public struct TopicInfo: Sendable, Equatable {
         public var name: String = ""
         public var partitions: Int32 = 0
         public var replicationFactor: Int16 = 0
@@ -435,7 +435,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         }
     }
 
-    public struct Endpoint: Sendable {
+    public struct Endpoint: Sendable, Equatable {
         public var host: String = ""
         public var port: UInt16 = 0
 
@@ -454,7 +454,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         }
     }
 
-    public struct TaskOffset: Sendable {
+    public struct TaskOffset: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var partition: PartitionIndex = 0
         public var offset: Offset = 0
@@ -476,7 +476,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
         }
     }
 
-    public struct TaskIds: Sendable {
+    public struct TaskIds: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
 

@@ -4,7 +4,7 @@ public import ApusCore
 public import KafkaPrimitives
 
 /// Kafka's StreamsGroupHeartbeatResponse: versions 0-1, flexible from 0.
-public struct StreamsGroupHeartbeatResponse: KafkaResponse {
+public struct StreamsGroupHeartbeatResponse: KafkaResponse, Equatable {
     public static var validVersions: ClosedRange<Int16> { 0...1 }
     public static var flexibleVersions: PartialRangeFrom<Int16> { 0... }
 
@@ -164,7 +164,7 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct EndpointToPartitions: Sendable {
+    public struct EndpointToPartitions: Sendable, Equatable {
         public var userEndpoint: Endpoint = Endpoint()
         public var activePartitions: [TopicPartition] = []
         public var standbyPartitions: [TopicPartition] = []
@@ -210,7 +210,7 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse {
         }
     }
 
-    public struct Status: Sendable {
+    public struct Status: Sendable, Equatable {
         public var statusCode: Int8 = 0
         public var statusDetail: String = ""
 
@@ -229,7 +229,7 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse {
         }
     }
 
-    public struct TopicPartition: Sendable {
+    public struct TopicPartition: Sendable, Equatable {
         public var topic: String = ""
         public var partitions: [PartitionIndex] = []
 
@@ -260,7 +260,7 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse {
         }
     }
 
-    public struct TaskIds: Sendable {
+    public struct TaskIds: Sendable, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
 
@@ -291,7 +291,7 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse {
         }
     }
 
-    public struct Endpoint: Sendable {
+    public struct Endpoint: Sendable, Equatable {
         public var host: String = ""
         public var port: UInt16 = 0
 
