@@ -78,7 +78,8 @@ package final class BrokerCoordinators: NodeComponent {
         let finder = FindCoordinatorHandler(metadata: self.services.metadata, topicCreation: self.topicCreation)
         let calls = GroupCalls(services: self.services, shards: self.groups)
         return [ServedAPI(.findCoordinator, FindCoordinatorRequest.validVersions) { try finder.handle($0) }]
-            + GroupAPIs.rows(calls, gate: self.transactions.gate, threads: self.threads)
+            + GroupAPIs.rows(
+                calls, gate: self.transactions.gate, topicCreation: self.topicCreation, threads: self.threads)
             + GroupAPIs.shareOffsetRows(calls, state: self.shareState, ends: self.ends, threads: self.threads)
             + TransactionAPIs.rows(
                 self.services, self.transactions, replicas: self.replicas, topicCreation: self.topicCreation,

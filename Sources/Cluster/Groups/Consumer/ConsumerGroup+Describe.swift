@@ -4,8 +4,6 @@ import KafkaProtocol
 import KafkaStoredMessages
 
 extension ConsumerGroup {
-    private typealias Member = ConsumerGroupDescribeResponse.Member
-
     /// The group as returned by ConsumerGroupDescribe, without deleted topics.
     func description(_ image: MetadataImage, defaultAssignor: Assignor) -> ConsumerGroupDescribeResponse.DescribedGroup
     {
@@ -17,7 +15,7 @@ extension ConsumerGroup {
         description.assignmentEpoch = self.targetEpoch
         description.assignorName = (Self.preferredAssignor(members) ?? defaultAssignor).rawValue
         description.members = members.map { member in
-            var entry = Member()
+            var entry = ConsumerGroupDescribeResponse.Member()
             entry.memberId = member.id
             entry.instanceId = member.instanceID
             entry.rackId = member.metadata.rackId

@@ -118,33 +118,13 @@ extension ConsumerGroup {
         return MemberUpdate(before: member, replaced: present, after: member, owned: owned)
     }
 
-    /// The static member with this instance id. The member id of the request must match.
-    func staticMember(_ memberID: String, _ instance: String) throws(GroupRefusal) -> ConsumerMember {
-        guard let member = self.instances[instance].flatMap({ self.members[$0] }) else {
-            throw GroupRefusal(.unknownMemberID, "Instance id \(instance) is unknown.")
-        }
-        guard member.id == memberID else {
-            throw GroupRefusal(
-                .fencedInstanceID,
-                "Static member \(memberID) with instance id \(instance) was fenced by member \(member.id).")
-        }
-        return member
-    }
-
-    func unknownMember(_ memberID: String) -> GroupRefusal {
-        GroupRefusal(.unknownMemberID, "Member \(memberID) is not a member of group \(self.id).")
-    }
-
     /// The previous epoch is also valid if the member owns no partitions beyond its current assignment, because the
     /// response with the new epoch may have been lost.
     private static func checkEpoch(
         of member: ConsumerMember, _ heartbeat: ConsumerHeartbeat
     ) throws(GroupRefusal) {
         let epoch = heartbeat.request.memberEpoch
-        guard epoch != member.epoch else { return }
-        if GroupEpoch.has(member.epoch, passed: epoch), epoch == member.previousEpoch, let owned = heartbeat.owned,
-            member.assigned.containsAll(owned)
-        {
+        if member.accepts(epoch: epoch, ownsOnlyAssigned: heartbeat.owned.map(member.assigned.containsAll) == true) {
             return
         }
         throw GroupRefusal(

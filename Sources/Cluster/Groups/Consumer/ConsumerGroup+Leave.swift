@@ -10,14 +10,7 @@ extension ConsumerGroup {
         var response = ConsumerGroupHeartbeatResponse()
         response.memberId = request.memberId
         response.memberEpoch = request.memberEpoch
-        let member: ConsumerMember
-        if let instance = request.instanceId {
-            member = try self.staticMember(request.memberId, instance)
-        } else if let known = self.members[request.memberId] {
-            member = known
-        } else {
-            throw self.unknownMember(request.memberId)
-        }
+        let member = try self.member(request.memberId, instance: request.instanceId)
         if request.instanceId != nil, request.memberEpoch == ConsumerMember.awayEpoch {
             // The target assignment is kept until the session of the static member expires.
             var away = member

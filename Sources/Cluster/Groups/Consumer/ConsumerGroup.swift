@@ -14,7 +14,7 @@ import KafkaStoredMessages
 ///
 /// The whole state is in the log and is changed only by `apply`. Members are therefore not affected by a coordinator
 /// change.
-struct ConsumerGroup: Sendable {
+struct ConsumerGroup: ReconcilingGroup, Sendable {
     /// The topics that matched a regular expression when it was resolved.
     struct ResolvedPattern: Equatable, Sendable {
         var topics: Set<String>
@@ -54,11 +54,6 @@ struct ConsumerGroup: Sendable {
     init(_ id: GroupID) {
         self.id = id
     }
-
-    var isEmpty: Bool { self.members.isEmpty }
-
-    /// The members in an order that does not depend on hashing.
-    var sortedMembers: [ConsumerMember] { self.members.values.sorted { $0.id < $1.id } }
 
     /// Empty, Assigning, Reconciling or Stable.
     var stateName: String {

@@ -4,7 +4,7 @@ import KafkaProtocol
 import KafkaStoredMessages
 
 /// A member of a consumer group, as stored in its two records: its subscription and its current assignment.
-struct ConsumerMember: Equatable, Sendable {
+struct ConsumerMember: ReconcilingMember, Equatable, Sendable {
     /// The progress of the member towards its target assignment.
     enum State: Int8, Sendable {
         /// The member has the target assignment of its epoch.
@@ -61,6 +61,8 @@ struct ConsumerMember: Equatable, Sendable {
         // Records written before this field existed are decoded with an empty value.
         self.metadata.classicMemberMetadata.flatMap { $0.supportedProtocols.isEmpty ? nil : $0 }
     }
+
+    var usesClassicProtocol: Bool { self.classic != nil }
 
     var rebalanceTimeout: Interval { .milliseconds(Int64(max(self.metadata.rebalanceTimeoutMs, 0))) }
 

@@ -12,8 +12,8 @@ enum Group: Sendable {
     case consumer(ConsumerGroup)
     /// KIP-932.
     case share(ShareGroup)
-    /// A group of a type that is not supported. It was written by another version, and its id stays reserved.
-    case unserved(UnservedGroup)
+    /// KIP-1071.
+    case streams(StreamsGroup)
 
     /// The classic group, mutable in place; nil for other types.
     var classic: ClassicGroup? {
@@ -58,6 +58,20 @@ enum Group: Sendable {
             yield &group
         }
     }
+
+    /// The streams group, mutable in place; nil for other types.
+    var streams: StreamsGroup? {
+        get {
+            guard case .streams(let group) = self else { return nil }
+            return group
+        }
+        _modify {
+            var group = self.streams
+            if group != nil { self = .simple }
+            defer { if let group { self = .streams(group) } }
+            yield &group
+        }
+    }
 }
 
 extension Group {
@@ -66,7 +80,7 @@ extension Group {
         case .simple, .classic: .classic
         case .consumer: .consumer
         case .share: .share
-        case .unserved(let group): group.type
+        case .streams: .streams
         }
     }
 
@@ -77,7 +91,7 @@ extension Group {
         case .classic(let group): group.phase.name
         case .consumer(let group): group.stateName
         case .share(let group): group.stateName
-        case .unserved(let group): group.members.isEmpty ? "Empty" : "Stable"
+        case .streams(let group): group.stateName
         }
     }
 
@@ -87,7 +101,7 @@ extension Group {
         case .classic(let group): group.protocolType ?? ""
         case .consumer: ClassicGroup.consumerProtocolType
         case .share: GroupType.share.rawValue
-        case .unserved(let group): group.type.rawValue
+        case .streams: GroupType.streams.rawValue
         }
     }
 
@@ -98,17 +112,18 @@ extension Group {
         case .classic(let group): group.phase == .empty
         case .consumer(let group): group.isEmpty
         case .share(let group): group.isEmpty
-        case .unserved(let group): group.members.isEmpty
+        case .streams(let group): group.isEmpty
         }
     }
 
-    /// False if the group never had members or has members of an unsupported type.
+    /// False if the group never had members, or is empty and not classic.
     var hasMembership: Bool {
         switch self {
-        case .simple, .unserved: false
+        case .simple: false
         case .classic: true
         case .consumer(let group): !group.isEmpty
         case .share(let group): !group.isEmpty
+        case .streams(let group): !group.isEmpty
         }
     }
 
@@ -121,28 +136,36 @@ extension Group {
         case .classic(let group): try group.admitCommit(by: committer)
         case .consumer(let group): try group.admitCommit(by: committer)
         case .share: throw GroupRefusal(.groupIDNotFound)
-        case .unserved(let group): try group.admitCommit()
+        case .streams(let group): try group.admitCommit(by: committer)
         }
     }
 
     /// Checks whether `committer`, which `admitCommit(by:)` accepted, may commit the offset of this partition.
     func admitCommit(
-        by committer: OffsetCommitter, topicID: TopicID, partition: PartitionIndex
+        by committer: OffsetCommitter, topic: String, id: TopicID, partition: PartitionIndex
     ) throws(GroupRefusal) {
-        guard case .consumer(let group) = self else { return }
-        try group.admitCommit(by: committer, topicID: topicID, partition: partition)
+        switch self {
+        case .simple, .classic, .share: break
+        case .consumer(let group): try group.admitCommit(by: committer, topicID: id, partition: partition)
+        case .streams(let group): try group.admitCommit(by: committer, topic: topic, partition: partition)
+        }
     }
 
     /// Checks whether the member may fetch the group's offsets. A fetch without a member id is always allowed.
     func admitFetch(memberID: String?, epoch: Int32) throws(GroupRefusal) {
-        guard case .consumer(let group) = self else { return }
-        try group.admitFetch(memberID: memberID, epoch: epoch)
+        switch self {
+        case .simple, .classic, .share: break
+        case .consumer(let group): try group.admitFetch(memberID: memberID, epoch: epoch)
+        case .streams(let group): try group.admitFetch(memberID: memberID, epoch: epoch)
+        }
     }
 
     /// Checks whether offsets of topics without subscribers can be deleted.
     func admitOffsetDeletion() throws(GroupRefusal) {
         if case .share = self { throw GroupRefusal(.groupIDNotFound) }
-        guard !self.isEmpty, self.protocolType != ClassicGroup.consumerProtocolType else { return }
+        guard self.type == .classic, !self.isEmpty, self.protocolType != ClassicGroup.consumerProtocolType else {
+            return
+        }
         throw GroupRefusal(.nonEmptyGroup)
     }
 
@@ -152,41 +175,15 @@ extension Group {
         case .classic(let group): group.isSubscribed(to: topic)
         case .consumer(let group): group.isSubscribed(to: topic)
         case .share(let group): group.subscriptions.names[topic] != nil
-        case .unserved(let group): !group.members.isEmpty
+        case .streams(let group): group.isSubscribed(to: topic)
         }
     }
 
     var offsetExpiry: OffsetExpiry {
         switch self {
-        case .simple, .consumer, .unserved: .afterCommit
+        case .simple, .consumer, .streams: .afterCommit
         case .classic(let group): group.offsetExpiry
         case .share: .never
         }
-    }
-}
-
-/// A streams group in the log, which this version does not support. Only the group id and the member ids
-/// are kept, to protect the group from being overwritten.
-struct UnservedGroup: Equatable, Sendable {
-    let type: GroupType
-    private(set) var members: Set<String> = []
-
-    init(type: GroupType) {
-        self.type = type
-    }
-
-    mutating func apply(_ record: UnservedGroupRecord) {
-        guard let member = record.member else { return }
-        if record.isTombstone {
-            self.members.remove(member)
-        } else {
-            self.members.insert(member)
-        }
-    }
-
-    func admitCommit() throws(GroupRefusal) {
-        // A streams group accepts offsets only from its members, and this coordinator does not know which of them are
-        // alive.
-        if !self.members.isEmpty { throw GroupRefusal(.unknownMemberID) }
     }
 }

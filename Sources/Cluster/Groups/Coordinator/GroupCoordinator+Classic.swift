@@ -10,7 +10,7 @@ extension GroupCoordinator {
             return
         }
         let id = GroupID(request.groupId)
-        if let type = self.groups[id]?.group.type, type != .classic, type != .consumer {
+        if let group = self.groups[id]?.group, group.type == .share || group.type == .streams && !group.isEmpty {
             turn.answer(call, .join(ClassicGroup.refusal(.inconsistentGroupProtocol, memberID: "")))
             return
         }
@@ -26,6 +26,9 @@ extension GroupCoordinator {
                 self.join(join, toConsumerGroup: id, &turn)
                 return
             }
+            turn.records += group.tombstones
+            self.groups[id]?.group = .simple
+        } else if case .streams(let group) = self.groups[id]?.group {
             turn.records += group.tombstones
             self.groups[id]?.group = .simple
         }

@@ -48,13 +48,13 @@ extension GroupCoordinator {
         .offsetTombstone(group: group, topic: self.topics[partition.topic], partition: partition.index)
     }
 
-    /// The tombstones that delete an empty group. There are none for a group type that is not supported.
+    /// The tombstones that delete an empty group.
     private func tombstones(of entry: GroupEntry) -> [GroupRecord] {
         switch entry.group {
         case .simple, .classic: [.classicGroupTombstone(entry.id)]
         case .consumer(let group): group.tombstones
         case .share(let group): group.tombstones
-        case .unserved: []
+        case .streams(let group): group.tombstones
         }
     }
 
@@ -171,12 +171,6 @@ extension GroupCoordinator {
             result.errorCode = .nonEmptyGroup
             return result
         }
-        let tombstones = self.tombstones(of: entry)
-        guard !tombstones.isEmpty else {
-            result.errorCode = .unsupportedVersion
-            result.errorMessage = "Groups of type \(entry.group.type.rawValue) are not served."
-            return result
-        }
         for (topic, offsets) in entry.offsets.sortedTopics {
             let name = self.topics[topic]
             turn.records += offsets.entries.map { .offsetTombstone(group: id, topic: name, partition: $0.partition) }
@@ -184,7 +178,7 @@ extension GroupCoordinator {
         for partition in entry.offsets.sortedPendingPartitions where entry.offsets[partition] == nil {
             turn.records.append(self.tombstone(id, partition))
         }
-        turn.records += tombstones
+        turn.records += self.tombstones(of: entry)
         return result
     }
 }

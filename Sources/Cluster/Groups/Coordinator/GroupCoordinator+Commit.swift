@@ -30,7 +30,7 @@ extension GroupCoordinator {
                         result.errorCode = .offsetMetadataTooLarge
                     } else {
                         try group.admitCommit(
-                            by: committer, topicID: topic.topicId, partition: partition.partitionIndex)
+                            by: committer, topic: topic.name, id: topic.topicId, partition: partition.partitionIndex)
                         records.append(Self.record(request, topic, partition, turn.context.time))
                     }
                     answer.partitions.append(result)
@@ -128,7 +128,7 @@ extension GroupCoordinator {
                         result.errorCode = .offsetMetadataTooLarge
                     } else {
                         try group.admitCommit(
-                            by: committer, topicID: topicID, partition: partition.partitionIndex)
+                            by: committer, topic: topic.name, id: topicID, partition: partition.partitionIndex)
                         var value = OffsetCommitValue()
                         value.offset = partition.committedOffset
                         value.leaderEpoch = partition.committedLeaderEpoch

@@ -62,7 +62,7 @@ extension GroupCoordinator {
             let group = try ConsumerGroup(classic, &self.environment.topics, &turn)
             group.activated(&self.environment, &turn)
             return group
-        case .consumer, .share, .unserved: throw Self.notConsumerGroup(id)
+        case .consumer, .share, .streams: throw Self.notConsumerGroup(id)
         }
     }
 
@@ -136,7 +136,7 @@ extension GroupCoordinator {
         if timer.purpose == .conversion { self.groups[timer.group]?.group.classic?.converted(&turn) }
         guard case .consumer(let group) = self.groups[timer.group]?.group else { return }
         switch timer.purpose {
-        case .session, .rebalance, .shareSession: break
+        case .session, .rebalance, .shareSession, .streamsSession, .taskRevocation, .initialDelay: break
         case .consumerSession(let member), .revocation(let member), .classicJoin(let member), .classicSync(let member):
             group.deadlinePassed(timer, ofMember: member, &self.environment, &turn)
         case .conversion:

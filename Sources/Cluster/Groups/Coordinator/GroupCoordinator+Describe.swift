@@ -9,7 +9,7 @@ extension GroupCoordinator {
         description.groupId = id.text
         switch self.groups[id]?.group {
         case nil: self.describeMissing("Group \(id) not found.", caller, &description)
-        case .consumer, .share, .unserved:
+        case .consumer, .share, .streams:
             self.describeMissing("Group \(id) is not a classic group.", caller, &description)
         case .simple: description.groupState = ClassicGroup.Phase.empty.name
         case .classic(let group):

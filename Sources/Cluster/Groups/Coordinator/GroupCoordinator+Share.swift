@@ -34,7 +34,7 @@ extension GroupCoordinator {
         let response = try self.groups[id]?.group.share?.heartbeat(
             request, caller, &self.environment, &self.shareOperations, &turn)
         if let response { return response }
-        guard request.memberEpoch == 0, self.groups[id] == nil else { throw self.noShareGroup(id) }
+        guard request.memberEpoch == 0, self.groups[id] == nil else { throw self.noGroup(id, of: .share) }
         // The group is added to the table when its records are applied.
         var group = ShareGroup(id)
         return try group.heartbeat(request, caller, &self.environment, &self.shareOperations, &turn)
@@ -57,17 +57,8 @@ extension GroupCoordinator {
     }
 
     private func shareGroup(_ id: GroupID) throws(GroupRefusal) -> ShareGroup {
-        guard let group = self.groups[id]?.group.share else { throw self.noShareGroup(id) }
+        guard let group = self.groups[id]?.group.share else { throw self.noGroup(id, of: .share) }
         return group
-    }
-
-    private func noShareGroup(_ id: GroupID) -> GroupRefusal {
-        guard let type = self.groups[id]?.group.type else {
-            return GroupRefusal(.groupIDNotFound, "Group \(id) not found.")
-        }
-        return GroupRefusal(
-            .groupIDNotFound,
-            "Group \(id) is a \(type.rawValue) group, not a share group. Use another group id, or delete the group.")
     }
 
     private static func checkIsNamed(_ id: GroupID) throws(GroupRefusal) {
@@ -147,7 +138,7 @@ extension GroupCoordinator {
         } else if let group = self.groups[id]?.group.share {
             group.complete(operation, self.environment.topics.image, &turn)
         } else {
-            operation.waiter?.fail(self.noShareGroup(id), &turn)
+            operation.waiter?.fail(self.noGroup(id, of: .share), &turn)
         }
     }
 }

@@ -18,6 +18,8 @@ package struct GroupCoordinator: CoordinatorMachine {
     /// The existing topics, which are empty until `metadataChanged`, and the deadlines of members.
     var environment = ConsumerEnvironment()
     var shareOperations = ShareOperations()
+    /// The streams group of the last first heartbeat until its records are applied, for what they do not contain.
+    var newStreamsGroup: StreamsGroup?
     /// True after `activated`. Records applied afterwards were written by this coordinator.
     private(set) var isActive = false
     var cleanup = OffsetCleanup()
@@ -94,6 +96,10 @@ package struct GroupCoordinator: CoordinatorMachine {
         case .shareStateChanged(let group, let id, let error):
             self.shareStateChanged(id, of: group, error, &turn)
             turn.answer(call, .shareStateChanged)
+        case .streamsHeartbeat(let request): self.streamsHeartbeat(request, caller, call, &turn)
+        case .describeStreamsGroup(let group):
+            turn.answer(call, .describeStreamsGroup(self.describeStreamsGroup(GroupID(group))))
+            return self.finish(turn, isImmediate: true)
         }
         return self.finish(turn)
     }
@@ -105,6 +111,18 @@ package struct GroupCoordinator: CoordinatorMachine {
         return CommandResult(
             records: turn.records, response: turn.effects, isAtomic: isAtomic,
             isImmediate: (isImmediate || turn.effects.isEmpty) && turn.records.isEmpty)
+    }
+
+    /// The error for a request that needs a group of this type, and finds none or another one.
+    func noGroup(_ id: GroupID, of wanted: GroupType) -> GroupRefusal {
+        guard let type = self.groups[id]?.group.type else {
+            return GroupRefusal(.groupIDNotFound, "Group \(id) not found.")
+        }
+        let isConvertible = type == .classic && wanted == .streams
+        return GroupRefusal(
+            .groupIDNotFound,
+            "Group \(id) is a \(type.rawValue) group, not a \(wanted.rawValue) group. Use another group id, or "
+                + (isConvertible ? "stop all its members first." : "delete the group."))
     }
 
     /// Generates the id of a consumer that did not send one (version 0 of the consumer protocol).
@@ -133,7 +151,7 @@ extension GroupCoordinator {
             self.applyConsumerRecord(record)
         case .shareGroup, .shareMember, .shareTarget, .shareMemberTarget, .shareMemberAssignment, .shareTopics:
             self.applyShareRecord(record)
-        case .unserved(let record): self.apply(record)
+        case .streams(let record): self.apply(record)
         }
     }
 
@@ -149,23 +167,6 @@ extension GroupCoordinator {
         } else {
             self.groups[position: position]?.group = .classic(ClassicGroup(id, value))
         }
-    }
-
-    private mutating func apply(_ record: UnservedGroupRecord) {
-        let id = GroupID(record.group)
-        if record.isGroupItself, record.isTombstone {
-            self.removeGroup(id, of: record.type)
-            return
-        }
-        guard !record.isTombstone || self.groups[id] != nil else { return }
-        let position = self.groups.add(id)
-        if self.groups[position: position]?.group.type != record.type {
-            guard !record.isTombstone else { return }
-            self.groups[position: position]?.group = .unserved(UnservedGroup(type: record.type))
-        }
-        guard case .unserved(var group) = self.groups[position: position]?.group else { return }
-        group.apply(record)
-        self.groups[position: position]?.group = .unserved(group)
     }
 
     /// Applies the tombstone of a group. It is ignored if the group now has another type. Offsets remain when their
@@ -212,6 +213,7 @@ extension GroupCoordinator {
         for position in self.groups.positionRange {
             self.groups[position: position]?.group.classic?.activated(&turn)
             self.groups[position: position]?.group.share?.activated(&self.environment, &turn)
+            self.groups[position: position]?.group.streams?.activated(&self.environment, &turn)
             if case .consumer(let group) = self.groups[position: position]?.group {
                 group.activated(&self.environment, &turn)
             }
@@ -239,6 +241,10 @@ extension GroupCoordinator {
             case .consumerSession, .revocation, .classicJoin, .classicSync, .conversion:
                 self.consumerTimerRang(entry.timer, entry.instant, &turn)
             case .shareSession(let member): self.shareSessionRang(entry, of: member, &turn)
+            case .streamsSession(let member), .taskRevocation(let member):
+                self.streamsTimerRang(entry, of: member, &turn)
+            // The next heartbeat finds the deadline gone, and computes the assignment.
+            case .initialDelay: _ = self.environment.deadlines.rings(entry.instant, entry.timer, &turn)
             }
         }
         return self.finish(turn, isImmediate: true)

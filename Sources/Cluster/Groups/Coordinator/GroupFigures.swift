@@ -1,7 +1,7 @@
 package import ApusCore
 package import ClusterMetadata
 
-/// The numbers of groups, members and offsets of a coordinator. Groups of unsupported types do not count.
+/// The numbers of groups, members and offsets of a coordinator.
 package struct GroupFigures: Equatable, Sendable {
     package struct Kind: Hashable, Sendable {
         package var type: GroupType
@@ -55,7 +55,7 @@ extension GroupCoordinator {
             case .classic(let group): figures.memberCounts[.classic, default: 0] += group.members.count
             case .consumer(let group): figures.memberCounts[.consumer, default: 0] += group.members.count
             case .share(let group): figures.memberCounts[.share, default: 0] += group.members.count
-            case .unserved: continue
+            case .streams(let group): figures.memberCounts[.streams, default: 0] += group.members.count
             }
             figures.groupCounts[GroupFigures.Kind(entry.group.type, entry.group.stateName), default: 0] += 1
         }

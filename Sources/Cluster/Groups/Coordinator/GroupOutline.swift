@@ -31,7 +31,7 @@ extension GroupCoordinator {
                 case .classic(let group): group.members.count
                 case .consumer(let group): group.members.count
                 case .share(let group): group.members.count
-                case .unserved(let group): group.members.count
+                case .streams(let group): group.members.count
                 }
             return GroupOutline(
                 id: entry.id, type: entry.group.type, state: entry.group.stateName,

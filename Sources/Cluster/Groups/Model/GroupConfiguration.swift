@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 
 /// The broker's settings for groups.
 package struct GroupConfiguration: Hashable, Sendable {
@@ -40,7 +41,26 @@ package struct GroupConfiguration: Hashable, Sendable {
     /// repeated or replaced.
     package var shareRetryInterval: Interval = .seconds(30)
 
+    package var streamsTiming = GroupTiming(
+        session: "streams.session.timeout.ms", heartbeat: "streams.heartbeat.interval.ms",
+        assignment: "streams.assignment.interval.ms")
+    /// How long a streams group that was empty waits for more members.
+    package var streamsInitialDelay = GroupTiming.Setting(
+        name: "streams.initial.rebalance.delay.ms", value: .seconds(3), range: .zero ... .milliseconds(Int64(Int32.max))
+    )
+    /// `group.streams.max.size`
+    package var streamsMemberCountMax = Int(Int32.max)
+    /// `group.streams.num.standby.replicas`, and `group.streams.max.standby.replicas`, which also limits a group's own value.
+    package var streamsStandbyCount = 0
+    package var streamsStandbyCountMax = 2
+
     package init() {}
 
     var defaultAssignor: Assignor { self.assignors.first ?? .uniform }
+
+    func streamsStandbyCount(of group: GroupID, _ image: MetadataImage) -> Int {
+        let own = image.configurations[ConfigResource(kind: .group, name: group.text)]?["streams.num.standby.replicas"]
+        let count = own.flatMap { Int($0.trimmed) } ?? self.streamsStandbyCount
+        return max(0, min(count, self.streamsStandbyCountMax))
+    }
 }

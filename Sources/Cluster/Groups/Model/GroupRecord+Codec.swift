@@ -53,36 +53,15 @@ extension GroupRecord {
         case ShareGroupStatePartitionMetadataKey.recordType:
             return .shareTopics(try ShareGroupStatePartitionMetadataKey(from: &key, version: 0), try Self.value(record))
         default:
-            return try Self.unserved(type, &key, record)
+            return try StreamsRecord.decode(type, &key, record).map(GroupRecord.streams)
         }
     }
 
-    private static func value<Value: KafkaMessage>(_ record: EncodedRecord) throws(DecodeError) -> Value? {
+    static func value<Value: KafkaMessage>(_ record: EncodedRecord) throws(DecodeError) -> Value? {
         guard let bytes = record.value else { return nil }
         var reader = ByteReader(bytes)
         let version = try reader.readInt16()
         return try Value(from: &reader, version: version)
-    }
-
-    /// A record of an unsupported group type; nil for an unknown record type.
-    private static func unserved(
-        _ type: Int16, _ key: inout ByteReader, _ record: EncodedRecord
-    ) throws(DecodeError) -> GroupRecord? {
-        let groupType: GroupType
-        switch type {
-        case StreamsGroupMetadataKey.recordType,
-            StreamsGroupMemberMetadataKey.recordType...StreamsGroupTopologyKey.recordType:
-            groupType = .streams
-        default: return nil
-        }
-        // The keys of all these types start with the group id.
-        let group = try key.readString(compact: false)
-        let isMember = type == StreamsGroupMemberMetadataKey.recordType
-        let isGroupItself = type == StreamsGroupMetadataKey.recordType
-        return .unserved(
-            UnservedGroupRecord(
-                type: groupType, group: group, member: isMember ? try key.readString(compact: false) : nil,
-                isGroupItself: isGroupItself, bytes: record))
     }
 
     // MARK: - Writing
@@ -129,14 +108,14 @@ extension GroupRecord {
             return Self.write(ShareGroupCurrentMemberAssignmentKey.recordType, key, value)
         case .shareTopics(let key, let value):
             return Self.write(ShareGroupStatePartitionMetadataKey.recordType, key, value)
-        case .unserved(let record):
-            return record.bytes
+        case .streams(let record):
+            return record.encoded
         case .marker:
             preconditionFailure("a marker is a control record, which the log writes itself")
         }
     }
 
-    private static func write(
+    static func write(
         _ type: Int16, _ key: some KafkaMessage, _ value: (some KafkaMessage)?, version: Int16 = 0
     ) -> EncodedRecord {
         var writer = ByteWriter(capacity: 64)

@@ -4,9 +4,6 @@ package import KafkaStoredMessages
 package import StateMachine
 
 /// A record of `__consumer_offsets`: the key, and the value or nil for a tombstone.
-///
-/// All records of Kafka 4.3 can be read. Records of streams groups, which are not supported, are kept as
-/// `unserved`, so that their group ids stay reserved.
 package enum GroupRecord: Equatable, Sendable {
     /// Types 0 and 1. A transactional commit has a producer and is pending until the commit marker.
     case offset(OffsetCommitKey, OffsetCommitValue?, TransactionalProducer?)
@@ -39,7 +36,8 @@ package enum GroupRecord: Equatable, Sendable {
     case shareMemberAssignment(ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue?)
     /// Type 15.
     case shareTopics(ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue?)
-    case unserved(UnservedGroupRecord)
+    /// Types 17 and 19 to 23.
+    case streams(StreamsRecord)
     /// The end of a producer's transaction.
     case marker(TransactionalProducer, isCommit: Bool)
 }
@@ -53,19 +51,6 @@ extension GroupRecord: CoordinatorRecord {
     package static func marker(_ producer: TransactionalProducer, isCommit: Bool) -> GroupRecord? {
         GroupRecord.marker(producer, isCommit: isCommit) as GroupRecord
     }
-}
-
-/// A record of a streams group: its group id, its member id and its bytes.
-package struct UnservedGroupRecord: Equatable, Sendable {
-    package var type: GroupType
-    package var group: String
-    /// The member id in the key; nil for record types without one.
-    package var member: String?
-    /// Whether the record is the group record itself. Its tombstone deletes the group.
-    package var isGroupItself: Bool
-    package var bytes: EncodedRecord
-
-    package var isTombstone: Bool { self.bytes.value == nil }
 }
 
 extension GroupRecord {

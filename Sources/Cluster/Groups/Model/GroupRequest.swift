@@ -48,6 +48,8 @@ package enum GroupRequest: Equatable, Sendable {
     case deleteShareOffsets(DeleteShareGroupOffsetsRequest)
     /// The outcome of a `ShareStateChange`: the error of any of its partitions, if there was one.
     case shareStateChanged(group: GroupID, id: Offset, ErrorCode)
+    case streamsHeartbeat(StreamsGroupHeartbeatRequest)
+    case describeStreamsGroup(String)
 }
 
 /// The response to a `GroupRequest`, for all versions.
@@ -74,6 +76,9 @@ package enum GroupAnswer: Equatable, Sendable {
     case alterShareOffsets(AlterShareGroupOffsetsResponse)
     case deleteShareOffsets(DeleteShareGroupOffsetsResponse)
     case shareStateChanged
+    /// The response, with the internal topics that must be created before the group has tasks.
+    case streamsHeartbeat(StreamsGroupHeartbeatResponse, missingTopics: [StreamsInternalTopic])
+    case describeStreamsGroup(StreamsGroupDescribeResponse.DescribedGroup)
 }
 
 /// An action that the coordinator requests after the preceding records are committed.

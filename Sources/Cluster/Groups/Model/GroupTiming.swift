@@ -14,7 +14,7 @@ package struct GroupTiming: Hashable, Sendable {
         package var range: ClosedRange<Interval>
 
         /// The group's own value within the current limits; nil if it has none.
-        fileprivate func value(of group: GroupID, _ image: MetadataImage) -> Interval? {
+        func value(of group: GroupID, _ image: MetadataImage) -> Interval? {
             let resource = ConfigResource(kind: .group, name: group.text)
             guard let value = image.configurations[resource]?[self.name].flatMap({ Int32($0.trimmed) }) else {
                 return nil

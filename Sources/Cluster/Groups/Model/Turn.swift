@@ -38,6 +38,11 @@ struct GroupTimer: Hashable, Sendable {
         case conversion
         /// The session timeout of a share group member.
         case shareSession(member: String)
+        /// The session timeout of a streams group member, and its deadline to revoke tasks.
+        case streamsSession(member: String)
+        case taskRevocation(member: String)
+        /// A streams group that was empty waits for more members.
+        case initialDelay
     }
 
     let group: GroupID
@@ -84,7 +89,7 @@ struct Deadline: Equatable, Sendable {
 /// The timers of all groups of a coordinator, as a heap with the earliest first. Timers with the same time fire in the
 /// order in which they were added.
 struct GroupTimers: Sendable {
-    struct Entry: Sendable {
+    struct Entry: Comparable, Sendable {
         var instant: Instant
         var timer: GroupTimer
         fileprivate var sequence: UInt64 = 0
@@ -94,12 +99,12 @@ struct GroupTimers: Sendable {
             self.timer = timer
         }
 
-        fileprivate static func < (lhs: Entry, rhs: Entry) -> Bool {
+        static func < (lhs: Entry, rhs: Entry) -> Bool {
             (lhs.instant, lhs.sequence) < (rhs.instant, rhs.sequence)
         }
     }
 
-    private var heap: ContiguousArray<Entry> = []
+    private var heap = MinHeap<Entry>()
     private var sequence: UInt64 = 0
 
     var next: Instant { self.heap.first?.instant ?? .distantFuture }
@@ -108,31 +113,12 @@ struct GroupTimers: Sendable {
         var entry = entry
         entry.sequence = self.sequence
         self.sequence += 1
-        var position = self.heap.count
-        self.heap.append(entry)
-        while position > 0 {
-            let parent = (position - 1) / 2
-            guard self.heap[position] < self.heap[parent] else { return }
-            self.heap.swapAt(position, parent)
-            position = parent
-        }
+        self.heap.add(entry)
     }
 
     /// Removes and returns the first timer that is due at `now`.
     mutating func pop(_ now: Instant) -> Entry? {
         guard let first = self.heap.first, first.instant <= now else { return nil }
-        let last = self.heap.removeLast()
-        guard !self.heap.isEmpty else { return first }
-        self.heap[0] = last
-        var position = 0
-        while true {
-            var smallest = position
-            for child in [2 * position + 1, 2 * position + 2] where child < self.heap.count {
-                if self.heap[child] < self.heap[smallest] { smallest = child }
-            }
-            guard smallest != position else { return first }
-            self.heap.swapAt(position, smallest)
-            position = smallest
-        }
+        return self.heap.pop()
     }
 }

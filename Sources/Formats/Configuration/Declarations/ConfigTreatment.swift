@@ -119,7 +119,6 @@ package enum ConfigTreatment: Hashable, Sendable {
 
     private static let meaninglessByPrefix: [(prefix: String, reason: String)] = [
         ("alter.log.dirs.replication.quota.window.", "moves between log directories are paced evenly"),
-        ("group.streams.", "streams groups are not supported"),
         ("remote.log.index.", "apus.cloud.cache.bytes limits the memory for indexes"),
         ("remote.log.manager.copier.", Self.remoteThreads),
         ("remote.log.manager.copy.quota.", "uploads are paced evenly"),

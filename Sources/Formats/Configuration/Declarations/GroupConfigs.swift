@@ -1,7 +1,7 @@
 /// The configs of groups. If a group has no value, the broker config with the prefix `group.` applies, if there is
 /// one.
 ///
-/// Source: Kafka 4.3, `GroupConfig`, without the configs of streams groups, which are not implemented.
+/// Source: Kafka 4.3, `GroupConfig`.
 enum GroupConfigs {
     static let all: [ConfigKey] = [
         ConfigKey(
@@ -41,5 +41,20 @@ enum GroupConfigs {
         ConfigKey(
             "share.session.timeout.ms", .int, "45000", valid: .atLeast(1), .medium,
             "A member of the share group that is silent for longer is removed."),
+        ConfigKey(
+            "streams.assignment.interval.ms", .int, "1000", valid: .atLeast(0), .medium,
+            "The minimum time between two assignments of the streams group."),
+        ConfigKey(
+            "streams.heartbeat.interval.ms", .int, "5000", valid: .atLeast(1), .medium,
+            "How often the streams group's members send a heartbeat."),
+        ConfigKey(
+            "streams.initial.rebalance.delay.ms", .int, "3000", valid: .atLeast(0), .medium,
+            "How long the streams group waits for more members after it was empty."),
+        ConfigKey(
+            "streams.num.standby.replicas", .int, "0", valid: .atLeast(0), .medium,
+            "The number of standby replicas of each task with a changelog."),
+        ConfigKey(
+            "streams.session.timeout.ms", .int, "45000", valid: .atLeast(1), .medium,
+            "A member of the streams group that is silent for longer is removed."),
     ]
 }

@@ -31,7 +31,7 @@ package enum GroupConfigValidator {
                 return error.message
             }
         }
-        for type in ["consumer", "share"] {
+        for type in ["consumer", "share", "streams"] {
             let (session, heartbeat) = ("\(type).session.timeout.ms", "\(type).heartbeat.interval.ms")
             guard let timeout = values[session], let interval = values[heartbeat], timeout <= interval else { continue }
             return "\(session) must be greater than \(heartbeat)"
@@ -52,7 +52,8 @@ package enum GroupConfigValidator {
 
     private static func limitProblem(_ name: String, _ value: Int64, _ layers: ConfigLayers) -> String? {
         let kind = name.prefix { $0 != "." }
-        let suffix = name.dropFirst(kind.count + 1)
+        // The limit of `streams.num.standby.replicas` is `group.streams.max.standby.replicas`.
+        let suffix = name.dropFirst(kind.count + 1).trimmingPrefix("num.")
         let (least, most) = ("group.\(kind).min.\(suffix)", "group.\(kind).max.\(suffix)")
         if let limit = self.brokerValue(least, layers), value < limit {
             return "\(name) must be greater than or equal to \(least)"

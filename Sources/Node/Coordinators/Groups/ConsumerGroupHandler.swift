@@ -25,8 +25,7 @@ struct ConsumerGroupHandler: Sendable {
     init(calls: GroupCalls, threads: RequestThreads) {
         self.threads = threads
         self.calls = calls
-        self.isConfigured = calls.services.configuration.settings.list("group.coordinator.rebalance.protocols")
-            .contains { $0.lowercased() == GroupType.consumer.rawValue }
+        self.isConfigured = calls.isConfigured(.consumer)
     }
 
     private var isEnabled: Bool {

@@ -3,11 +3,14 @@ import Serving
 
 /// The table of served APIs for groups.
 enum GroupAPIs {
-    static func rows(_ calls: GroupCalls, gate: TransactionGate, threads: RequestThreads) -> [ServedAPI] {
+    static func rows(
+        _ calls: GroupCalls, gate: TransactionGate, topicCreation: AutoTopicCreation, threads: RequestThreads
+    ) -> [ServedAPI] {
         let membership = MembershipHandler(calls: calls)
         let administration = GroupAdministrationHandler(calls: calls)
         let consumers = ConsumerGroupHandler(calls: calls, threads: threads)
         let shares = ShareGroupHandler(calls: calls)
+        let streams = StreamsGroupHandler(calls: calls, topicCreation: topicCreation)
         let commit = OffsetCommitHandler(calls: calls)
         let transactionalCommit = TxnOffsetCommitHandler(calls: calls, gate: gate)
         let fetch = OffsetFetchHandler(calls: calls)
@@ -32,6 +35,11 @@ enum GroupAPIs {
             },
             ServedAPI(.shareGroupHeartbeat, 1...1) { try shares.heartbeat($0) },
             ServedAPI(.shareGroupDescribe, 1...1, largeRequests: large) { try shares.describe($0) },
+            ServedAPI(.streamsGroupHeartbeat, 0...1, largeRequests: large) { try streams.heartbeat($0) },
+            ServedAPI(.streamsGroupDescribe, 0...1, largeRequests: large) { try streams.describe($0) },
+            ServedAPI(.streamsGroupTopologyDescriptionUpdate, 0...0, largeRequests: large) {
+                try streams.updateTopologyDescription($0)
+            },
         ]
     }
 

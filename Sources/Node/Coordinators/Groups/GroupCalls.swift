@@ -18,6 +18,12 @@ struct GroupCalls: Sendable {
 
     typealias Reply = @Sendable (CoordinatorReply<GroupAnswer>) -> Void
 
+    /// Whether `group.coordinator.rebalance.protocols` has this type of groups.
+    func isConfigured(_ type: GroupType) -> Bool {
+        self.services.configuration.settings.list("group.coordinator.rebalance.protocols")
+            .contains { $0.lowercased() == type.rawValue }
+    }
+
     /// Passes a request to the coordinator of `group` if the caller is authorized. `reply` is called once on any
     /// thread.
     func ask(_ request: Request, of group: String, _ question: GroupRequest, reply: @escaping Reply) {
@@ -160,6 +166,19 @@ extension GroupConfiguration {
             between: "group.share.min.assignment.interval.ms", and: "group.share.max.assignment.interval.ms")
         self.shareMemberCountMax = settings.int("group.share.max.size")
         self.shareRetryInterval = settings.interval("group.share.initialize.retry.interval.ms")
+        self.streamsTiming.session.read(
+            settings, "group.streams.session.timeout.ms",
+            between: "group.streams.min.session.timeout.ms", and: "group.streams.max.session.timeout.ms")
+        self.streamsTiming.heartbeat.read(
+            settings, "group.streams.heartbeat.interval.ms",
+            between: "group.streams.min.heartbeat.interval.ms", and: "group.streams.max.heartbeat.interval.ms")
+        self.streamsTiming.assignment.read(
+            settings, "group.streams.assignment.interval.ms",
+            between: "group.streams.min.assignment.interval.ms", and: "group.streams.max.assignment.interval.ms")
+        self.streamsInitialDelay.value = settings.interval("group.streams.initial.rebalance.delay.ms")
+        self.streamsMemberCountMax = settings.int("group.streams.max.size")
+        self.streamsStandbyCount = settings.int("group.streams.num.standby.replicas")
+        self.streamsStandbyCountMax = settings.int("group.streams.max.standby.replicas")
     }
 }
 
@@ -190,7 +209,7 @@ extension Logger {
                 ["group": LogValue("\(group)"), "generation": LogValue(generation), "members": LogValue(memberCount)])
         case .epochBegan(let group, let type, let epoch, let cause, _):
             self.info(
-                type == .share ? "share group rebalances" : "consumer group rebalances",
+                "\(type.rawValue) group rebalances",
                 ["group": LogValue("\(group)"), "epoch": LogValue(epoch), "cause": LogValue(cause.rawValue)])
         case .memberExpired(let group, let member):
             self.info(

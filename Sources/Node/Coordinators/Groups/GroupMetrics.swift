@@ -16,6 +16,7 @@ final class GroupMetrics: Sendable {
         .classic: ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"],
         .consumer: ["Empty", "Assigning", "Reconciling", "Stable"],
         .share: ["Empty", "Stable"],
+        .streams: ["Empty", "NotReady", "Assigning", "Reconciling", "Stable"],
     ]
 
     init() {

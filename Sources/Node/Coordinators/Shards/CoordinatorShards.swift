@@ -165,8 +165,7 @@ package final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipOb
 package enum CoordinatorKey {
     /// `abs(hashCode) % partitions`, with Java's hash of the UTF-16 code units; 0 if the hash is the minimum integer.
     package static func partition(of id: String, count: Int) -> PartitionIndex {
-        var hash: Int32 = 0
-        for unit in id.utf16 { hash = hash &* 31 &+ Int32(unit) }
+        let hash = id.javaHashCode
         return PartitionIndex(rawValue: hash == .min ? 0 : abs(hash) % Int32(clamping: count))
     }
 

@@ -78,6 +78,7 @@ enum AccessTable {
         (.shareGroupDescribe, [.group(.describe), .topic(.describe)]),
         (.streamsGroupHeartbeat, [.group(.read), .topic(.describe)]),
         (.streamsGroupDescribe, [.group(.describe), .topic(.describe)]),
+        (.streamsGroupTopologyDescriptionUpdate, [.group(.read)]),
         (.shareFetch, [.group(.read), .topic(.read)]),
         (.shareAcknowledge, [.group(.read), .topic(.read)]),
         (.describeShareGroupOffsets, [.group(.describe), .topic(.describe)]),

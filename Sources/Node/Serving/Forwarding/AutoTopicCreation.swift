@@ -27,23 +27,38 @@ package final class AutoTopicCreation: Sendable {
     /// Sends a CreateTopics request for those of `names` that are not already being created. It is sent on behalf of
     /// `caller`, or of this broker if `caller` is nil, which is used for internal topics. Thread-safe.
     package func create(_ names: [String], for caller: Caller?) {
+        self.create(names.map { self.topic(named: $0) }, for: caller) { results in
+            if caller == nil { self.noteRefusals(in: results) }
+        }
+    }
+
+    /// The same for topics with their own settings.
+    ///
+    /// - Parameter completion: gets the controller's results on any thread. It is not called if there are none.
+    package func create(
+        _ topics: [CreateTopicsRequest.CreatableTopic], for caller: Caller?,
+        completion: @escaping @Sendable ([CreateTopicsResponse.CreatableTopicResult]) -> Void
+    ) {
         let fresh = self.underWay.withLock { underWay in
-            names.filter { !InternalTopic.isOwn($0) && underWay.insert($0).inserted }
+            topics.filter { !InternalTopic.isOwn($0.name) && underWay.insert($0.name).inserted }
         }
         guard !fresh.isEmpty else { return }
-        let timeout = self.configuration.network.requestTimeout
         var request = CreateTopicsRequest()
-        request.timeoutMs = Int32(clamping: timeout.milliseconds)
-        request.topics = fresh.map { self.topic(named: $0) }
-        let done: @Sendable () -> Void = {
-            self.underWay.withLock { $0.subtract(fresh) }
+        request.timeoutMs = Int32(clamping: self.configuration.network.requestTimeout.milliseconds)
+        request.topics = fresh
+        let done: @Sendable (CreateTopicsResponse?) -> Void = { response in
+            if let response { completion(response.topics) }
+            self.underWay.withLock { $0.subtract(fresh.map(\.name)) }
         }
         if let caller {
-            self.queue.send(Self.frame(request, clientID: caller.clientID), from: caller) { _ in done() }
+            self.queue.send(Self.frame(request, clientID: caller.clientID), from: caller) { result in
+                guard case .success(let forwarded) = result else { return done(nil) }
+                done(forwarded.envelope.responseData.flatMap(Self.response))
+            }
         } else {
             self.queue.send(request, isMisdirected: { $0.topics.contains { $0.errorCode == .notController } }) {
-                if case .success(let response) = $0 { self.noteRefusals(in: response) }
-                done()
+                guard case .success(let response) = $0 else { return done(nil) }
+                done(response)
             }
         }
     }
@@ -67,8 +82,8 @@ package final class AutoTopicCreation: Sendable {
             + "start, uncordon or recommission brokers, or lower that config"
     }
 
-    private func noteRefusals(in response: CreateTopicsResponse) {
-        for topic in response.topics where InternalTopic.isInternal(topic.name) {
+    private func noteRefusals(in results: [CreateTopicsResponse.CreatableTopicResult]) {
+        for topic in results where InternalTopic.isInternal(topic.name) {
             let exists = topic.errorCode == .noError || topic.errorCode == .topicAlreadyExists
             let refusal = (topic.errorCode, topic.errorMessage ?? "\(topic.errorCode)")
             self.refusals.withLock { $0[topic.name] = exists ? nil : refusal }
@@ -120,12 +135,7 @@ package final class AutoTopicCreation: Sendable {
             ("segment.bytes", "\(shape.segmentBytes)"),
         ]
         if let minimum = shape.minInsyncReplicas { values.append(("min.insync.replicas", "\(minimum)")) }
-        topic.configs = values.map { name, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            config.name = name
-            config.value = value
-            return config
-        }
+        topic.configs = values.map { .init($0, $1) }
         return topic
     }
 
@@ -140,5 +150,25 @@ package final class AutoTopicCreation: Sendable {
         writer.writeUnsignedVarint(0)
         request.encode(into: &writer, version: version)
         return writer.finish()
+    }
+
+    /// The body of the response to such a request; nil if it is damaged, and the client's next request tries again.
+    private static func response(_ frame: ByteSlice) -> CreateTopicsResponse? {
+        var reader = ByteReader(frame)
+        do throws(DecodeError) {
+            _ = try reader.readInt32()
+            try reader.skipTaggedFields()
+            return try CreateTopicsResponse(from: &reader, version: CreateTopicsRequest.validVersions.upperBound)
+        } catch {
+            return nil
+        }
+    }
+}
+
+extension CreateTopicsRequest.CreatableTopicConfig {
+    package init(_ name: String, _ value: String) {
+        self.init()
+        self.name = name
+        self.value = value
     }
 }

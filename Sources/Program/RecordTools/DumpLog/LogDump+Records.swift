@@ -93,16 +93,14 @@ extension LogDump {
         do throws(DecodeError) {
             let stored = EncodedRecord(key: record.key ?? .empty, value: record.value)
             guard let decoded = try GroupRecord.decode(stored, producer: nil),
-                let content = Mirror(reflecting: decoded).children.first
+                var content = Mirror(reflecting: decoded).children.first
             else { return self.plain(record) }
+            if case .streams(let streams) = decoded, let inner = Mirror(reflecting: streams).children.first {
+                content = inner
+            }
             // The associated values of the case are the key and the value.
             let parts = Mirror(reflecting: content.value).children.map { ReflectedValue.json($0.value) }
-            guard case .unserved = decoded else {
-                return [
-                    .text("record", content.label ?? ""), DumpField("key", parts[0]), DumpField("value", parts[1]),
-                ]
-            }
-            return self.plain(record)
+            return [.text("record", content.label ?? ""), DumpField("key", parts[0]), DumpField("value", parts[1])]
         } catch {
             report.problem(at: position, "cannot decode the group record with offset \(record.offset): \(error)")
             return self.plain(record)

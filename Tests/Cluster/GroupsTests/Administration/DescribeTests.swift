@@ -74,23 +74,4 @@ struct DescribeTests {
         expected.errorMessage = "Group g not found."
         #expect(try harness.ask(.describeGroup("g"), version: 6) == .describeGroup(expected))
     }
-
-    @Test("A streams group of Kafka keeps its id and cannot be joined or deleted")
-    func streamsGroup() throws {
-        var key = ByteWriter()
-        key.writeInt16(StreamsGroupMetadataKey.recordType)
-        key.writeString("streams", compact: false)
-        var value = ByteWriter()
-        value.writeInt16(0)
-        StreamsGroupMetadataValue().encode(into: &value, version: 0)
-        let record = EncodedRecord(key: key.finish(), value: value.finish())
-        let harness = Harness()
-        try harness.load([record])
-        #expect(harness.joined(harness.join(Harness.joinRequest("streams")))?.errorCode == .inconsistentGroupProtocol)
-        #expect(try harness.delete("streams") == .unsupportedVersion)
-        let all = try harness.ask(.listGroups(ListGroupsRequest()))
-        #expect(all == .listGroups([Self.listed("streams", "streams", "Empty", "streams")]))
-        try harness.load([record, EncodedRecord(key: record.key, value: nil)])
-        #expect(harness.coordinator.groupCount == 0)
-    }
 }

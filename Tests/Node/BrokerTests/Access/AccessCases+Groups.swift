@@ -91,6 +91,21 @@ extension AccessCase {
         AccessCase("DeleteShareGroupOffsets", [Self.group(.delete)], denial: .groupAuthorizationFailed) {
             try $0.ask(DeleteShareGroupOffsetsRequest.of("reports"), through: $1).errorCode
         },
+        AccessCase("StreamsGroupHeartbeat", [Self.group(.read)], denial: .groupAuthorizationFailed) {
+            var request = StreamsGroupHeartbeatRequest()
+            request.groupId = "reports"
+            return try $0.ask(request, through: $1).errorCode
+        },
+        AccessCase("StreamsGroupDescribe", [Self.group(.describe)], denial: .groupAuthorizationFailed) {
+            var request = StreamsGroupDescribeRequest()
+            request.groupIds = ["reports"]
+            return try $0.ask(request, through: $1).groups.first?.errorCode
+        },
+        AccessCase("StreamsGroupTopologyDescriptionUpdate", [Self.group(.read)], denial: .groupAuthorizationFailed) {
+            var request = StreamsGroupTopologyDescriptionUpdateRequest()
+            request.groupId = "reports"
+            return try $0.ask(request, through: $1).errorCode
+        },
         // The response omits groups that the caller may not describe.
         AccessCase("ListGroups", [Self.group(.describe)], [.cluster(.describe)], denial: .groupAuthorizationFailed) {
             node, client in

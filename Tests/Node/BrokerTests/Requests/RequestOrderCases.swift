@@ -242,6 +242,19 @@ struct OrderCases {
                 ($0.rebalanceTimeoutMs, $0.subscribedTopicNames, $0.topicPartitions) = (600_000, [self.topic], [])
             },
             OrderedRequest(ConsumerGroupDescribeRequest.self, 1) { $0.groupIds = ["new"] },
+            OrderedRequest(StreamsGroupHeartbeatRequest.self, 1) {
+                $0.groupId = "app"
+                $0.memberId = "m"
+                $0.memberEpoch = self.number % 2 == 0 ? 0 : -1
+                $0.rebalanceTimeoutMs = 600_000
+                $0.activeTasks = []
+                $0.standbyTasks = []
+                $0.warmupTasks = []
+                guard $0.memberEpoch == 0 else { return }
+                $0.topology = made(.init()) { $0.subtopologies = [made(.init()) { $0.sourceTopics = [self.topic] }] }
+            },
+            OrderedRequest(StreamsGroupDescribeRequest.self, 1) { $0.groupIds = ["app"] },
+            OrderedRequest(StreamsGroupTopologyDescriptionUpdateRequest.self, 0) { $0.groupId = "app" },
             OrderedRequest(ShareGroupHeartbeatRequest.self, 1, hasAfterEffects: true) {
                 ($0.groupId, $0.memberId, $0.memberEpoch) = ("shared", "m", self.number % 2 == 0 ? 0 : -1)
                 $0.subscribedTopicNames = [self.topic]

@@ -1,0 +1,98 @@
+import ApusCore
+import Groups
+import Testing
+
+@Suite struct StickyAssignorTests {
+    private typealias Member = StickyAssignor.Member
+
+    private static func tasks(_ replicas: Set<TaskReplica>, _ role: TaskReplica.Role) -> Set<StreamsTask> {
+        Set(replicas.filter { $0.role == role }.map(\.task))
+    }
+
+    private static func replicas(_ partitions: [PartitionIndex], _ role: TaskReplica.Role) -> Set<TaskReplica> {
+        Set(partitions.map { TaskReplica(StreamsTask("0", $0), role) })
+    }
+
+    private func active(taskCount: Int32, _ members: [Member]) -> [[Int32]] {
+        StickyAssignor.assign([.init(id: "0", taskCount: taskCount, isStateful: true)], to: members, standbyCount: 0)
+            .map { Self.tasks($0, .active).map(\.partition.rawValue).sorted() }
+    }
+
+    /// Checks all promises of the assignor that do not depend on the previous assignment.
+    private func check(
+        _ result: [Set<TaskReplica>], _ subtopologies: [StickyAssignor.Subtopology], _ members: [Member], standbys: Int
+    ) {
+        let counts = result.map { Self.tasks($0, .active).count }
+        #expect(counts.max() ?? 0 <= (counts.min() ?? 0) + 1)
+        var holders: [StreamsTask: [(process: String, role: TaskReplica.Role)]] = [:]
+        for (member, replicas) in zip(members, result) {
+            for replica in replicas { holders[replica.task, default: []].append((member.process, replica.role)) }
+        }
+        #expect(holders.count == subtopologies.reduce(0) { $0 + Int($1.taskCount) })
+        let stateful = Set(subtopologies.filter(\.isStateful).map(\.id))
+        let replicaCount = min(standbys + 1, Set(members.map(\.process)).count)
+        let isRight = holders.allSatisfy { task, holders in
+            let wanted = stateful.contains(task.subtopology) ? replicaCount : 1
+            return holders.count == wanted && Set(holders.map(\.process)).count == wanted
+                && holders.count { $0.role == .active } == 1
+        }
+        #expect(isRight)
+    }
+
+    @Test(
+        "Random groups are balanced, have their standbys, and move no more active tasks than necessary",
+        arguments: 1...40)
+    func random(seed: Int) {
+        var random = SeededRandom(seed: UInt64(seed))
+        let subtopologies = (0..<Int.random(in: 1...4, using: &random)).map {
+            StickyAssignor.Subtopology(
+                id: "\($0)", taskCount: .random(in: 1...12, using: &random), isStateful: .random(using: &random))
+        }
+        let taskCount = subtopologies.reduce(0) { $0 + Int($1.taskCount) }
+        let standbys = Int.random(in: 0...2, using: &random)
+        var members: [Member] = []
+        for _ in 0..<20 {
+            members.removeAll { _ in Int.random(in: 0..<4, using: &random) == 0 }
+            for _ in 0..<Int.random(in: 1...3, using: &random) {
+                members.append(Member(process: "\(Int.random(in: 0..<4, using: &random))"))
+            }
+            let result = StickyAssignor.assign(subtopologies, to: members, standbyCount: standbys)
+            self.check(result, subtopologies, members, standbys: standbys)
+            let before = members.map { Self.tasks($0.previous, .active) }
+            let kept = zip(before, result).reduce(0) { $0 + $1.0.intersection(Self.tasks($1.1, .active)).count }
+            let share = taskCount / members.count
+            let spare = min(taskCount % members.count, before.count { $0.count > share })
+            #expect(kept == before.reduce(spare) { $0 + min($1.count, share) })
+            for index in members.indices { members[index].previous = result[index] }
+        }
+    }
+
+    @Test("A task without an owner goes to its standby, or to a process with its state")
+    func stateDecides() {
+        #expect(
+            self.active(
+                taskCount: 2, [Member(process: "p", previous: Self.replicas([1], .standby)), Member(process: "q")])
+                == [[1], [0]])
+        #expect(
+            self.active(taskCount: 2, [Member(process: "p", stored: [StreamsTask("0", 1)]), Member(process: "q")])
+                == [[1], [0]])
+        let owner = Member(process: "p", previous: Self.replicas([0, 1], .active))
+        #expect(self.active(taskCount: 3, [owner, Member(process: "q"), Member(process: "p")]) == [[0], [2], [1]])
+    }
+
+    @Test("Fewer tasks than threads are spread over the processes")
+    func processes() {
+        let members = ["p", "p", "p", "q", "q", "q"].map { Member(process: $0) }
+        #expect(self.active(taskCount: 2, members) == [[0], [], [], [1], [], []])
+    }
+
+    @Test("A large group keeps its active tasks and standbys when nothing has changed")
+    func largeGroup() {
+        let subtopologies = (0..<20).map { StickyAssignor.Subtopology(id: "\($0)", taskCount: 250, isStateful: true) }
+        var members = (0..<500).map { Member(process: "\($0 / 4)") }
+        let result = StickyAssignor.assign(subtopologies, to: members, standbyCount: 2)
+        self.check(result, subtopologies, members, standbys: 2)
+        for index in members.indices { members[index].previous = result[index] }
+        #expect(StickyAssignor.assign(subtopologies, to: members, standbyCount: 2) == result)
+    }
+}
