@@ -68,6 +68,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case acknowledgedCommitted = "acknowledged-committed"
     /// In each generation of a group, a partition is assigned to one member.
     case oneOwner = "one-owner"
+    /// No task of a streams group runs twice: once a member has it, the earlier owner can no longer commit for it.
+    case oneRunner = "one-runner"
     /// Committed offsets of groups stay until they are replaced by later ones.
     case keptCommits = "kept-commits"
     /// `read_committed` consumers and groups see all records of a committed transaction and none of other transactions.

@@ -36,8 +36,7 @@ package struct SeedPlan: Sendable {
     package var accessPause: Interval?
     /// The number of members in each consumer group.
     package var groupMembers: [Int] = []
-    /// Whether these groups use the protocol of KIP-848.
-    package var usesConsumerProtocol = false
+    package var groupProtocol = GroupProtocolKind.classic
     package var transactionalClients = 0
     /// The configs of their topic.
     package var transactionSettings: [String: String] = [:]
@@ -257,18 +256,23 @@ package struct SeedPlan: Sendable {
         for (key, value) in properties { self.shape.properties[key] = "\(value)" }
     }
 
-    /// Half of the seeds with groups use the consumer protocol.
+    /// The seeds with groups use each of the three protocols equally often.
     private mutating func drawGroupProtocol(_ tree: RandomTree) {
         var random = tree.generator
-        guard !self.groupMembers.isEmpty, Bool.random(using: &random) else { return }
-        self.usesConsumerProtocol = true
+        guard !self.groupMembers.isEmpty else { return }
+        self.groupProtocol = [.classic, .consumer, .streams][Int.random(in: 0..<3, using: &random)]
+        guard self.groupProtocol != .classic else { return }
         let session = GroupWorkload.consumerSessionMs
-        let properties = [
+        var properties = [
             "session.timeout.ms": session, "min.session.timeout.ms": session,
             "heartbeat.interval.ms": session / 10, "min.heartbeat.interval.ms": session / 10,
             "assignment.interval.ms": Int.random(in: 0...1, using: &random) * 200,
         ]
-        for (key, value) in properties { self.shape.properties["group.consumer.\(key)"] = "\(value)" }
+        if self.groupProtocol == .streams {
+            properties["initial.rebalance.delay.ms"] = Int.random(in: 0...1, using: &random) * 100
+            properties["num.standby.replicas"] = StreamsApplication.standbyCount
+        }
+        for (key, value) in properties { self.shape.properties["group.\(self.groupProtocol).\(key)"] = "\(value)" }
     }
 
     /// Sessions, timeouts and compactions need time, and fast producers would use up the events.

@@ -67,7 +67,7 @@ package final class SimulationRun {
         if !scenario.groupMembers.isEmpty {
             self.workloads.append(
                 GroupWorkload(
-                    self.context, memberCounts: scenario.groupMembers, isIncremental: scenario.usesConsumerProtocol,
+                    self.context, memberCounts: scenario.groupMembers, kind: scenario.groupProtocol,
                     restartPause: .seconds(5)))
         }
         if scenario.transactionalClients > 0 {

@@ -1,9 +1,7 @@
 import ApusCore
-import ClusterMetadata
-import KafkaProtocol
 
-/// A consumer with the group protocol of KIP-848. It commits offsets, also of partitions that it is about to give up.
-/// Sometimes it leaves the group or pauses for longer than its session timeout.
+/// A member of a consumer group (KIP-848) or of a streams group. It commits offsets, also of partitions that it is about
+/// to give up. Sometimes it leaves the group or pauses for longer than its session timeout.
 ///
 /// Transitions: finding the coordinator -> heartbeat -> giving up partitions -> fetching the offsets of new ones ->
 /// working -> heartbeat ...
@@ -19,7 +17,7 @@ final class ConsumerGroupMember: GroupMember, @unchecked Sendable {
     private let link: CoordinatorLink
     private let group: ConsumingGroup
     private let behavior: MemberBehavior
-    private let assignor: String
+    private let heartbeats: any HeartbeatProtocol
     private var random: SeededRandom
     private var joinCount = 0
     private var epoch: Int32 = 0
@@ -36,7 +34,13 @@ final class ConsumerGroupMember: GroupMember, @unchecked Sendable {
         self.group = group
         self.behavior = behavior
         self.random = random
-        self.assignor = Bool.random(using: &self.random) ? "uniform" : "range"
+        let choice = Bool.random(using: &self.random)
+        if let application = group.application {
+            self.heartbeats = StreamsHeartbeats(self.link, of: group, application, behavior, sharesProcess: choice)
+        } else {
+            self.heartbeats = ConsumerHeartbeats(
+                link: self.link, group: group, behavior: behavior, assignor: choice ? "uniform" : "range")
+        }
     }
 
     /// In the end, every partition must have an owner.
@@ -63,6 +67,7 @@ final class ConsumerGroupMember: GroupMember, @unchecked Sendable {
     private func forget() {
         (self.epoch, self.holdings, self.released, self.isSettled) = (0, [:], [:], false)
         self.group.assignments[self.link.name] = nil
+        self.group.application?.members[self.link.name] = nil
     }
 
     private func recover(from error: ErrorCode?) {
@@ -71,39 +76,18 @@ final class ConsumerGroupMember: GroupMember, @unchecked Sendable {
         self.link.later { self.find() }
     }
 
-    private func heartbeat(epoch: Int32) -> ConsumerGroupHeartbeatRequest {
-        var request = ConsumerGroupHeartbeatRequest()
-        request.groupId = self.group.id
-        request.memberId = self.memberID
-        request.memberEpoch = epoch
-        return request
-    }
-
     private func sendHeartbeat() {
         if self.epoch == 0 { self.joinCount += 1 }
-        var request = self.heartbeat(epoch: self.epoch)
-        request.rebalanceTimeoutMs = Int32(clamping: self.behavior.rebalanceTimeout.milliseconds)
-        request.subscribedTopicNames = self.group.topics
-        request.serverAssignor = self.assignor
-        request.topicPartitions = self.group.topics.compactMap { name in
-            var owned = ConsumerGroupHeartbeatRequest.TopicPartitions()
-            owned.topicId = self.metadata.topic(named: name)?.id ?? .zero
-            owned.partitions = self.holdings.keys.filter { $0.topic == name }.map(\.partition).sorted()
-            return owned.partitions.isEmpty ? nil : owned
-        }
-        self.link.ask(request) { response in
-            guard let response, response.errorCode == .noError else { return self.recover(from: response?.errorCode) }
-            if response.memberEpoch != self.epoch { self.released = [:] }
-            self.epoch = response.memberEpoch
-            let assigned = (response.assignment?.topicPartitions ?? []).flatMap { topic in
-                let name = self.metadata.topic(id: topic.topicId)?.name ?? ""
-                return topic.partitions.map { TopicPartition(topic: name, partition: $0) }
+        self.heartbeats.send(as: self.memberID, epoch: self.epoch, owned: self.holdings.keys.sorted()) { reply in
+            switch reply {
+            case .failed(let error): self.recover(from: error)
+            case .done(let (epoch, assigned)):
+                if epoch != self.epoch { self.released = [:] }
+                self.epoch = epoch
+                self.reconcile(assigned.sorted())
             }
-            self.reconcile(assigned.sorted())
         }
     }
-
-    private var metadata: MetadataImage { self.group.context.watch.memory.metadata }
 
     private func reconcile(_ assigned: [TopicPartition]) {
         self.group.assignments[self.link.name] = assigned
@@ -146,7 +130,7 @@ final class ConsumerGroupMember: GroupMember, @unchecked Sendable {
     private func leave() {
         self.isAway = true
         self.forget()
-        self.link.ask(self.heartbeat(epoch: -1)) { _ in
+        self.heartbeats.leave(as: self.memberID) {
             self.link.later(self.behavior.sessionTimeout) {
                 self.isAway = self.isWinding
                 if !self.isAway { self.find() }

@@ -6,23 +6,31 @@ final class ConsumingGroup {
     let id: String
     let topics: [String]
     let context: WorkloadContext
+    /// Nil unless it is a streams group.
+    let application: StreamsApplication?
     private(set) var ledger: GroupLedger
     /// The latest assignment of each running member with the consumer protocol, by machine.
     var assignments: [String: [TopicPartition]] = [:]
 
     private static let offsetsTopic = "__consumer_offsets"
 
-    init(_ id: String, topics: [String], isIncremental: Bool = false, context: WorkloadContext) {
+    init(_ id: String, topics: [String], kind: GroupProtocolKind = .classic, context: WorkloadContext) {
         self.id = id
-        self.topics = topics
+        self.application = kind == .streams ? StreamsApplication(id, sources: topics) : nil
+        self.topics = topics + (self.application.map { [$0.repartitionTopic] } ?? [])
         self.context = context
-        self.ledger = GroupLedger(group: id, isIncremental: isIncremental)
+        self.ledger = GroupLedger(group: id, isIncremental: kind != .classic, hasTasks: kind == .streams)
     }
 
     /// All partitions that the group reads, in ascending order.
-    var partitions: [TopicPartition] { self.topics.compactMap { self.context.topic($0) }.flatMap(\.partitions) }
+    var partitions: [TopicPartition] {
+        self.topics.compactMap { self.context.topic($0) }.flatMap(\.partitions)
+            + (self.application?.statefulTasks ?? [])
+    }
 
-    var isFullyAssigned: Bool { Set(self.assignments.values.joined()).isSuperset(of: self.partitions) }
+    var isFullyAssigned: Bool {
+        Set(self.assignments.values.joined()).isSuperset(of: self.partitions) && self.application?.isAtRest != false
+    }
 
     /// Notes that a member sends a commit.
     func commit(_ offset: Offset, of partition: TopicPartition, in generation: Int32) -> GroupLedger.Commit {
@@ -39,7 +47,13 @@ final class ConsumingGroup {
     }
 
     /// Whether the group has no coordinator, because too few replicas of `__consumer_offsets` are running.
-    var isOutOfService: Bool { self.context.isOutOfService(Self.offsetsTopic) }
+    /// The same goes for the internal topics of a streams group until they exist.
+    var isOutOfService: Bool {
+        let missing = (self.application?.internalTopics ?? []).filter {
+            self.context.watch.memory.metadata.topic(named: $0) == nil
+        }
+        return (missing + [Self.offsetsTopic]).contains(where: self.context.isOutOfService)
+    }
 }
 
 extension WorkloadContext {

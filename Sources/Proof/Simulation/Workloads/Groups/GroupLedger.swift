@@ -35,15 +35,19 @@ package struct GroupLedger {
 
     package let group: String
     private let isIncremental: Bool
+    private let hasTasks: Bool
     /// The latest generation in which a member has received its assignment.
     package private(set) var newestGeneration: Int32 = -1
     private var owners: [Int32: [TopicPartition: String]] = [:]
     private var standings: [TopicPartition: Standing] = [:]
     private var commitCount = 0
 
-    /// - Parameter isIncremental: whether members keep their partitions while others move (KIP-848). The generation of a
-    ///   partition is then the member epoch in which its owner got it.
-    package init(group: String, isIncremental: Bool = false) {
+    /// - Parameters:
+    ///   - isIncremental: whether members keep their partitions while others move (KIP-848). The generation of a
+    ///     partition is then the member epoch in which its owner got it.
+    ///   - hasTasks: whether each partition stands for a task of a streams group.
+    package init(group: String, isIncremental: Bool = false, hasTasks: Bool = false) {
+        self.hasTasks = hasTasks
         self.isIncremental = isIncremental
         self.group = group
     }
@@ -57,7 +61,7 @@ package struct GroupLedger {
             let owner = self.owners[generation]?[partition]
             guard owner == nil || owner == member else {
                 throw Violation(
-                    .oneOwner,
+                    self.hasTasks ? .oneRunner : .oneOwner,
                     "\(self.group) gave \(partition) to \(owner ?? "") and \(member) in generation \(generation)")
             }
             self.owners[generation, default: [:]][partition] = member
@@ -86,7 +90,7 @@ package struct GroupLedger {
         case .acknowledged:
             if commit.generation < commit.newestGeneration {
                 throw Violation(
-                    .keptCommits,
+                    self.hasTasks ? .oneRunner : .keptCommits,
                     "\(self.group) accepted a commit of generation \(commit.generation) for \(commit.partition) in generation "
                         + "\(commit.newestGeneration)")
             }

@@ -1,8 +1,17 @@
 package import ApusCore
 
-/// Consumer groups that share topics. Their members join, leave, pause and crash.
+/// The protocol of the members of simulated groups.
+package enum GroupProtocolKind: Sendable {
+    case classic
+    /// KIP-848.
+    case consumer
+    /// KIP-1071.
+    case streams
+}
+
+/// Groups that share topics. Their members join, leave, pause and crash.
 package final class GroupWorkload: Workload {
-    package let name = "groups"
+    package let name: String
     private let context: WorkloadContext
     private let groups: [ConsumingGroup]
     private var members: [any GroupMember] = []
@@ -10,21 +19,22 @@ package final class GroupWorkload: Workload {
     private let restartPause: Interval
     private var isWinding = false
 
-    /// With the consumer protocol, the brokers define the session timeout.
+    /// Unless the protocol is classic, the brokers define the session timeout.
     static let consumerSessionMs = 1000
 
     /// - Parameters:
     ///   - memberCounts: the number of members in each group.
-    ///   - isIncremental: whether the members use the consumer protocol (KIP-848).
     ///   - restartPause: the mean interval between crashes of members.
-    package init(_ context: WorkloadContext, memberCounts: [Int], isIncremental: Bool, restartPause: Interval) {
+    package init(_ context: WorkloadContext, memberCounts: [Int], kind: GroupProtocolKind, restartPause: Interval) {
+        let isIncremental = kind != .classic
+        self.name = kind == .streams ? "streams-groups" : "groups"
         self.context = context
         self.random = context.random("groups")
         self.restartPause = restartPause
         // Deleting a topic also deletes its committed offsets, so these topics are never deleted.
         let topics = context.topics.filter { !$0.isEphemeral }.map(\.name)
         self.groups = memberCounts.indices.map {
-            ConsumingGroup("group-\($0 + 1)", topics: topics, isIncremental: isIncremental, context: context)
+            ConsumingGroup("group-\($0 + 1)", topics: topics, kind: kind, context: context)
         }
         for (place, count) in memberCounts.enumerated() {
             let session =
@@ -33,9 +43,9 @@ package final class GroupWorkload: Workload {
                 pause: .milliseconds(Int64(session / 10)), sessionTimeout: .milliseconds(Int64(session)),
                 rebalanceTimeout: .milliseconds(Int64(session * 2)))
             for index in 0..<count {
-                let kind: any GroupMember.Type = isIncremental ? ConsumerGroupMember.self : ClassicGroupMember.self
+                let type: any GroupMember.Type = isIncremental ? ConsumerGroupMember.self : ClassicGroupMember.self
                 self.members.append(
-                    kind.init(
+                    type.init(
                         context.makeClient("member"), of: self.groups[place], behavior: behavior,
                         random: context.random("member", place * 100 + index)))
             }
