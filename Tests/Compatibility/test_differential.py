@@ -18,6 +18,7 @@ from differential.planted import GROUP, PRODUCERS
 from differential.sequences import THEMES, Sequence
 from differential.shares import ShareSequence
 from differential.side import Step, running
+from differential.streams import StreamsSequence
 from tools import needs_kafka
 
 RUNNER = "scripts/compatibility.sh"
@@ -75,7 +76,7 @@ def test_random_requests(sides, theme, tmp_path):
         key: [one for one in served if one in apus.versions.get(key, ())] for key, served in kafka.versions.items()
     }
     for seed in seeds():
-        sequence = (GENERATORS | {"share": ShareSequence}).get(theme, Sequence)(theme, seed, versions)
+        sequence = (GENERATORS | {"share": ShareSequence, "streams": StreamsSequence}).get(theme, Sequence)(theme, seed, versions)
         options = {"is_planted": theme == "counters"}
         steps, found = play(sides, (sequence.next() for _ in range(STEP_COUNT)), sequence.learn, **options)
         # Kafka does some work after it responds. A difference that comes from timing does not occur twice more.

@@ -37,6 +37,8 @@ KEYS = (
     "EntityName",
     "Entity",
     "ProducerId",
+    "SubtopologyId",
+    "StatusCode",
 )
 ORDERED = {"Synonyms", "ReplicaNodes", "Replicas", "Batches", "AbortedTransactions"}
 AWAIT_MEMBERS = {"JoinGroup", "SyncGroup"}
@@ -52,6 +54,7 @@ CHANGE_METADATA = {
     "AlterClientQuotas",
     "AlterUserScramCredentials",
     "AlterPartitionReassignments",
+    "StreamsGroupHeartbeat",
 }
 END_TRANSACTIONS = {"EndTxn", "InitProducerId"}
 CHANGE_LOGS = END_TRANSACTIONS | {"Produce", "DeleteRecords"}
@@ -117,6 +120,8 @@ def differences(step, kafka, apus, run):
 
 def probes(step):
     """The requests that show the state after a step, so that a difference appears at the step that causes it."""
+    if step.api == "StreamsGroupHeartbeat":
+        return [Step(step.number, "StreamsGroupDescribe", 0, {"GroupIds": [step.fields["GroupId"]]})]
     if step.api in AWAIT_MEMBERS | {"LeaveGroup", "ConsumerGroupHeartbeat", "OffsetCommit"}:
         return [
             Step(step.number, "DescribeGroups", 6, {"Groups": [step.fields["GroupId"]]}),

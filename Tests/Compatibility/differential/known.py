@@ -298,7 +298,7 @@ def next_leader(difference):
 
 @known(ends_run=True)
 def other_assignment(difference):
-    if ".TargetAssignment" not in difference.field:
+    if ".TargetAssignment" not in difference.field or difference.step.api != "ConsumerGroupDescribe":
         return False
     groups = [response["Groups"][0] for response in difference.responses]
     partitions = [
@@ -456,6 +456,57 @@ def start_of_added_partition(difference: Difference) -> bool:
     return has_grown and int(difference.keys[-1]) >= 2 and set(difference.kafka) == {-1}
 
 
+# Streams groups
+
+
+@known(ends_run=True)
+def other_tasks(difference: Difference) -> bool:
+    if difference.step.api != "StreamsGroupDescribe" or ".TargetAssignment" not in difference.field:
+        return False
+
+    def spread(group: dict[str, typing.Any]) -> tuple[list[int], list[tuple[str, int]]]:
+        """The numbers of active tasks of the members, and all these tasks."""
+        targets = [member["TargetAssignment"]["ActiveTasks"] for member in group["Members"]]
+        tasks = [[(one["SubtopologyId"], index) for one in target for index in one["Partitions"]] for target in targets]
+        return sorted(map(len, tasks)), sorted(task for own in tasks for task in own)
+
+    kafka, apus = (spread(response["Groups"][0]) for response in difference.responses)
+    return kafka == apus
+
+
+@known()
+def repeated_tasks(difference: Difference) -> bool:
+    return (
+        difference.field in ("ActiveTasks", "StandbyTasks", "WarmupTasks")
+        and difference.responses[0]["ActiveTasks"] is None
+        and difference.step.fields.get("ActiveTasks") is not None
+    )
+
+
+@known()
+def endpoint_epoch(difference: Difference) -> bool:
+    return difference.field == "EndpointInformationEpoch"
+
+
+@known()
+def endpoint_partitions(difference: Difference) -> bool:
+    """The topic `~a` has fewer partitions than the subtopologies that read it together with another one."""
+    return difference.field.startswith("PartitionsByUserEndpoint.ActivePartitions") and difference.keys[-1] == "~a"
+
+
+@known(ends_run=True)
+def endpoint_without_topics(difference: Difference) -> bool:
+    kafka, apus = difference.responses
+    has_failed = difference.step.api == "StreamsGroupHeartbeat" and kafka.get("ErrorCode") == UNKNOWN_SERVER_ERROR
+    return has_failed and bool(apus.get("Status") and apus.get("PartitionsByUserEndpoint"))
+
+
+@known()
+def counts_of_new_group(difference: Difference) -> bool:
+    is_count = difference.step.api == "StreamsGroupDescribe" and difference.field.endswith("Topics.Partitions")
+    return is_count and difference.kafka == [0]
+
+
 # Topics and configs
 
 
@@ -487,11 +538,6 @@ def overflowing_cursor(difference):
 @known()
 def own_configs(difference):
     return difference.field.endswith("Configs") and difference.keys[-1].startswith("apus.") and not difference.kafka
-
-
-@known()
-def streams_configs(difference):
-    return difference.field == "Results.Configs" and difference.keys[-1].startswith("streams.")
 
 
 @known(ends_run=True)

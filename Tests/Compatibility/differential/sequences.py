@@ -39,10 +39,12 @@ ODD_BROKER_CONFIGS = [("log.retention.ms", None), ("log.retention.ms", "x"), ("n
 GROUP_CONFIGS = [("consumer.session.timeout.ms", "500000"), ("consumer.heartbeat.interval.ms", "6000")]
 GROUP_CONFIGS += [("share.auto.offset.reset", "by_duration:P1DT1H"), ("share.delivery.count.limit", "10")]
 GROUP_CONFIGS += [("share.isolation.level", "read_committed"), ("share.renew.acknowledge.enable", "FALSE")]
+GROUP_CONFIGS += [("streams.num.standby.replicas", "2"), ("streams.initial.rebalance.delay.ms", "100")]
 ODD_GROUP_CONFIGS = [("consumer.session.timeout.ms", "1"), ("consumer.session.timeout.ms", None), ("unknown", "1")]
 ODD_GROUP_CONFIGS += [("share.auto.offset.reset", value) for value in ("none", "Latest", "by_duration:", " earliest")]
 ODD_GROUP_CONFIGS += [("share.delivery.count.limit", "11"), ("share.partition.max.record.locks", "4001")]
 ODD_GROUP_CONFIGS += [("share.record.lock.duration.ms", "14999"), ("share.isolation.level", "READ_COMMITTED")]
+ODD_GROUP_CONFIGS += [("streams.num.standby.replicas", "3"), ("streams.heartbeat.interval.ms", "15001")]
 
 
 def subscription(topics):
@@ -711,6 +713,7 @@ THEMES = {
         "CreatePartitions": 0.3,
         "DeleteTopics": 0.2,
     },
+    "streams": OFFSETS | {"StreamsGroupHeartbeat": 14, "StreamsGroupDescribe": 1, "CreatePartitions": 0.3, "DescribeGroups": 0.5},
     "transactions": {
         "InitProducerId": 4,
         "AddPartitionsToTxn": 4,

@@ -46,6 +46,11 @@ group.share.max.size=3
 share.coordinator.state.topic.num.partitions=1
 share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
+group.streams.initial.rebalance.delay.ms=0
+group.streams.assignment.interval.ms=0
+group.streams.min.heartbeat.interval.ms=100
+group.streams.session.timeout.ms=600000
+group.streams.max.session.timeout.ms=600000
 transaction.abort.timed.out.transaction.cleanup.interval.ms=50
 max.incremental.fetch.session.cache.slots=100000
 log.cleaner.backoff.ms=200
@@ -56,7 +61,7 @@ super.users=User:ANONYMOUS
 
 GENERATED_MEMBER = re.compile(r"(.*-)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[\w-]{22}")
 RUN_PREFIX = re.compile(r"run[0-9a-f]{8}-")
-FREE_TEXT = {"ErrorMessage", "BatchIndexErrorMessage", "Documentation"}
+FREE_TEXT = {"ErrorMessage", "BatchIndexErrorMessage", "Documentation", "StatusDetail"}
 # Only whether these are set is compared.
 LOCAL_VALUES = {
     "Port",

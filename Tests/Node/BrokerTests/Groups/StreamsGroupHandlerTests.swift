@@ -146,7 +146,9 @@ import Testing
         let node = try self.serving(["group.streams.max.size": "1", "group.streams.max.standby.replicas": "1"])
         defer { node.kill() }
         #expect(try ["a", "b"].map { try node.ask(Self.join($0)).errorCode } == [.noError, .groupMaxSizeReached])
-        let errors = try ["1", "2"].map { try node.alter(resourceType: 32, "reports", "streams.num.standby.replicas", to: $0) }
+        let errors = try ["1", "2"].map {
+            try node.alter(resourceType: 32, "reports", "streams.num.standby.replicas", to: $0)
+        }
         #expect(errors == [.noError, .invalidConfig])
     }
 
