@@ -35,8 +35,8 @@ GREY = {
 
 Say = Callable[[str], None]
 Make = Callable[..., Cluster]
-# The limit of a chaos scenario.
-RUN_SECONDS_MAX = 300
+# A chaos scenario has 300 s, with its warm-up and its time to settle.
+RUN_SECONDS_MAX = 150
 
 
 def run(cluster: Cluster, nodes: str, faults: Sequence[str], seconds: int, partitions: int = 6,
