@@ -571,6 +571,12 @@ let targets: [Target] =
                     "ClusterMetadata", "TestSupport",
                 ]),
             tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine", "TestSupport"]),
+            tests(
+                "Shares",
+                [
+                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages",
+                    "StateMachine",
+                ]),
             tests("Metering", ["ApusCore"]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
@@ -611,7 +617,7 @@ let targets: [Target] =
                     "KafkaRecords", "Raft", "Authorization", "ClusterMetadata", "LogStorage", "Networking",
                     "Replication", "KafkaClient", "StorageFormat", "CSystem", "Fuzz", "Groups", "Transactions",
                     "ControllerRole", "Coordinators", "Logins", "NodeAssembly", "RequestChannels", "Serving",
-                    "TestSupport",
+                    "TestSupport", "Shares",
                 ]),
             tests("Monitoring", ["ApusCore", "Configuration", "Telemetry", "TestSupport"]),
         ])
