@@ -1,6 +1,7 @@
 package import ApusCore
 import KafkaPrimitives
 import KafkaRecords
+import LogStorage
 
 /// The batches of a log in the order of their offsets.
 package struct BatchList: Hashable, Sendable {
@@ -62,6 +63,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
     var producer = ProducerID.none
     var isTransactional = false
     var isMarker = false
+    var isAbort = false
 
     package init(baseOffset: Offset, endOffset: Offset, epoch: LeaderEpoch, bytes: UInt64) {
         self.baseOffset = baseOffset
@@ -77,6 +79,8 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
         (self.size, self.timestamp) = (batch.header.sizeInBytes, batch.header.maxTimestamp)
         self.producer = batch.header.producerID
         (self.isTransactional, self.isMarker) = (batch.header.isTransactional, batch.header.isControl)
+        let end = Result { () throws(RecordError) in try TransactionEnd(header: batch.header, records: batch.records) }
+        if case .success(let end?) = end { self.isAbort = end.isAbort }
     }
 
     /// What compaction does not change.

@@ -74,6 +74,10 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case keptCommits = "kept-commits"
     /// `read_committed` consumers and groups see all records of a committed transaction and none of other transactions.
     case atomicTransactions = "atomic-transactions"
+    /// Within a leader epoch, a record of a share group is held by one member at a time.
+    case oneHolder = "one-holder"
+    /// The leader does not deliver a record to a share group after its acknowledgement was answered.
+    case keptAcknowledgements = "kept-acknowledgements"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"
     /// The balancer keeps the replication factor, and new partitions avoid decommissioned brokers.

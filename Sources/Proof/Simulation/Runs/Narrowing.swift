@@ -42,7 +42,7 @@ package struct Narrowing: Hashable, Sendable {
         if self.withoutDead { scenario.dead = [] }
         if self.withoutRetention { scenario.expiringTopic = nil }
         if self.withoutQuotas { scenario.hasQuotas = false }
-        if self.withoutGroups { scenario.groupMembers = [] }
+        if self.withoutGroups { (scenario.groupMembers, scenario.shareMembers) = ([], 0) }
         if self.withoutTransactions { scenario.transactionalClients = 0 }
         if self.withoutCompaction { scenario.compactedTopics = [] }
         return scenario

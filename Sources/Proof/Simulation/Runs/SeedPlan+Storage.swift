@@ -37,6 +37,7 @@ extension SeedPlan {
         // Coordinators and throttled clients use local topics.
         self.shape.hasOnlyCloudTopics =
             kinds == [.cloud] && self.groupMembers.isEmpty && self.transactionalClients == 0 && !self.hasQuotas
+            && self.shareMembers == 0
         // Uploads, retention and collection need time, and fast producers would use up the events.
         self.writerPause = max(self.writerPause, .milliseconds(20))
         // A takeover needs many steps in a row, so most seeds keep only a few of their other faults.

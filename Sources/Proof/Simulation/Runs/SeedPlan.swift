@@ -48,6 +48,8 @@ package struct SeedPlan: Sendable {
     /// The mean interval between switches of tiering; nil for none.
     package var switchPause: Interval?
     package var hasQuotas = false
+    /// The number of members in the share group.
+    package var shareMembers = 0
     /// Whether the cluster inspects itself and notifies a receiver.
     package var inspects = false
     /// Whether the cluster has ceilings, and clients that want more.
@@ -113,6 +115,7 @@ package struct SeedPlan: Sendable {
         self.drawCompaction(RandomTree(seed: seed).branch("compaction"))
         self.drawRetention(RandomTree(seed: seed).branch("retention"))
         self.drawQuotas(RandomTree(seed: seed).branch("quotas"))
+        self.drawShares(RandomTree(seed: seed).branch("shares"))
         self.drawPageCache(RandomTree(seed: seed).branch("page cache"))
         self.plan.addRepairs(
             RandomTree(seed: seed).branch("repairs"), shape: &self.shape, duration: self.durationMax)

@@ -79,6 +79,10 @@ package final class SimulationRun {
         if let topic = scenario.compactedTopics.first {
             self.workloads.append(CompactionWorkload(self.context, topic: topic))
         }
+        if scenario.shareMembers > 0 {
+            self.workloads.append(
+                ShareWorkload(self.context, topics: scenario.sharedTopics, memberCount: scenario.shareMembers))
+        }
         if let store = self.watch.store {
             self.storageKinds = scenario.storageKinds
             self.workloads.append(StorageWorkload(store, memory: self.watch.memory))

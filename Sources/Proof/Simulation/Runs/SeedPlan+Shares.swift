@@ -1,0 +1,34 @@
+import ApusCore
+
+extension SeedPlan {
+    /// One seed of five has a share group that reads all topics.
+    mutating func drawShares(_ tree: RandomTree) {
+        var random = tree.generator
+        guard Int.random(in: 0..<5, using: &random) == 0 else { return }
+        self.takeTime()
+        self.shareMembers = Int.random(in: 1...4, using: &random)
+        let replication = min(3, self.shape.brokers.count)
+        let properties = [
+            "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": replication,
+            "group.share.session.timeout.ms": 2000, "group.share.min.session.timeout.ms": 2000,
+            "group.share.heartbeat.interval.ms": 400, "group.share.min.heartbeat.interval.ms": 400,
+            "group.share.assignment.interval.ms": Int.random(in: 0...1, using: &random) * 200,
+            "group.share.initialize.retry.interval.ms": 1000, "group.share.max.delivery.count.limit": 25,
+            "group.share.record.lock.duration.ms": Int(ShareLedger.lockDuration.milliseconds),
+            "group.share.min.record.lock.duration.ms": 1000, "group.share.partition.max.record.locks": 100,
+            "share.coordinator.state.topic.num.partitions": Int.random(in: 1...2, using: &random),
+            "share.coordinator.state.topic.min.isr": self.shape.minInsyncReplicas,
+            "share.coordinator.snapshot.update.records.per.snapshot": Bool.random(using: &random) ? 3 : 500,
+            "share.coordinator.cold.partition.snapshot.interval.ms": Bool.random(using: &random) ? 700 : 300_000,
+            "share.coordinator.state.topic.prune.interval.ms": Bool.random(using: &random) ? 500 : 300_000,
+        ]
+        self.shape.properties.merge(properties.mapValues { "\($0)" }) { old, _ in old }
+    }
+
+    /// The topics of the share group.
+    var sharedTopics: [WorkloadTopic] {
+        self.topics.filter { !$0.isEphemeral } + self.compactedTopics.prefix(1)
+            + [self.expiringTopic].compactMap(\.self)
+            + (self.transactionalClients > 0 ? [self.transactionTopic] : [])
+    }
+}

@@ -1,0 +1,117 @@
+import ApusCore
+import EventLoop
+import KafkaClient
+import Shares
+
+/// A member of a share group that accepts most records, releases, rejects, renews or forgets others, and is sometimes slow.
+final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
+    // Unchecked: only the thread that runs the world uses it.
+
+    private struct Sent {
+        let lock: ShareLedger.Lock
+        let delivery: ShareDelivery
+        let sentAt: Instant
+    }
+
+    private let client: SimulatedClient
+    private let group: SharingGroup
+    private var random: SeededRandom
+    private var consumer: ShareConsumer?
+    private var clusters: [ClusterClient] = []
+    /// The acknowledgements without an answer, in the order in which they were queued.
+    private var sent: [TopicPartition: [Sent]] = [:]
+    private var life = 0
+    var isWinding = false
+
+    init(_ client: SimulatedClient, of group: SharingGroup, random: SeededRandom) {
+        self.client = client
+        self.group = group
+        self.random = random
+    }
+
+    /// Starts a process, after killing the previous one. Must not be called within an iteration of its loop.
+    func start() {
+        if self.life > 0 { self.client.restart() }
+        self.life += 1
+        (self.consumer, self.clusters) = (nil, [])
+        self.client.run { self.join() }
+    }
+
+    /// Leaves the group in good order, and joins it again.
+    func rejoin() { self.client.run { self.consumer?.leave() } }
+
+    private func join() {
+        for cluster in self.clusters { cluster.close() }
+        self.sent = [:]
+        var configuration = ShareConsumerConfiguration(group: self.group.id, topics: self.group.topics.map(\.name))
+        configuration.recordCountMax = [1, 5, 500][Int.random(in: 0..<3, using: &self.random)]
+        configuration.isExact = Bool.random(using: &self.random)
+        configuration.waitMax = .milliseconds(Bool.random(using: &self.random) ? 200 : 1000)
+        configuration.bytesMax = Bool.random(using: &self.random) ? 300 : 1 << 20
+        self.clusters = [self.client.makeCluster(), self.client.makeCluster()]
+        self.consumer = ShareConsumer(
+            configuration, memberID: .random(using: &self.random), coordination: self.clusters[0],
+            fetching: self.clusters[1],
+            handler: self)
+        self.consumer?.start()
+    }
+
+    // MARK: - ShareConsumerHandler
+
+    func received(_ deliveries: [ShareDelivery], from node: NodeID) {
+        let held = deliveries.map {
+            ($0, self.group.locks(of: $0, requestedAt: self.client.host.clock.world(at: $0.requestedAt)))
+        }
+        let pauses: [Int64] = self.isWinding ? [0] : [0, 0, 0, 0, 0, 0, 5, 50, 300, 1500]
+        let pause = Interval.milliseconds(pauses[Int.random(in: pauses.indices, using: &self.random)])
+        _ = self.client.loop.schedule(after: pause) { [weak self, weak consumer = self.consumer] in
+            guard let self, let consumer, consumer === self.consumer else { return }
+            for (delivery, locks) in held {
+                for lock in locks { if let kind = self.chooseKind() { self.send(kind, for: lock, of: delivery) } }
+            }
+            consumer.proceed(at: node)
+        }
+    }
+
+    private func chooseKind() -> ShareAcknowledgement.Kind? {
+        switch self.isWinding ? -1 : Int.random(in: 0..<40, using: &self.random) {
+        case 0: nil
+        case 1...4: .release
+        case 5, 6: .reject
+        case 7: .renew
+        default: .accept
+        }
+    }
+
+    private func send(_ kind: ShareAcknowledgement.Kind, for lock: ShareLedger.Lock, of delivery: ShareDelivery) {
+        // A request cannot acknowledge two deliveries of an offset.
+        guard self.sent[delivery.partition]?.contains(where: { $0.lock.offset == lock.offset }) != true else { return }
+        self.group.note(delivery.partition) { $0.sent(kind, for: lock) }
+        self.sent[delivery.partition, default: []].append(
+            Sent(lock: lock, delivery: delivery, sentAt: self.group.context.world.now))
+        self.consumer?.acknowledge([ShareAcknowledgement(lock.offset, lock.offset, kind)], of: delivery)
+    }
+
+    func answered(_ acknowledgements: [ShareAcknowledgement], of partition: TopicPartition, error: ErrorCode?) {
+        for acknowledgement in acknowledgements {
+            guard
+                let index = self.sent[partition]?.firstIndex(where: { $0.lock.offset == acknowledgement.firstOffset }),
+                let sent = self.sent[partition]?.remove(at: index), let error
+            else { continue }
+            self.group.note(partition) { ledger throws(Violation) in
+                try ledger.answered(
+                    acknowledgement.kind, for: sent.lock, sentAt: sent.sentAt, error: error,
+                    now: self.group.context.world.now)
+            }
+            if acknowledgement.kind == .renew, error == .noError {
+                self.send(.accept, for: sent.lock, of: sent.delivery)
+            }
+        }
+    }
+
+    func ended(_ error: ClientError?) {
+        self.group.context.world.note(
+            .client, host: self.client.host.number, "the share consumer ended: \(error?.message ?? "")")
+        _ = self.client.loop.schedule(after: .milliseconds(50)) { [weak self] in self?.join() }
+    }
+}

@@ -1,0 +1,88 @@
+import ApusCore
+import ClusterMetadata
+import EventLoop
+import KafkaClient
+import NodeAssembly
+import Serving
+
+/// A share group that reads topics of other workloads from their beginning. Its members leave and crash.
+package final class ShareWorkload: Workload, @unchecked Sendable {
+    // Unchecked: only the thread that runs the world uses it.
+
+    package let name = "shares"
+    private let context: WorkloadContext
+    private let group: SharingGroup
+    private let admin: SimulatedClient
+    private let workers: [ShareWorker]
+    private var random: SeededRandom
+    private var hasBegun = false
+    private var isWinding = false
+
+    private static let resetKey = "share.auto.offset.reset"
+
+    package init(_ context: WorkloadContext, topics: [WorkloadTopic], memberCount: Int) {
+        self.context = context
+        self.random = context.random("shares")
+        let group = SharingGroup(topics: topics, readsCommitted: Bool.random(using: &self.random), context: context)
+        self.group = group
+        self.admin = context.makeClient("share-configs")
+        self.workers = (0..<memberCount).map {
+            ShareWorker(context.makeClient("worker"), of: group, random: context.random("share worker", $0))
+        }
+    }
+
+    package func begin() {
+        self.admin.run { self.configure(AdminClient(cluster: self.admin.makeCluster())) }
+        self.beginWhenConfigured()
+    }
+
+    private func configure(_ client: AdminClient) {
+        let changes = [
+            SettingChange(.set, Self.resetKey, "earliest"),
+            SettingChange(
+                .set, "share.isolation.level", self.group.readsCommitted ? "read_committed" : "read_uncommitted"),
+            SettingChange(.set, "share.delivery.count.limit", "\(ShareLedger.deliveryCountMax)"),
+        ]
+        client.change(changes, of: .group(self.group.id)) { error in
+            guard error != .noError else { return client.cluster.close() }
+            _ = self.admin.loop.schedule(after: .milliseconds(50)) { self.configure(client) }
+        }
+    }
+
+    /// A leader that does not know the configs yet would begin at the end of its log.
+    private func beginWhenConfigured() {
+        self.context.world.schedule(after: .milliseconds(50), .client, label: "shares") { [weak self] in
+            guard let self, !self.isWinding else { return }
+            let resource = ConfigResource(kind: .group, name: self.group.id)
+            let images =
+                [self.context.watch.memory.metadata]
+                + self.context.cluster.running.compactMap { $0.node?.metadata.image }
+            guard images.allSatisfy({ $0.configuration(of: resource)[Self.resetKey] != nil }) else {
+                return self.beginWhenConfigured()
+            }
+            self.hasBegun = true
+            for worker in self.workers { worker.start() }
+            self.scheduleRestart()
+        }
+    }
+
+    private func scheduleRestart() {
+        let time = Interval.milliseconds(Int64.random(in: 1...6000, using: &self.random))
+        self.context.world.schedule(after: time, .client, label: "a share consumer ends") { [weak self] in
+            guard let self, !self.isWinding, let worker = self.workers.randomElement(using: &self.random) else {
+                return
+            }
+            if Bool.random(using: &self.random) { worker.start() } else { worker.rejoin() }
+            self.scheduleRestart()
+        }
+    }
+
+    package func windDown() {
+        self.isWinding = true
+        for worker in self.workers { worker.isWinding = true }
+    }
+
+    package var isQuiet: Bool { !self.hasBegun || self.group.unhandled == nil }
+
+    package var unfinished: String { self.group.unhandled ?? "" }
+}

@@ -1,0 +1,142 @@
+import ApusCore
+import ClusterMetadata
+import KafkaClient
+import KafkaRecords
+import Replicas
+import Shares
+
+/// A share group with the ledgers of its partitions, shared by its members.
+final class SharingGroup {
+    let id = "queue"
+    let topics: [WorkloadTopic]
+    let readsCommitted: Bool
+    let context: WorkloadContext
+    private var ledgers: [TopicPartition: ShareLedger] = [:]
+    /// For each partition, all earlier records were handled.
+    private var handledEnds: [TopicPartition: Offset] = [:]
+    /// The epoch of each partition in which it was last seen, and since when at the latest.
+    private var epochs: [TopicPartition: (epoch: LeaderEpoch, since: Instant)] = [:]
+
+    init(topics: [WorkloadTopic], readsCommitted: Bool, context: WorkloadContext) {
+        self.topics = topics
+        self.readsCommitted = readsCommitted
+        self.context = context
+    }
+
+    private var memory: ClusterMemory { self.context.watch.memory }
+
+    private func id(of partition: TopicPartition) -> TopicIDPartition? {
+        self.memory.metadata.topic(named: partition.topic).map {
+            TopicIDPartition(topicID: $0.id, partition: partition.partition)
+        }
+    }
+
+    /// Whether nothing can be expected of a partition, because a log that it depends on may have lost records.
+    private func isExcused(_ partition: TopicPartition) -> Bool {
+        self.context.doomed.contains(partition.topic)
+            || [partition.topic, InternalTopic.shares, InternalTopic.offsets].contains(
+                where: self.context.mayHaveForgotten)
+    }
+
+    /// Updates the ledger of a partition, and reports a violation.
+    func note(_ partition: TopicPartition, _ change: (inout ShareLedger) throws(Violation) -> Void) {
+        do throws(Violation) {
+            try change(&self.ledgers[partition, default: ShareLedger("\(partition)")])
+        } catch {
+            if !self.isExcused(partition) { self.context.watch.report(error) }
+        }
+    }
+
+    // MARK: - Deliveries
+
+    /// Checks a delivery, and returns a lock for each of its offsets.
+    func locks(of delivery: ShareDelivery, requestedAt: Instant) -> [ShareLedger.Lock] {
+        let (epoch, now) = (self.epoch(of: delivery, since: requestedAt), self.context.world.now)
+        guard let id = self.id(of: delivery.partition) else { return [] }
+        for batch in delivery.batches where !self.memory.mayCompact(id) {
+            self.context.watch.tell(
+                .served(ServedBatch(partition: id, batch: BatchDigest(batch), highWatermark: batch.header.nextOffset)))
+        }
+        let locks = delivery.acquired.flatMap { range in
+            (range.firstOffset.rawValue...range.lastOffset.rawValue).map {
+                ShareLedger.Lock(
+                    offset: Offset($0), deliveryCount: range.deliveryCount, epoch: epoch,
+                    requestedAt: requestedAt,
+                    receivedAt: now)
+            }
+        }
+        self.note(delivery.partition) { ledger throws(Violation) in
+            for lock in locks {
+                let isSent = delivery.batches.contains {
+                    ($0.header.baseOffset...$0.header.lastOffset).contains(lock.offset)
+                }
+                let batch = self.memory.committed[id]?.batch(at: lock.offset)
+                guard isSent, batch.map({ self.isDue($0, of: id) == true }) ?? true else {
+                    throw Violation(
+                        .servedCommitted,
+                        "\(delivery.partition) delivers \(lock.offset), which has no record to deliver")
+                }
+                try ledger.received(lock)
+            }
+        }
+        return locks
+    }
+
+    /// The committed leader epoch, if the broker of a delivery has been its leader since before the fetch.
+    private func epoch(of delivery: ShareDelivery, since requestedAt: Instant) -> LeaderEpoch? {
+        guard let state = self.memory.metadata.partition(delivery.partition), state.leader == delivery.node,
+            let id = self.id(of: delivery.partition),
+            self.memory.replicas[delivery.node]?[id]?.leaderEpoch == state.leaderEpoch
+        else { return nil }
+        if self.epochs[delivery.partition]?.epoch != state.leaderEpoch {
+            self.epochs[delivery.partition] = (state.leaderEpoch, self.context.world.now)
+        }
+        return self.epochs[delivery.partition].flatMap { $0.since <= requestedAt ? $0.epoch : nil }
+    }
+
+    /// Whether the group must get the records of a committed batch; nil while their transaction is open.
+    private func isDue(_ batch: BatchDigest, of id: TopicIDPartition) -> Bool? {
+        guard batch.isTransactional, !batch.isMarker, self.readsCommitted else { return !batch.isMarker }
+        guard let log = self.memory.committed[id] else { return nil }
+        return log.batches[log.index(after: batch.baseOffset)...].first { $0.isMarker && $0.producer == batch.producer }
+            .map { !$0.isAbort }
+    }
+
+    // MARK: - The end
+
+    /// A committed record that no member has handled; nil if there is none, or if the group cannot work.
+    var unhandled: String? {
+        guard ![InternalTopic.shares, InternalTopic.offsets].contains(where: self.context.isOutOfService) else {
+            return nil
+        }
+        for topic in self.topics where !self.context.isOutOfService(topic.name) {
+            for partition in topic.partitions where !self.isExcused(partition) {
+                if let offset = self.firstUnhandled(of: partition) {
+                    return "the share group lacks \(offset) of \(partition)"
+                }
+            }
+        }
+        return nil
+    }
+
+    private func firstUnhandled(of partition: TopicPartition) -> Offset? {
+        guard let id = self.id(of: partition), let log = self.memory.committed[id],
+            let leader = self.memory.metadata.partition(id)?.leader
+        else { return nil }
+        var from = max(self.handledEnds[partition] ?? 0, self.memory.replicas[leader]?[id]?.logStartOffset ?? 0)
+        if self.memory.mayCompact(id) {
+            // Only the last record is sure to be there.
+            guard !self.memory.mayDeleteTombstones(of: id) else { return nil }
+            from = max(from, log.endOffset - 1)
+        }
+        for batch in log.batches[log.index(after: from)...] {
+            guard let isDue = self.isDue(batch, of: id) else { return nil }
+            let offsets = (max(from, batch.baseOffset).rawValue..<batch.endOffset.rawValue).lazy.map { Offset($0) }
+            if isDue, let offset = offsets.first(where: { self.ledgers[partition]?.mayBeFinished($0) != true }) {
+                return offset
+            }
+            self.handledEnds[partition] = batch.endOffset
+        }
+        return nil
+    }
+}
