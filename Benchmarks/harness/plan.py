@@ -23,6 +23,7 @@ class Plan:
         self.stored, self.moved = pick((0.05, 0.1), (1, 1), (2, 4))
         self.cloud_partitions = pick(100, 1000, 1000)
         self.cloud_kills = {"apus": pick(1, 3, 6), "kafka": pick(1, 1, 2)}
+        self.queued = pick(500_000, 6_000_000, 12_000_000)
         self.slices = pick(2, 3, 5)
         # On a shared machine, a single run of two or three seconds is not reliable.
         self.reads = pick(1, 3, 3)

@@ -45,7 +45,7 @@ import Testing
         let test = PartitionHarness(sizes: [2, 2, 2])
         #expect([test.fetch(self.alice, 1), test.fetch(self.bob, 1)] == ["0-1x1", "2-3x1"])
         #expect(test.acknowledge((0...1, .accept), (2...2, .accept)) == .invalidRecordState)
-        #expect(test.acknowledge((0...1, .accept), (4...4, .accept)) == .invalidRequest)
+        #expect(test.acknowledge((0...1, .accept), (3...4, .accept)) == .invalidRequest)
         #expect(test.acknowledge((1...1, .accept)) == .noError)
         #expect(test.acknowledge((1...1, .accept)) == .invalidRecordState)
         #expect(test.acknowledge((0...0, .reject)) == .noError)

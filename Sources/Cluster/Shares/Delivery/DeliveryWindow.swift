@@ -187,7 +187,7 @@ struct DeliveryWindow: Sendable {
         }
         guard acknowledgement.lastOffset < self.endOffset else {
             throw ShareRefusal(
-                self.runs.isEmpty ? .invalidRecordState : .invalidRequest,
+                acknowledgement.firstOffset >= self.endOffset ? .invalidRecordState : .invalidRequest,
                 "offset \(acknowledgement.lastOffset) was not acquired")
         }
         for run in self.runs[self.index(of: acknowledgement.firstOffset)...] {

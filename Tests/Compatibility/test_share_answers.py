@@ -1,0 +1,101 @@
+"""Random fetches and acknowledgements of two share sessions get the same records and errors from Kafka and from Apus."""
+
+import contextlib
+import random
+import time
+import uuid
+
+import pytest
+from cluster import wait_until
+from messages import Connection
+from tools import needs_kafka
+from wire import Wire, batch
+
+pytestmark = [needs_kafka, pytest.mark.long]
+
+ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
+
+
+class Session:
+    def __init__(self, port, group, topic_id, member):
+        self.connection, self.topic_id, self.epoch = Connection(port), topic_id, 0
+        self.names = {"GroupId": group, "MemberId": member}
+
+    def ask(self, api, acknowledgements=(), skew=0, **fields):
+        """The errors, and the delivery count of each acquired offset."""
+        batches = [{"FirstOffset": first, "LastOffset": last, "AcknowledgeTypes": types} for first, last, types in acknowledgements]
+        topics = [{"TopicId": self.topic_id, "Partitions": [{"PartitionIndex": 0, "AcknowledgementBatches": batches}]}]
+        response = self.connection.ask(api, 2, **self.names, ShareSessionEpoch=self.epoch + skew, Topics=topics, **fields)
+        if response["ErrorCode"] != 0:
+            return (response["ErrorCode"],), {}
+        self.epoch += 1
+        found = [one for topic in response["Responses"] for one in topic["Partitions"]]
+        errors = tuple(code for one in found for code in (one["ErrorCode"], one.get("AcknowledgeErrorCode")) if code)
+        return errors, {offset: each["DeliveryCount"] for one in found for each in one.get("AcquiredRecords", [])
+                        for offset in range(each["FirstOffset"], each["LastOffset"] + 1)}
+
+    def fetch(self, count, is_exact, wait):
+        return self.ask("ShareFetch", MaxWaitMs=wait, MinBytes=1, MaxRecords=count, BatchSize=500, ShareAcquireMode=int(is_exact))
+
+
+def prepare(port, name):
+    """Creates a topic, and a group that begins at its offset 0. Returns the id of the topic."""
+    with Connection(port) as connection:
+        created = connection.ask("CreateTopics", 7, Topics=[{"Name": name, "NumPartitions": 1, "ReplicationFactor": 1}], timeoutMs=30_000)
+        starts = [{"TopicName": name, "Partitions": [{"PartitionIndex": 0, "StartOffset": 0}]}]
+
+        def is_initialized():
+            response = connection.ask("AlterShareGroupOffsets", 0, GroupId=name, Topics=starts)
+            return response["ErrorCode"] == 0 and response["Responses"][0]["Partitions"][0]["ErrorCode"] == 0
+        wait_until(is_initialized, 60, "the group has its start offset", 0.2)
+        return created["Topics"][0]["TopicId"]
+
+
+def acknowledgements(chance, held, end):
+    """Mostly some of the held offsets; sometimes a range that is malformed or that the member does not hold."""
+    if not held or chance.random() < 0.15:
+        first = chance.randrange(end + 1)
+        return chance.choice([[(first, first, [ACCEPT])], [(first + 1, first, [ACCEPT])], [(first, first, [9])],
+                              [(first, first + 2, [ACCEPT, ACCEPT])], [(first, first + 1, [ACCEPT])] * 2])
+    # From its third failure on, a record comes with fewer others, and each broker has its own number.
+    return [(offset, offset, [chance.choice([ACCEPT, ACCEPT, REJECT, RENEW, *[RELEASE] * (held[offset] < 3)])])
+            for offset in sorted(chance.sample(sorted(held), chance.randint(1, len(held))))]
+
+
+def play(port, seed):
+    chance, name, transcript = random.Random(seed), f"q-{uuid.uuid4().hex[:12]}", []
+    topic_id, end, available = prepare(port, name), 0, 0
+    with contextlib.ExitStack() as stack:
+        wire, sessions = stack.enter_context(Wire(port)), {Session(port, name, topic_id, member): {} for member in "ab"}
+        for session in sessions:
+            stack.enter_context(session.connection)
+            session.fetch(1, True, 1000)
+        for _ in range(80):
+            (session, held), step = chance.choice(list(sessions.items())), chance.random()
+            if step < 0.2:
+                count = chance.randint(1, 6)
+                wire.produce(name, batch([b"x"] * count, timestamp=int(time.time() * 1000)))
+                end, available = end + count, available + count
+            elif step < 0.55:
+                # An exact count, or one that takes everything. The batches of a redelivery may differ.
+                count, is_exact = chance.choice([(1, True), (3, True), (500, True), (500, False)])
+                errors, acquired = session.fetch(count, is_exact, 10_000 if available else 20)
+                held |= acquired
+                available -= len(acquired)
+                transcript.append(("fetch", count, errors, acquired))
+            else:
+                ranges, skew = acknowledgements(chance, held, end), chance.random() < 0.05
+                errors, _ = session.ask("ShareAcknowledge", ranges, skew, IsRenewAck=any(RENEW in each[2] for each in ranges))
+                for offset, _, [kind] in [] if errors else ranges:
+                    if kind != RENEW and held.pop(offset, None):
+                        available += kind == RELEASE
+                transcript.append(("acknowledge", ranges, errors))
+    return transcript
+
+
+@pytest.mark.parametrize("seed", range(1, 9))
+def test_random_sessions(sides, seed):
+    kafka, apus = (play(side.port, seed) for side in sides)
+    same = next((index for index, pair in enumerate(zip(kafka, apus, strict=True)) if pair[0] != pair[1]), len(kafka))
+    assert apus[same:same + 1] == kafka[same:same + 1], kafka[:same]
+    assert any(2 in step[3].values() for step in kafka if step[0] == "fetch")

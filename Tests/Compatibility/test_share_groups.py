@@ -1,0 +1,154 @@
+"""Queues with Java's and librdkafka's share consumers, Kafka's tools and `apus consume`."""
+
+import collections
+import contextlib
+import subprocess
+import threading
+import uuid
+from pathlib import Path
+
+import pytest
+from cluster import kafka_home, kafka_tool, wait_until
+from command_line import Shell
+from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
+from messages import Connection
+from tools import needs_kafka
+from topics import leader, new_topic
+
+QUICK = ["group.share.heartbeat.interval.ms=300", "group.share.min.heartbeat.interval.ms=300", "group.share.assignment.interval.ms=0",
+         "share.coordinator.state.topic.num.partitions=3"]
+quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])
+
+
+def new_group(cluster, **configs):
+    """A share group that reads from the beginning, as all running brokers know."""
+    name = f"q-{uuid.uuid4().hex[:12]}"
+    entries = [ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET)
+               for key, value in {"share.auto.offset.reset": "earliest", **configs}.items()]
+    admin, resource = AdminClient(cluster.settings()), ConfigResource(ResourceType.GROUP, name, incremental_configs=entries)
+    admin.incremental_alter_configs([resource])[resource].result(20)
+    for node in cluster.processes:
+        with Connection(cluster.port + node) as connection:
+            wanted = [{"ResourceType": 32, "ResourceName": name, "ConfigurationKeys": ["share.auto.offset.reset"]}]
+            wait_until(lambda: "earliest" in repr(connection.ask("DescribeConfigs", 4, Resources=wanted)), 20, "the configs are known")
+    return name
+
+
+def write(cluster, topic, values, partitions=1):
+    producer = Producer({**cluster.settings(), "enable.idempotence": True})
+    for index, value in enumerate(values):
+        producer.produce(topic, value, partition=index % partitions)
+    assert producer.flush(60) == 0
+
+
+def offsets(cluster, group):
+    """The start offset and the lag of each partition; None while the group has no coordinator."""
+    for node in cluster.processes:
+        with Connection(cluster.port + node) as connection:
+            [found] = connection.ask("DescribeShareGroupOffsets", 1, Groups=[{"GroupId": group, "Topics": None}])["Groups"]
+        if found["ErrorCode"] == 0:
+            partitions = sorted((one for topic in found["Topics"] for one in topic["Partitions"]), key=lambda one: one["PartitionIndex"])
+            return [(one["StartOffset"], one["Lag"]) for one in partitions]
+    return None
+
+
+@contextlib.contextmanager
+def java_workers(cluster, group, topic, *modes):
+    """Yields the words of the lines that `ShareWorkers.java` has printed so far."""
+    command = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{kafka_home()}/libs/*", Path(__file__).with_name("ShareWorkers.java")]
+    lines = []
+    with subprocess.Popen([*command, cluster.plain, group, topic, *modes], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        reader = threading.Thread(target=lambda: lines.extend(map(str.split, process.stdout)))
+        reader.start()
+        try:
+            yield lines
+        finally:
+            process.stdin.close()
+            try:
+                process.wait(90)
+            finally:
+                process.kill()
+                reader.join()
+    assert process.returncode == 0
+
+
+@needs_kafka
+@quick_cluster
+def test_java_consumers_accept_release_reject_and_renew(own_cluster):
+    topic, group = new_topic(own_cluster, 1), new_group(own_cluster)
+    write(own_cluster, topic, ["accept", "release", "reject", "renew", "accept"])
+    with java_workers(own_cluster, group, topic, "batch_optimized", "record_limit") as lines:
+        wait_until(lambda: offsets(own_cluster, group) == [(5, 0)], 60, "all records are finished", 0.1)
+    deliveries = sorted((int(line[2]), int(line[3])) for line in lines if line[0] == "got")
+    assert deliveries == [(0, 1), (1, 1), (1, 2), (1, 3), (1, 4), (1, 5), (2, 1), (3, 1), (3, 1), (4, 1)]
+    assert not [line for line in lines if line[0] == "failed"]
+
+
+@needs_kafka
+@pytest.mark.long
+@quick_cluster
+def test_java_consumers_lose_nothing_when_leaders_and_coordinators_are_killed(own_cluster):
+    topic, group = new_topic(own_cluster, 3), new_group(own_cluster)
+    with java_workers(own_cluster, group, topic, "batch_optimized", "record_limit", "record_limit") as lines:
+        for turn, node in enumerate([0, 1, 2, 0]):
+            write(own_cluster, topic, ["accept"] * 6000, 3)
+            wait_until(lambda least=turn * 6000 + 500: sum(line[0] == "got" for line in lines) > least, 60, "the consumers work")
+            own_cluster.kill(node)
+            for partition in range(3):
+                leader(own_cluster, topic, partition)
+            own_cluster.start(node)
+            wait_until(lambda: all(map(own_cluster.is_in_sync, [topic, "__share_group_state"])), 60, "the node is in sync")
+        wait_until(lambda: offsets(own_cluster, group) == [(8000, 0)] * 3, 120, "all records are finished", 0.2)
+    stored, delivered = set(), set()
+    for word, partition, offset, *_ in lines:
+        assert word != "got" or (partition, offset) not in stored, f"{partition}/{offset} came again after its acknowledgement"
+        {"got": delivered, "stored": stored, "failed": set()}[word].add((partition, offset))
+    assert len(delivered) == 24_000
+
+
+@quick_cluster
+def test_librdkafka_reads_committed_records_and_the_command_reads_the_rest(apus, own_cluster):
+    topic = new_topic(own_cluster, 1)
+    group = new_group(own_cluster, **{"share.isolation.level": "read_committed"})
+    producer = Producer({**own_cluster.settings(), "transactional.id": group})
+    producer.init_transactions(30)
+    for value, end in [("aborted", producer.abort_transaction), ("one", producer.commit_transaction),
+                       ("aborted", producer.abort_transaction), ("two", producer.commit_transaction)]:
+        producer.begin_transaction()
+        producer.produce(topic, value)
+        producer.flush(30)
+        end(30)
+    seen = collections.Counter()
+    with ShareConsumer({**own_cluster.settings(), "group.id": group, "share.acknowledgement.mode": "explicit"}) as consumer:
+        consumer.subscribe([topic])
+
+        def is_finished():
+            for message in consumer.poll(0.2):
+                seen[message.value()] += 1
+                is_first = (message.value(), message.delivery_count()) == (b"one", 1)
+                consumer.acknowledge(message, AcknowledgeType.RELEASE if is_first else AcknowledgeType.ACCEPT)
+            return offsets(own_cluster, group) == [(8, 0)]
+        wait_until(is_finished, 60, "all records and markers are finished")
+    assert seen == {b"one": 2, b"two": 1}
+
+    write(own_cluster, topic, list("abcde"))
+    shell, line = Shell(apus, "--bootstrap-server", own_cluster.plain), f"consume --topic {topic} --share-group {group} --max-messages"
+    assert [shell.run(line, count).stdout.split() for count in ("2", "3")] == [["a", "b"], ["c", "d", "e"]]
+    assert offsets(own_cluster, group) == [(13, 0)]
+
+
+@needs_kafka
+@pytest.mark.long
+@quick_cluster
+def test_kafkas_tools_read_describe_and_reset_a_queue(own_cluster):
+    topic, group = new_topic(own_cluster, 1), new_group(own_cluster)
+    target = ["--bootstrap-server", own_cluster.plain, "--group", group]
+    write(own_cluster, topic, ["one", "two"])
+    for _ in range(2):
+        assert kafka_tool("console-share-consumer", *target, "--topic", topic, "--max-messages", "2").split() == ["one", "two"]
+        described = kafka_tool("share-groups", *target, "--describe").split()
+        assert described[-5:] == [group, topic, "0", "2", "0"]
+        kafka_tool("share-groups", *target, "--reset-offsets", "--topic", topic, "--to-earliest", "--execute")
+    write(own_cluster, topic, ["more"] * 998)
+    assert ", 1000," in kafka_tool("share-consumer-perf-test", *target, "--topic", topic, "--num-records", "1000")
