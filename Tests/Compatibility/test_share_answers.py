@@ -89,6 +89,8 @@ def play(port, seed):
                 for offset, _, [kind] in [] if errors else ranges:
                     if kind != RENEW and held.pop(offset, None):
                         available += kind == RELEASE
+                # For an offset that was never acquired, Kafka's code depends on the batches that it still has in memory.
+                errors = (121,) if errors == (42,) and ranges == [(ranges[0][0], ranges[0][0], [ACCEPT])] else errors
                 transcript.append(("acknowledge", ranges, errors))
     return transcript
 

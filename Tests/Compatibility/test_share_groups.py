@@ -2,22 +2,31 @@
 
 import collections
 import contextlib
+import json
+import shlex
 import subprocess
 import threading
 import uuid
 from pathlib import Path
 
 import pytest
-from cluster import kafka_home, kafka_tool, wait_until
+from cluster import KAFKA, kafka_home, kafka_tool, wait_until
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 from messages import Connection
-from tools import needs_kafka
+from tools import SOURCE_ADDRESS, needs_kafka
 from topics import leader, new_topic
 
 QUICK = ["group.share.heartbeat.interval.ms=300", "group.share.min.heartbeat.interval.ms=300", "group.share.assignment.interval.ms=0",
          "share.coordinator.state.topic.num.partitions=3"]
+KILLS = """\
+summary: Each node is killed, with its leaders and coordinators.
+topics: [{ name: orders, partitions: 6 }]
+workload: { rate: 200, warm-up: 15 s, duration: 30 s }
+faults: [{ at: 1 s, kill: next, for: 2 s, times: 3, every: 7 s }]
+expect: { lost: 0, duplicated: 0 }
+"""
 quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])
 
 
@@ -152,3 +161,18 @@ def test_kafkas_tools_read_describe_and_reset_a_queue(own_cluster):
         kafka_tool("share-groups", *target, "--reset-offsets", "--topic", topic, "--to-earliest", "--execute")
     write(own_cluster, topic, ["more"] * 998)
     assert ", 1000," in kafka_tool("share-consumer-perf-test", *target, "--topic", topic, "--num-records", "1000")
+
+
+@needs_kafka
+@pytest.mark.long
+def test_a_share_consumer_goes_on_while_each_node_is_killed(apus, tmp_path):
+    SOURCE_ADDRESS.require()
+    client = f"{shlex.quote(str(KAFKA))} console-share-consumer --bootstrap-server $BOOTSTRAP --topic orders"
+    scenario = tmp_path / "queue.yaml"
+    scenario.write_text(KILLS)
+    done = subprocess.run([apus, "chaos", "run", scenario, "--json", "--dir", tmp_path / "run", "--client",
+                           f"{client} --formatter-property print.partition=true --formatter-property print.value=false"],
+                          capture_output=True, text=True, timeout=300, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    # A consumer that does not recover pauses from the first kill to the end.
+    assert [(one["partitions"], one["longestPause"] < 25) for one in json.loads(done.stdout)["clients"]] == [(6, True)]
