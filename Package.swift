@@ -126,6 +126,7 @@ let targets: [Target] =
             target("MessageSchema"),
             program("generate-messages", ["MessageSchema"]),
             target("KafkaPrimitives", ["ApusCore", "ByteSlices"]),
+            target("Protobuf", ["KafkaPrimitives"]),
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
@@ -160,6 +161,9 @@ let targets: [Target] =
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
+            target(
+                "ClientMetrics",
+                ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "KafkaRecords", "Protobuf"]),
             target("Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
             target(
                 "LossReports",
@@ -292,11 +296,18 @@ let targets: [Target] =
                     "RequestChannels", "Serving", "StoredObjects", "Telemetry", "BrokerReports",
                 ]),
             target(
+                "ClientTelemetry",
+                [
+                    "ApusCore", "Authorization", "BrokerReports", "ClientMetrics", "ClusterMetadata", "Configuration",
+                    "EventLoop", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Networking", "Serving",
+                    "Telemetry",
+                ]),
+            target(
                 "Reporting",
                 [
                     "ApusCore", "Authorization", "Broker", "BrokerReports", "ClusterMetadata", "Coordinators",
                     "EventLoop", "Groups", "KafkaPrimitives", "Lag", "Networking", "Replicas", "Serving", "LogStorage",
-                    "LossReports", "Configuration", "Telemetry",
+                    "LossReports", "Configuration", "Telemetry", "ClientMetrics", "ClientTelemetry",
                 ]),
             target(
                 "StoreKeeping",
@@ -312,7 +323,7 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier", "Failover", "LossReports",
+                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -370,7 +381,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "EventLoop", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "ManagementAPI", "Networking",
-                    "RegularExpressions", "Reporting", "RequestChannels", "SASL", "Serving",
+                    "RegularExpressions", "Reporting", "RequestChannels", "SASL", "Serving", "ClientMetrics",
                 ]),
             target(
                 "AdministrationAPI",
@@ -451,7 +462,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
                     "Networking", "SASL", "SimulatedStorage", "StateMachine", "StorageFormat", "Transactions",
-                    "StoredObjects",
+                    "StoredObjects", "BrokerReports", "ClientMetrics", "Protobuf",
                 ]),
             program("apus-fuzz-inputs", ["InputReaders", "KafkaPrimitives"]),
             target(
@@ -508,6 +519,7 @@ let targets: [Target] =
         "Formats",
         [
             tests("KafkaPrimitives", ["ApusCore"]),
+            tests("Protobuf", ["KafkaPrimitives"]),
             tests("MessageSchema", ["generate-messages"]),
             tests(
                 "KafkaProtocol", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
@@ -577,6 +589,7 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages",
                     "StateMachine",
                 ]),
+            tests("ClientMetrics", ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),

@@ -1,6 +1,7 @@
 import ApusCore
 import Balancer
 import Broker
+import ClientTelemetry
 import Configuration
 package import Coordinators
 import EventLoop
@@ -108,7 +109,16 @@ package struct BrokerParts: Sendable {
                     log: logs.logger("balancer"), metrics: node.metrics),
             ] + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter)
             + Self.statementSenders(self.services, self.calls, on: platform.largeRequests)
-            + Self.ofFailover(node, self.services, store, access, self.calls, channel) + [self.listeners]
+            + Self.ofFailover(node, self.services, store, access, self.calls, channel)
+            + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
+    }
+
+    private static func telemetry(
+        _ node: SharedParts, _ threads: RequestThreads, _ calls: NodeCalls, seed: UInt64
+    ) -> any NodeComponent {
+        TelemetryReceiver(
+            TelemetryConfiguration(node.configuration.settings), platform: node.platform, threads: threads,
+            calls: calls, metrics: node.metrics, log: node.logs.logger("broker"), seed: seed)
     }
 
     private static func ofFailover(

@@ -35,8 +35,12 @@ struct BrokerPolling: Sendable {
     }
 
     /// Asks several brokers at the same time.
-    func ask<Answer: ReportPart>(_ kind: NodeCallKind, of brokers: [NodeID]) async -> [NodeID: Answer] {
-        let results: [Result<Answer, NodeCallError>] = await brokers.concurrentMap { await self.ask(kind, of: $0) }
+    func ask<Answer: ReportPart>(
+        _ kind: NodeCallKind, _ question: ByteSlice = .empty, of brokers: [NodeID]
+    ) async -> [NodeID: Answer] {
+        let results: [Result<Answer, NodeCallError>] = await brokers.concurrentMap {
+            await self.ask(kind, question, of: $0)
+        }
         var answers: [NodeID: Answer] = [:]
         for case (let broker, .success(let answer)) in zip(brokers, results) { answers[broker] = answer }
         return answers

@@ -1,5 +1,7 @@
 package import ApusCore
 package import BrokerReports
+package import ClientMetrics
+import ClientTelemetry
 package import ClusterMetadata
 package import EventLoop
 import KafkaPrimitives
@@ -117,6 +119,13 @@ package final class ReportKeeper: NodeComponent {
     /// The connections of one broker; nil if it does not respond. The other brokers are not asked.
     package func clients(of broker: NodeID) async -> ClientsReport? {
         (await self.polling.ask(.clients, of: [broker]) as [NodeID: ClientsReport])[broker]
+    }
+
+    /// The clients that push metrics to the brokers that respond: those with an instance id and their series, or else all
+    /// without their series.
+    package func pushingClients(instanceID: KafkaUUID?) async -> [NodeID: [PushingClient]] {
+        let question: String? = instanceID?.description
+        return await self.polling.ask(.pushingClients, question.payload, of: await self.respondingBrokers())
     }
 
     package func replicasUpdated(_ publication: MetadataPublication) { self.listings.metadataChanged(publication) }

@@ -20,10 +20,12 @@ package struct InputReader: Sendable {
         InputReader(name: "logins", read: LoginReader.read),
         InputReader(name: "logs", read: LogReader.read),
         InputReader(name: "objects", read: StoredObjectReader.read),
+        InputReader(name: "protobuf", read: ClientMetricsReader.readProtobuf),
         InputReader(name: "records", read: RecordsReader.read),
         InputReader(name: "requests", read: MessageReader.readRequest),
         InputReader(name: "responses", read: MessageReader.readResponse),
         InputReader(name: "stored", read: StoredMessageReader.read),
+        InputReader(name: "telemetry", read: ClientMetricsReader.readPush),
         InputReader(name: "tls", read: TLSReader.read),
     ]
 

@@ -13,6 +13,6 @@ package struct RecordsRoutes {
     package var all: [Route] {
         ProduceRoutes().all + [ReadRoute.route(threads: SearchThreads())]
             + GroupRoutes(reports: self.reports).all + OffsetRoutes(reports: self.reports).all
-            + [ClientsRoute.route(reports: self.reports)]
+            + [ClientsRoute.route(reports: self.reports)] + ClientMetricsRoutes(reports: self.reports).all
     }
 }

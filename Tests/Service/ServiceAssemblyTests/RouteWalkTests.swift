@@ -39,7 +39,7 @@ struct RouteWalkTests {
         "name": "acme.x", "topic": "acme.t", "topic_name": "acme.v3",
         "consumer_group_id": "acme.live", "id": "acme.g", "partition": "0", "partition_id": "0", "broker": "1",
         "broker_id": "1", "type": "topic&name=acme.t", "date": "today", "principal": "User:acme", "operation": "READ",
-        "resource_type": "CLUSTER", "consumer_id": "m", "pattern_type": "ANY", "permission": "ANY",
+        "resource_type": "CLUSTER", "consumer_id": "m", "instance": "none", "pattern_type": "ANY", "permission": "ANY",
     ]
 
     private static let partition = #"{"topic":"acme.t","partition":0"#
@@ -77,7 +77,8 @@ struct RouteWalkTests {
 
     /// The routes that cannot succeed on a single node, with the status for a caller who has the right.
     private static let obstacles = [
-        "getDecommission": 404, "getKafkaReassignment": 404, "drainZone": 400, "addVoter": 400, "removeVoter": 400,
+        "getClientMetrics": 404, "getDecommission": 404, "getKafkaReassignment": 404, "drainZone": 400, "addVoter": 400,
+        "removeVoter": 400,
         "emptyLogDir": 400, "decommissionBrokers": 400, "unregisterBroker": 400,
     ]
 

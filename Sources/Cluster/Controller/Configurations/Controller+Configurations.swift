@@ -75,7 +75,7 @@ extension Controller {
     /// No entry of a repeated resource is applied, because a client could not tell which of them failed.
     private static func check(_ resource: ConfigResource, isRepeated: Bool) throws(ControllerError) {
         if isRepeated { throw ControllerError(.invalidRequest, "Each resource must appear at most once.") }
-        guard [.topic, .broker, .group].contains(resource.kind) else {
+        guard [.topic, .broker, .group, .clientMetrics].contains(resource.kind) else {
             throw ControllerError(.invalidRequest, "Configs of this resource type are not supported.")
         }
     }

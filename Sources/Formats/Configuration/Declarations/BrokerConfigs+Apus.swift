@@ -46,6 +46,12 @@ extension BrokerConfigs {
             "Aborts a transaction that no coordinator knows after this time without a write, but not before "
                 + "transaction.max.timeout.ms and five minutes; -1 never aborts it."),
         ConfigKey(
+            "apus.telemetry.instances.max", .int, "10000", valid: .atLeast(4), .low,
+            "The maximum number of clients that push metrics to a broker; an account gets at most half."),
+        ConfigKey(
+            "apus.telemetry.series.max", .int, "50000", valid: .atLeast(4), .low,
+            "The maximum number of series that clients push to a broker; an account gets at most half."),
+        ConfigKey(
             "apus.connections.allow.addresses", .list, "", valid: .list(), .medium, update: .clusterWide,
             "The networks, such as 10.0.0.0/8, from which clients may connect; all if empty."),
         ConfigKey(

@@ -22,6 +22,6 @@ extension BrokerConfigs {
             "How often Yammer metrics are reported."),
         ConfigKey(
             "telemetry.max.bytes", .int, "1048576", valid: .atLeast(1), .low,
-            "The maximum size of metrics that a client pushes."),
+            "The maximum size of metrics that a client pushes, before and after decompression."),
     ]
 }

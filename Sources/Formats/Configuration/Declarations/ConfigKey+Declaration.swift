@@ -24,6 +24,9 @@ extension ConfigTable {
     /// All configs of a group.
     package static let group = ConfigTable(GroupConfigs.all)
 
+    /// All configs of a subscription to client metrics.
+    package static let subscription = ConfigTable(SubscriptionConfigs.all)
+
     /// The value of a declared config, or its default if `text` has none or an invalid one.
     func value(of name: String, _ text: (String) -> String?) -> ConfigValue {
         guard let key = self[name] else { preconditionFailure("undeclared config \(name)") }

@@ -111,7 +111,6 @@ package enum ConfigTreatment: Hashable, Sendable {
         "ssl.provider": Self.java,
         "ssl.secure.random.implementation": Self.java,
         "ssl.trustmanager.algorithm": Self.java,
-        "telemetry.max.bytes": "client metrics are not supported",
         "transaction.state.log.load.buffer.size": Self.loading,
         "unstable.api.versions.enable": "there are no unstable versions",
         "unstable.feature.versions.enable": "there are no unstable versions",

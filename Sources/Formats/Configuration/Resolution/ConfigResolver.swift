@@ -50,6 +50,22 @@ package struct ConfigResolver: Sendable {
         }
     }
 
+    /// The configs of a subscription to client metrics with `overrides`, sorted by name.
+    ///
+    /// - Parameter names: the requested configs, or nil for all.
+    package static func subscription(overrides: [String: String], names: Set<String>? = nil) -> [DescribedConfig] {
+        ConfigTable.subscription.keys.filter { Self.isWanted($0, names) }.map { key in
+            let stored = overrides[key.name].map(SubscriptionConfigs.withoutRepetitions)
+            let value = ConfigTable.subscription.value(of: key.name) { _ in stored }.text
+            let isSet = stored != nil
+            return DescribedConfig(
+                name: key.name, value: value, source: isSet ? .dynamicClientMetrics : .defaultValue, type: key.type,
+                isReadOnly: false, isSensitive: false,
+                synonyms: isSet ? [.init(name: key.name, value: value, source: .dynamicClientMetrics)] : [],
+                documentation: key.documentation)
+        }
+    }
+
     /// The configs of this broker, sorted by name: all declared configs and undeclared properties.
     ///
     /// - Parameter names: the requested configs, or nil for all except internal ones.

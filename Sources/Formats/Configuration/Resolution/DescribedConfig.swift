@@ -53,6 +53,8 @@ package enum ConfigSource: Int8, Hashable, Sendable {
     case defaultValue = 5
     /// The level of a logger.
     case dynamicBrokerLogger = 6
+    /// Set for the subscription to client metrics.
+    case dynamicClientMetrics = 7
     /// Set for the group.
     case dynamicGroup = 8
 
@@ -65,6 +67,7 @@ package enum ConfigSource: Int8, Hashable, Sendable {
         case .staticBroker: "STATIC_BROKER_CONFIG"
         case .defaultValue: "DEFAULT_CONFIG"
         case .dynamicBrokerLogger: "DYNAMIC_BROKER_LOGGER_CONFIG"
+        case .dynamicClientMetrics: "DYNAMIC_CLIENT_METRICS_CONFIG"
         case .dynamicGroup: "DYNAMIC_GROUP_CONFIG"
         }
     }

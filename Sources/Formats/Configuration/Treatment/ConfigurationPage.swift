@@ -6,6 +6,7 @@ package enum ConfigurationPage {
         for section in BrokerConfigs.sections { text += Self.table("## \(section.title)", section.keys, of: .broker) }
         text += Self.table(
             "## Dynamic broker configs", BrokerConfigs.dynamicOnly, of: .broker)
+        text += Self.table("## Subscriptions to client metrics", SubscriptionConfigs.all, of: .topic)
         text += Self.table("## Topics", TopicConfigs.all, of: .topic)
         text += Self.table("## Group configs", GroupConfigs.all, of: .topic)
         return text

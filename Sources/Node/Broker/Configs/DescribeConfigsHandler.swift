@@ -14,8 +14,8 @@ struct DescribeConfigsHandler: Sendable {
     let metadata: PublishedMetadata
     let loggers: NodeLoggers
 
-    /// The maximum number of groups in a request. Every group name has configurations, even if there is no such group, so
-    /// that a small request could have a response of any size.
+    /// The maximum number of groups and subscriptions in a request. Every name has configurations, even if it is not in
+    /// use, so that a small request could have a response of any size.
     private static let groupCountMax = 5000
 
     typealias Result = DescribeConfigsResponse.DescribeConfigsResult
@@ -43,11 +43,12 @@ struct DescribeConfigsHandler: Sendable {
             var result = Result()
             result.resourceType = resource.resourceType
             result.resourceName = resource.resourceName
-            if resource.resourceType == ConfigResource.Kind.group.rawValue {
+            if [.group, .clientMetrics].contains(ConfigResource.Kind(rawValue: resource.resourceType)) {
                 groupCount += 1
                 guard groupCount <= Self.groupCountMax else {
                     result.errorCode = .policyViolation
-                    result.errorMessage = "A request can describe at most \(Self.groupCountMax) groups."
+                    result.errorMessage =
+                        "A request can describe at most \(Self.groupCountMax) groups and subscriptions."
                     return result
                 }
             }
@@ -112,7 +113,12 @@ struct DescribeConfigsHandler: Sendable {
             return refusal.map { .failure(Refusal(code: .invalidRequest, message: $0)) }
                 ?? .success(self.loggers.describe(names))
         case .clientMetrics:
-            return .failure(Refusal(code: .unsupportedVersion, message: "this resource type is not supported"))
+            guard !resource.resourceName.isEmpty else {
+                return .failure(
+                    Refusal(code: .invalidRequest, message: "A subscription to client metrics needs a name."))
+            }
+            let overrides = image.configuration(of: ConfigResource(kind: kind, name: resource.resourceName))
+            return .success(ConfigResolver.subscription(overrides: overrides, names: names))
         default:
             return .failure(
                 Refusal(code: .invalidRequest, message: "Unsupported resource type: \(resource.resourceType)"))

@@ -5,7 +5,7 @@ import Serving
 
 /// ListConfigResources, key 74, versions 0-1: the names of the resources that can have configs.
 ///
-/// Version 0 lists client metrics subscriptions, which do not exist here. Version 1 lists the requested types, or all.
+/// Version 0 lists the subscriptions to client metrics. Version 1 lists the requested types, or all.
 struct ListConfigResourcesHandler: Sendable {
     let metadata: PublishedMetadata
 
@@ -16,10 +16,9 @@ struct ListConfigResourcesHandler: Sendable {
     func handle(_ request: Request) throws {
         let message = try request.decode(ListConfigResourcesRequest.self)
         var response = ListConfigResourcesResponse()
-        let requested = Set(message.resourceTypes.map(ConfigResource.Kind.init(rawValue:)))
-        if request.apiVersion == 0 {
-            // Nothing to list.
-        } else if requested.isSubset(of: Self.types) {
+        let requested: Set<ConfigResource.Kind> =
+            request.apiVersion == 0 ? [.clientMetrics] : Set(message.resourceTypes.map(ConfigResource.Kind.init))
+        if requested.isSubset(of: Self.types) {
             let image = self.metadata.current.image
             for type in Self.types where requested.isEmpty || requested.contains(type) {
                 response.configResources += Self.names(of: type, in: image).map { name in
@@ -39,7 +38,7 @@ struct ListConfigResourcesHandler: Sendable {
         switch type {
         case .topic: image.topicIDs.sortedKeys()
         case .broker, .brokerLogger: image.brokerIDs.map(\.description)
-        case .group: image.configurations.sortedKeys().filter { $0.kind == .group }.map(\.name)
+        case .group, .clientMetrics: image.configurations.sortedKeys().filter { $0.kind == type }.map(\.name)
         default: []
         }
     }

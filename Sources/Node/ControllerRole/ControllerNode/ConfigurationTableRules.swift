@@ -48,6 +48,16 @@ package struct ConfigurationTableRules: ConfigurationRules {
             }
             return GroupConfigValidator.refusal(of: configuration, kept: change.kept, layers: self.layers)
                 .map { ControllerError(.invalidConfig, $0) }
+        case .clientMetrics:
+            guard !resource.name.isEmpty else {
+                return ControllerError(.invalidRequest, "A subscription to client metrics needs a name.")
+            }
+            do throws(MetricsSubscription.Refusal) {
+                _ = try MetricsSubscription(configuration)
+                return nil
+            } catch {
+                return ControllerError(error.isMalformedValue ? .invalidConfig : .invalidRequest, error.message)
+            }
         default:
             return ControllerError(.invalidRequest, "Configs of this resource type are not supported.")
         }
@@ -72,6 +82,7 @@ package struct ConfigurationTableRules: ConfigurationRules {
         case .topic: ConfigTable.topic[name]
         case .broker: ConfigTable.broker[name] ?? ConfigTable.dynamicBroker[name]
         case .group: ConfigTable.group[name]
+        case .clientMetrics: ConfigTable.subscription[name]
         default: nil
         }
     }

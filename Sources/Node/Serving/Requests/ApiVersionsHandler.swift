@@ -47,7 +47,7 @@ package struct ApiVersionsHandler: Sendable {
         } else if message.nodeId != .none, message.nodeId != self.nodeID {
             response.errorCode = .rebootstrapRequired
         }
-        response.apiKeys = table.apis.map { Self.entry($0.key, $0.versions) }
+        response.apiKeys = table.apis.filter { $0.isAdvertised() }.map { Self.entry($0.key, $0.versions) }
         if request.apiVersion >= 3, request.envelope == nil {
             request.connection.software = ClientSoftware(
                 name: message.clientSoftwareName, version: message.clientSoftwareVersion)

@@ -2,7 +2,7 @@ package import KafkaProtocol
 
 /// An API of a listener: its supported versions and its handler.
 ///
-/// The same table is used for routing requests and for ApiVersions, so ApiVersions contains exactly the supported APIs.
+/// The same table is used for routing requests and for ApiVersions, so ApiVersions contains only supported APIs.
 package final class ServedAPI: Sendable {
     package typealias Handler = @Sendable (Request) throws -> Void
 
@@ -12,21 +12,25 @@ package final class ServedAPI: Sendable {
     package let handle: Handler
     /// Where large requests are handled; nil where the API has none, or its handler belongs to the connection's loop.
     let largeRequests: LargeRequests?
+    /// Whether ApiVersions lists the API now. Its requests are handled in either case.
+    let isAdvertised: @Sendable () -> Bool
 
     /// - Parameter handle: handles the request, immediately or later. If it throws, the request is invalid and the
     ///   connection is closed. With `largeRequests`, it may be called on any thread.
     package init(
-        _ key: APIKey, _ versions: ClosedRange<Int16>, largeRequests: LargeRequests? = nil, _ handle: @escaping Handler
+        _ key: APIKey, _ versions: ClosedRange<Int16>, largeRequests: LargeRequests? = nil,
+        isAdvertised: @escaping @Sendable () -> Bool = { true }, _ handle: @escaping Handler
     ) {
         self.key = key
         self.versions = versions
         self.largeRequests = largeRequests
+        self.isAdvertised = isAdvertised
         self.handle = handle
     }
 
     /// The same API for a node that has threads for large requests.
     package func handling(_ largeRequests: LargeRequests) -> ServedAPI {
-        ServedAPI(self.key, self.versions, largeRequests: largeRequests, self.handle)
+        ServedAPI(self.key, self.versions, largeRequests: largeRequests, isAdvertised: self.isAdvertised, self.handle)
     }
 }
 

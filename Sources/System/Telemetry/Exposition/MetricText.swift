@@ -29,7 +29,7 @@ package enum MetricText {
                 case .gauge(let gauge): text += "\(name)\(rendered) \(gauge.value)\n"
                 case .computedGauge(let value), .computedCounter(let value):
                     text += "\(name)\(rendered) \(Self.number(value()))\n"
-                case .computedGauges(let samples):
+                case .computedGauges(let samples), .computedCounters(let samples):
                     for sample in samples() {
                         text += "\(name)\(sample.labels.rendered()) \(Self.number(sample.value))\n"
                     }

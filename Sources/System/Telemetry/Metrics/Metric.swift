@@ -11,11 +11,13 @@ enum Metric: Sendable {
     case computedGauges(@Sendable () -> [MetricRegistry.Sample])
     /// A counter whose value is computed when it is read.
     case computedCounter(@Sendable () -> Double)
+    /// Counters whose labels and values are computed when they are read.
+    case computedCounters(@Sendable () -> [MetricRegistry.Sample])
 
     /// The type in the output.
     var type: String {
         switch self {
-        case .counter, .computedCounter: "counter"
+        case .counter, .computedCounter, .computedCounters: "counter"
         case .gauge, .computedGauge, .computedGauges: "gauge"
         case .histogram: "histogram"
         }

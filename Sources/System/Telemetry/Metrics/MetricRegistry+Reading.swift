@@ -8,7 +8,7 @@ extension MetricRegistry {
             case .counter(let counter): [(labels, Double(counter.value))]
             case .gauge(let gauge): [(labels, Double(gauge.value))]
             case .computedGauge(let value), .computedCounter(let value): [(labels, value())]
-            case .computedGauges(let samples): samples()
+            case .computedGauges(let samples), .computedCounters(let samples): samples()
             case .histogram: []
             }
         }

@@ -68,6 +68,12 @@ package final class MetricRegistry: Sendable {
         self.register(name, help, [:], .computedGauges(samples))
     }
 
+    /// Counters whose labels change, like `gauges`.
+    package func counters(_ name: MetricName, _ help: String, samples: @escaping @Sendable () -> [Sample]) {
+        precondition(name.text.hasSuffix("_total"), "the name of a counter must end with _total")
+        self.register(name, help, [:], .computedCounters(samples))
+    }
+
     /// A counter whose value is computed when the metrics are read, on the reader's thread.
     package func counter(
         _ name: MetricName, _ help: String, _ labels: MetricLabels = [:], value: @escaping @Sendable () -> Double
@@ -139,7 +145,10 @@ package struct MetricLabels: Hashable, Sendable, ExpressibleByDictionaryLiteral 
         package var value: String
     }
 
-    package init(dictionaryLiteral elements: (String, String)...) {
+    package init(dictionaryLiteral elements: (String, String)...) { self.init(elements) }
+
+    /// The names are distinct, and follow the rules of `MetricName`. The values may be any text.
+    package init(_ elements: [(String, String)]) {
         self.pairs = elements.map { Pair(name: MetricName($0.0).text, value: $0.1) }.sorted { $0.name < $1.name }
     }
 
