@@ -33,13 +33,22 @@ extension Admin {
 
     /// The groups that have configs or members, sorted.
     package func configurableGroups() async throws(ClientError) -> [String] {
-        var request = ListConfigResourcesRequest()
-        request.resourceTypes = [SettingOwner.group("").resourceType]
-        let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, "listing group configs") }
-        let configured = response.configResources.filter { request.resourceTypes.contains($0.resourceType) }
-        let ids = try await self.groups().map(\.id) + configured.map(\.resourceName)
+        let configured = try await self.names(of: SettingOwner.group("").resourceType, "listing group configs")
+        let ids = try await self.groups().map(\.id) + configured
         return Set(ids.map(ExactText.init)).sorted().map(\.text)
+    }
+
+    /// The names of the subscriptions to client metrics, sorted.
+    package func metricsSubscriptions() async throws(ClientError) -> [String] {
+        try await self.names(of: SettingOwner.clientMetrics("").resourceType, "listing subscriptions").sorted()
+    }
+
+    private func names(of resourceType: Int8, _ action: String) async throws(ClientError) -> [String] {
+        var request = ListConfigResourcesRequest()
+        request.resourceTypes = [resourceType]
+        let response = try await self.cluster.request(request, timeout: self.timeout)
+        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, action) }
+        return response.configResources.filter { $0.resourceType == resourceType }.map(\.resourceName)
     }
 
     /// Changes configs of one owner, atomically.

@@ -9,6 +9,8 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
     /// The log levels of a broker. They last until it restarts.
     case brokerLoggers(NodeID)
     case group(String)
+    /// A subscription to client metrics.
+    case clientMetrics(String)
 
     /// Kafka's resource type.
     package var resourceType: Int8 {
@@ -16,6 +18,7 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
         case .topic: 2
         case .allBrokers, .broker: 4
         case .brokerLoggers: 8
+        case .clientMetrics: 16
         case .group: 32
         }
     }
@@ -23,7 +26,7 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
     /// The name in requests; empty for all brokers.
     package var resourceName: String {
         switch self {
-        case .topic(let name), .group(let name): name
+        case .topic(let name), .group(let name), .clientMetrics(let name): name
         case .allBrokers: ""
         case .broker(let node), .brokerLoggers(let node): node.description
         }
@@ -37,13 +40,14 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
         case .broker: .broker
         case .brokerLoggers: .logger
         case .group: .group
+        case .clientMetrics: .clientMetrics
         }
     }
 
     /// Only a broker itself knows its configs and loggers.
     var target: RequestTarget {
         switch self {
-        case .topic, .allBrokers, .group: .anyBroker
+        case .topic, .allBrokers, .group, .clientMetrics: .anyBroker
         case .broker(let node), .brokerLoggers(let node): .broker(node)
         }
     }
@@ -55,6 +59,7 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
         case .broker(let node): "broker \(node)"
         case .brokerLoggers(let node): "the loggers of broker \(node)"
         case .group(let name): "group '\(name)'"
+        case .clientMetrics(let name): "subscription '\(name)'"
         }
     }
 }

@@ -9,8 +9,9 @@ struct ConfigEntities: Sendable {
         case brokers
         case brokerLoggers = "broker-loggers"
         case groups
+        case clientMetrics = "client-metrics"
 
-        var option: String { "--\(self.rawValue.dropLast())" }
+        var option: String { self == .clientMetrics ? "--client-metrics" : "--\(self.rawValue.dropLast())" }
     }
 
     /// The named entities, without duplicates.
@@ -24,8 +25,10 @@ struct ConfigEntities: Sendable {
         .flag("--broker-defaults", "The defaults of all brokers."),
         OptionDeclaration("--group", short: "-g", value: "NAME", repeated: true, "A consumer group."),
         OptionDeclaration("--broker-logger", value: "ID", repeated: true, "The log levels of a running broker."),
+        OptionDeclaration("--client-metrics", value: "NAME", repeated: true, "A subscription to client metrics."),
         OptionDeclaration(
-            "--entity-type", value: "TYPE", repeated: true, "Kafka's form: topics, brokers, broker-loggers or groups."),
+            "--entity-type", value: "TYPE", repeated: true,
+            "Kafka's form: topics, brokers, broker-loggers, groups or client-metrics."),
         OptionDeclaration("--entity-name", value: "NAME", repeated: true, "An entity of that type."),
         .flag("--entity-default", "With --entity-type brokers: the defaults of all brokers."),
     ]
@@ -49,7 +52,8 @@ struct ConfigEntities: Sendable {
         }
         if mayBeWhole, names.isEmpty, !parsed.has("--entity-default") { self.whole = type }
         guard !self.owners.isEmpty || self.whole != nil else {
-            throw parsed.misuse("specify --topic, --broker, --broker-defaults, --group or --broker-logger")
+            throw parsed.misuse(
+                "specify --topic, --broker, --broker-defaults, --group, --broker-logger or --client-metrics")
         }
     }
 
@@ -60,6 +64,7 @@ struct ConfigEntities: Sendable {
             case nil: []
             case .topics: try await admin.topics().map { .topic($0.name) }
             case .groups: try await admin.configurableGroups().map { .group($0) }
+            case .clientMetrics: try await admin.metricsSubscriptions().map { .clientMetrics($0) }
             case .brokers: [.allBrokers] + (try await admin.describeCluster().brokers.map { .broker($0.node) })
             case .brokerLoggers: try await admin.describeCluster().brokers.map { .brokerLoggers($0.node) }
             }
@@ -74,6 +79,7 @@ struct ConfigEntities: Sendable {
             case .allBrokers, .broker: .brokers
             case .brokerLoggers: .brokerLoggers
             case .group: .groups
+            case .clientMetrics: .clientMetrics
             }
         let name: [JSONValue.Member] = [
             .init(name: "entityType", value: .string(kind.rawValue)),
@@ -100,6 +106,7 @@ struct ConfigEntities: Sendable {
         return switch kind {
         case .topics: .topic(name)
         case .groups: .group(name)
+        case .clientMetrics: .clientMetrics(name)
         case .brokers: node.map { .broker($0) }
         case .brokerLoggers: node.map { .brokerLoggers($0) }
         }

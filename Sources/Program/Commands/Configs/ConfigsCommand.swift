@@ -3,7 +3,7 @@ import CommandLineArguments
 import Configuration
 import KafkaClient
 
-/// `apus configs`: like Kafka's `kafka-configs` for topics, brokers, groups and loggers.
+/// `apus configs`: like Kafka's `kafka-configs` for topics, brokers, groups, loggers and client metrics.
 enum ConfigsCommand {
     static var command: Command {
         Command(
@@ -194,6 +194,7 @@ enum ConfigsCommand {
         case .topic: known = ConfigTable.topic.keys
         case .broker, .allBrokers: known = ConfigTable.broker.keys + ConfigTable.dynamicBroker.keys
         case .group: known = ConfigTable.group.keys
+        case .clientMetrics: known = ConfigTable.subscription.keys
         case .brokerLoggers: return []
         }
         return names.filter { !self.isDeclared($0, for: owner) }.map { name in
@@ -207,6 +208,7 @@ enum ConfigsCommand {
         case .topic: ConfigTable.topic[name] != nil
         case .broker, .allBrokers: BrokerConfigValidator.key(name) != nil
         case .group: ConfigTable.group[name] != nil
+        case .clientMetrics: ConfigTable.subscription[name] != nil
         case .brokerLoggers: false
         }
     }

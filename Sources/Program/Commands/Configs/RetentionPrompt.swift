@@ -62,7 +62,7 @@ enum RetentionPrompt {
         case .topic: source = .topic
         case .broker: source = .broker
         case .allBrokers: source = .allBrokers
-        case .brokerLoggers, .group: return []
+        case .brokerLoggers, .group, .clientMetrics: return []
         }
         let topics = source == .topic ? [owner] : try await admin.topics().map { SettingOwner.topic($0.name) }
         let isReset = changes.contains { $0.operation == .delete && $0.name.hasSuffix("retention.ms") }

@@ -74,7 +74,6 @@ enum KafkaTools {
             "--client-defaults": .advice("use 'apus quotas' with --default-client"),
             "--ip": .advice("use 'apus quotas' with --ip"),
             "--ip-defaults": .advice("use 'apus quotas' with --default-ip"),
-            "--client-metrics": .advice("read the metrics of clients from the clients themselves"),
         ])
 
     private static let produce = Self.joined(

@@ -73,7 +73,7 @@ extension Call {
     private func checked(_ owner: SettingOwner) throws(APIError) -> SettingOwner {
         switch owner {
         case .broker(let id), .brokerLoggers(let id): _ = try self.runningBroker(id)
-        case .topic, .allBrokers, .group: break
+        case .topic, .allBrokers, .group, .clientMetrics: break
         }
         return owner
     }

@@ -65,7 +65,7 @@ struct V3ConfigRoutes: Sendable {
         switch config.owner {
         case .topic(let name): cluster.topic(name).child("config", config.setting.name)
         case .broker(let id): cluster.broker(id).child("config", config.setting.name)
-        case .allBrokers, .brokerLoggers, .group: cluster.child("broker-config", config.setting.name)
+        case .allBrokers, .brokerLoggers, .group, .clientMetrics: cluster.child("broker-config", config.setting.name)
         }
     }
 
