@@ -23,6 +23,8 @@ declare namespace API {
     "brokers": BrokerList;
     "brokers/{broker}/decommission": Decommission;
     "brokers/{broker}/replicas": ReplicaPage;
+    "client-metrics": PushingClientPage;
+    "client-metrics/{instance}": ClientMetricsList;
     "clients": ConnectedClientPage;
     "configs": ConfigList;
     "features": FeatureList;
@@ -228,6 +230,34 @@ declare namespace API {
 
   interface BrokerList {
     data: Broker[];
+  }
+
+  interface ClientMetrics {
+    instance_id: string;
+    broker: number;
+    principal: string;
+    address: string;
+    client_id: string | null;
+    software_name: string | null;
+    software_version: string | null;
+    pushed_at: Time | null;
+    /** Whether the client has announced that it closes. */
+    terminated: boolean;
+    series: number;
+    /** The data points of the last push that were not kept. */
+    dropped_points: number;
+    metrics: ClientSeries[];
+  }
+
+  interface ClientMetricsList {
+    data: ClientMetrics[];
+  }
+
+  interface ClientSeries {
+    name: string;
+    attributes: { [name: string]: string };
+    type: "gauge" | "counter";
+    value: number;
   }
 
   interface ClientSoftware {
@@ -731,6 +761,33 @@ declare namespace API {
 
   interface ProducerList {
     data: Producer[];
+  }
+
+  interface PushingClient {
+    instance_id: string;
+    broker: number;
+    principal: string;
+    address: string;
+    client_id: string | null;
+    software_name: string | null;
+    software_version: string | null;
+    pushed_at: Time | null;
+    /** Whether the client has announced that it closes. */
+    terminated: boolean;
+    series: number;
+    /** The data points of the last push that were not kept. */
+    dropped_points: number;
+  }
+
+  interface PushingClientPage {
+    data: PushingClient[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+    /** Clients push only what a subscription asks for. */
+    has_subscriptions: boolean;
+    missing_brokers: number[];
   }
 
   interface Quorum {
