@@ -47,6 +47,7 @@ PAGES = [
     ("broker", {"id": 1, "tab": "loggers"}, "INFO"),
     ("quorum", {}, "metadata.version"),
     ("clients", {}, "Clients"),
+    ("clients", {"tab": "metrics"}, "No metrics are requested"),
     ("access", {}, "Add user"),
     ("access", {"tab": "acls"}, "User:alice"),
     ("access", {"tab": "explain"}, "Ask about one request"),

@@ -1,8 +1,8 @@
-// The clients that are connected now, and their versions.
+// The clients that are connected now, their versions, and the metrics that they push.
 
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { bytes, dateTime, plural } from "../core/format.js";
+import { bytes, count, dateTime, plural } from "../core/format.js";
 import { openDialog } from "../ui/dialog.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
@@ -19,6 +19,7 @@ import {
   notice,
   relative,
   stats,
+  tabs,
 } from "../ui/widgets.js";
 
 const SOFTWARE_SHOWN = 6;
@@ -26,7 +27,7 @@ const SOFTWARE_SHOWN = 6;
 /** @param {string | null} title @param {string | null} version */
 const software = (title, version) => title === null ? "Not stated" : `${title} ${version ?? ""}`;
 
-/** @param {API.ConnectedClient} connection */
+/** @param {{ client_id: string | null }} client */
 const clientId = ({ client_id }) => client_id === null ? "No client id" : name(client_id);
 
 /** @param {API.ConnectedClient} one */
@@ -68,7 +69,7 @@ const columns = [
 ];
 
 /** @param {View} view */
-export function clientsPage(view) {
+function connectionsTab(view) {
   /** @param {API.ClientSoftware} one */
   const figure = (one) => ({
     label: one.name ?? "Software not stated",
@@ -76,7 +77,6 @@ export function clientsPage(view) {
     note: one.version && `version ${one.version}`,
   });
   return [
-    heading("Clients"),
     toolbar(searchField(view, "Filter clients")),
     live(view, () => get("clients", pageQuery(view, "search")), (page) => [
       missingBrokers(page.missing_brokers),
@@ -87,5 +87,90 @@ export function clientsPage(view) {
       h("div.slot", page.software.length > 0 && stats(page.software.slice(0, SOFTWARE_SHOWN).map(figure))),
       pagedTable(view, "connections", page, columns, empty("No client is connected")),
     ], { seconds: 5 }),
+  ];
+}
+
+/** @type {Column<API.ClientSeries>[]} */
+const seriesColumns = [
+  {
+    title: "Metric",
+    kind: "text",
+    cell: (one) => [
+      h("div", one.name.replace(/^org\.apache\.kafka\./, "")),
+      h("div", muted(Object.entries(one.attributes).map(([key, value]) => `${key}=${value}`).join(", "))),
+    ],
+  },
+  { title: "Value", kind: "number", cell: (one) => one.value.toLocaleString("en-US") },
+];
+
+/** @param {View} view @param {API.PushingClient} client */
+function showMetrics(view, client) {
+  /** @param {API.ClientMetrics} one */
+  const details = (one) => [
+    facts([
+      ["Instance id", mono(one.instance_id)],
+      ["Principal", one.principal],
+      ["From", one.address],
+      ["To", brokerLink(one.broker)],
+      ["Pushed", dateTime(one.pushed_at)],
+    ]),
+    one.dropped_points > 0 &&
+    notice("warn", `The broker did not keep ${plural(one.dropped_points, "value")}. Subscribe to fewer metrics.`),
+    h("div.card.series", table("Metrics", one.metrics.toSorted((a, b) => a.name.localeCompare(b.name)), seriesColumns)),
+  ];
+  const isThis = (/** @type {API.ClientMetrics} */ one) =>
+    one.broker === client.broker && one.principal === client.principal;
+  const load = () => get("client-metrics/{instance}", { instance: client.instance_id });
+  const region = live(view, load, ({ data }) => details(data.find(isThis) ?? data[0]), { seconds: 0 });
+  openDialog(clientId(client), "drawer", h("div.body", { tabindex: 0 }, region));
+}
+
+/** @param {View} view */
+function metricsTab(view) {
+  /** @type {Column<API.PushingClient>[]} */
+  const columns = [
+    {
+      title: "Client id",
+      kind: "wide",
+      cell: (one) => h("button.link", { type: "button", onclick: () => showMetrics(view, one) }, clientId(one)),
+    },
+    { title: "Software", cell: (one) => h("span.clipped", software(one.software_name, one.software_version)) },
+    { title: "Principal", minor: true, cell: (one) => h("span.clipped", one.principal) },
+    { title: "Broker", kind: "number", minor: true, cell: (one) => one.broker },
+    {
+      title: "Pushed",
+      minor: true,
+      cell: (one) => [muted(relative(one.pushed_at)), " ", one.terminated && badge("Closed")],
+    },
+    {
+      title: "Series",
+      kind: "number",
+      cell: (one) => [one.dropped_points > 0 && badge("Incomplete", "warn"), ` ${count(one.series)}`],
+    },
+  ];
+  const unsubscribed = () =>
+    empty("No metrics are requested", [
+      "Clients push metrics when a subscription asks for them: ",
+      mono("apus configs set --client-metrics all 'metrics=*'"),
+    ]);
+  const silent = () =>
+    empty("No client has pushed metrics", "Clients that started before the first subscription need a restart.");
+  return [
+    toolbar(searchField(view, "Filter clients")),
+    live(view, () => get("client-metrics", pageQuery(view, "search")), (page) => [
+      missingBrokers(page.missing_brokers),
+      pagedTable(view, "clients", page, columns, page.has_subscriptions ? silent() : unsubscribed()),
+    ], { seconds: 5 }),
+  ];
+}
+
+/** @param {View} view */
+export function clientsPage(view) {
+  return [
+    heading("Clients"),
+    tabs(view, "clients", {}, [
+      ["connections", "Connections", () => connectionsTab(view)],
+      ["metrics", "Metrics", () => metricsTab(view)],
+    ]),
   ];
 }
