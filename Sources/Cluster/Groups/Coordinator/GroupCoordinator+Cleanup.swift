@@ -169,6 +169,7 @@ extension GroupCoordinator {
         }
         guard entry.group.isEmpty else {
             result.errorCode = .nonEmptyGroup
+            result.errorMessage = "The group has members. Stop them first."
             return result
         }
         for (topic, offsets) in entry.offsets.sortedTopics {

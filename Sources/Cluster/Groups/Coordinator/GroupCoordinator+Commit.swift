@@ -77,7 +77,7 @@ extension GroupCoordinator {
     private func groupForCommit(_ id: GroupID, _ committer: OffsetCommitter) throws(GroupRefusal) -> Group {
         guard let group = self.groups[id]?.group else {
             guard committer.generation >= 0 else { return .simple }
-            let isNew = !committer.isTransactional && committer.apiVersion >= 9
+            let isNew = committer.apiVersion >= (committer.isTransactional ? 6 : 9)
             throw GroupRefusal(isNew ? .groupIDNotFound : .illegalGeneration)
         }
         try group.admitCommit(by: committer)
@@ -144,8 +144,8 @@ extension GroupCoordinator {
             }
             turn.records = records
         } catch {
-            // TxnOffsetCommit has no error code for stale member epochs.
-            let code: ErrorCode = error.code == .staleMemberEpoch ? .illegalGeneration : error.code
+            // Before version 6, TxnOffsetCommit has no error code for stale member epochs.
+            let code = error.code == .staleMemberEpoch && caller.apiVersion < 6 ? .illegalGeneration : error.code
             response.topics = request.topics.map { $0.refused(code) }
         }
         return response

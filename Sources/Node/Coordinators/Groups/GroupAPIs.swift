@@ -26,8 +26,8 @@ enum GroupAPIs {
                 try administration.describe($0)
             },
             ServedAPI(.listGroups, 0...5) { try administration.list($0) },
-            ServedAPI(.txnOffsetCommit, 0...5, largeRequests: large) { try transactionalCommit.handle($0) },
-            ServedAPI(.deleteGroups, 0...2, largeRequests: large) { try administration.delete($0) },
+            ServedAPI(.txnOffsetCommit, 0...6, largeRequests: large) { try transactionalCommit.handle($0) },
+            ServedAPI(.deleteGroups, 0...3, largeRequests: large) { try administration.delete($0) },
             ServedAPI(.offsetDelete, 0...0, largeRequests: large) { try administration.deleteOffsets($0) },
             ServedAPI(.consumerGroupHeartbeat, 0...1) { try consumers.heartbeat($0) },
             ServedAPI(.consumerGroupDescribe, 0...1, largeRequests: large) {

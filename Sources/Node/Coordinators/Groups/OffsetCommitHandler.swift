@@ -45,7 +45,7 @@ struct OffsetCommitHandler: Sendable {
 /// TxnOffsetCommit, key 28, versions 0-6: commits offsets of a group when the transaction of the producer is committed.
 ///
 /// Version 2: leader epochs. 3: the member, which is verified. 5: the coordinator adds the partition to the transaction
-/// (KIP-890). 6: topic ids.
+/// (KIP-890). 6: topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
 struct TxnOffsetCommitHandler: Sendable {
     let calls: GroupCalls
     let gate: TransactionGate

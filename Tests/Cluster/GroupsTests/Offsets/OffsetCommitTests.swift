@@ -183,16 +183,32 @@ struct TransactionalOffsetTests {
     @Test("If the request contains a member, it must belong to the current generation of the group")
     func members() throws {
         let harness = Harness()
-        func code(_ request: GroupRequest) throws -> ErrorCode? {
-            guard case .commitTransactionOffsets(let response) = try harness.ask(request) else { return nil }
+        func code(_ request: GroupRequest, version: Int16 = 6) throws -> ErrorCode? {
+            let answer = try harness.ask(request, version: version)
+            guard case .commitTransactionOffsets(let response) = answer else { return nil }
             return response.topics[0].partitions[0].errorCode
         }
-        #expect(try code(Self.request(1, member: "m", generation: 1)) == .illegalGeneration)
+        #expect(try code(Self.request(1, member: "m", generation: 1), version: 5) == .illegalGeneration)
+        #expect(try code(Self.request(1, member: "m", generation: 1)) == .groupIDNotFound)
         let members = try harness.stableGroup("g", memberCount: 1)
         #expect(try code(Self.request(1, member: members[0], generation: 1)) == .noError)
         #expect(try code(Self.request(1, member: members[0], generation: 0)) == .illegalGeneration)
         #expect(try code(Self.request(1, member: "m", generation: 1)) == .unknownMemberID)
         #expect(try code(Self.request(1)) == .noError, "older producers do not send their member")
+    }
+
+    @Test("A stale member epoch has its own error code from version 6 on")
+    func staleEpoch() throws {
+        let harness = Harness()
+        _ = try harness.beat(Harness.joinRequest(consumer: "a"))
+        for (version, code) in [(5, .illegalGeneration), (6, .staleMemberEpoch)] as [(Int16, ErrorCode)] {
+            let answer = try harness.ask(Self.request(1, member: "a", generation: 99), version: version)
+            guard case .commitTransactionOffsets(let response) = answer else {
+                Issue.record("another type of response")
+                return
+            }
+            #expect(response.topics[0].partitions[0].errorCode == code)
+        }
     }
 
     @Test("A normal commit after a transactional one is not replaced when the transaction is committed")
