@@ -101,7 +101,7 @@ package enum BrokerAPIs {
             ListPartitionReassignmentsRequest.self,
             UpdateFeaturesRequest.self, UnregisterBrokerRequest.self, DescribeQuorumRequest.self,
             AlterUserScramCredentialsRequest.self, AlterClientQuotasRequest.self, AddRaftVoterRequest.self,
-            RemoveRaftVoterRequest.self,
+            RemoveRaftVoterRequest.self, UnregisterControllerRequest.self,
         ]
         return apis.map { handler.api($0) }
     }

@@ -10,7 +10,7 @@ extension APIKey {
         .alterPartitionReassignments, .listPartitionReassignments, .alterConfigs, .incrementalAlterConfigs,
         .updateFeatures, .unregisterBroker, .describeQuorum, .addRaftVoter, .removeRaftVoter,
         .alterUserScramCredentials, .alterClientQuotas, .createDelegationToken, .renewDelegationToken,
-        .expireDelegationToken,
+        .expireDelegationToken, .unregisterController,
     ]
 }
 

@@ -37,6 +37,10 @@ extension MetadataImage {
     }
 
     mutating func apply(_ record: RegisterControllerRecord) {
+        guard record.incarnationId != ControllerRegistration.removalID else {
+            self.controllers[record.controllerId] = nil
+            return
+        }
         let features = record.features.map {
             ($0.name, FeatureRange(min: $0.minSupportedVersion, max: $0.maxSupportedVersion))
         }

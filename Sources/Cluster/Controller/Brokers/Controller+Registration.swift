@@ -195,4 +195,33 @@ extension Controller {
         draft.append(.registerController(registration.record))
         return self.finish(draft, response, now: context.now)
     }
+
+    /// UnregisterController, key 94, version 0: removes the registration of a former controller (KIP-1312), whose features
+    /// would otherwise limit upgrades forever.
+    ///
+    /// - Parameter isVoter: whether the latest voter set, committed or not, has the controller.
+    package mutating func unregisterController(
+        _ request: UnregisterControllerRequest, isVoter: Bool, context: ControllerContext
+    ) -> CommandResult<MetadataRecord, UnregisterControllerResponse> {
+        let id = request.controllerId
+        var response = UnregisterControllerResponse()
+        response.errorMessage = nil
+        guard !isVoter, id != self.configuration.nodeID else {
+            response.errorCode = .invalidRequest
+            response.errorMessage = "Controller \(id) is a voter. Remove it from the quorum and stop it first."
+            return CommandResult(records: [], response: response)
+        }
+        guard let registration = self.image.controllers[id] else {
+            response.errorCode = .controllerIDNotRegistered
+            response.errorMessage = "Controller \(id) is not registered."
+            return CommandResult(records: [], response: response)
+        }
+        // Kafka and earlier releases take this for a registration without endpoints. With no features, it would stop all
+        // their upgrades.
+        let removal = ControllerRegistration(
+            id: id, incarnationID: ControllerRegistration.removalID, features: registration.features)
+        var draft = self.draft(at: context.appendOffset)
+        draft.append(.registerController(removal.record))
+        return self.finish(draft, response, now: context.now)
+    }
 }

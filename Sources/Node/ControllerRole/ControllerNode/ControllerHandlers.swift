@@ -14,7 +14,8 @@ import StateMachine
 /// ControllerRegistration (70) 0, AssignReplicasToDirs (73) 0, UnregisterBroker (64) 0, CreateTopics (19) 0-7,
 /// DeleteTopics (20) 0-6, CreatePartitions (37) 0-3, AlterConfigs (33) 0-2, IncrementalAlterConfigs (44) 0-1,
 /// ElectLeaders (43) 0-2, AlterUserScramCredentials (51) 0, AlterClientQuotas (49) 0-1, UpdateFeatures (57) 0-2,
-/// CreateAcls (30) 0-3, DeleteAcls (31) 0-3, AlterPartitionReassignments (45) 0-1, ListPartitionReassignments (46) 0.
+/// CreateAcls (30) 0-3, DeleteAcls (31) 0-3, AlterPartitionReassignments (45) 0-1, ListPartitionReassignments (46) 0,
+/// UnregisterController (94) 0.
 /// AlterPartition 0 and 1 contain topic names instead of ids; KRaft brokers do not send them.
 package final class ControllerHandlers: @unchecked Sendable {
     // Unchecked: the controller's listener calls every handler on the quorum's loop, which also runs the service; the
@@ -42,6 +43,9 @@ package final class ControllerHandlers: @unchecked Sendable {
             ServedAPI(.electLeaders, ElectLeadersRequest.validVersions) { try self.electLeaders($0) },
             ServedAPI(.updateFeatures, UpdateFeaturesRequest.validVersions) { try self.updateFeatures($0) },
             ServedAPI(.unregisterBroker, UnregisterBrokerRequest.validVersions) { try self.unregisterBroker($0) },
+            ServedAPI(.unregisterController, UnregisterControllerRequest.validVersions) {
+                try self.unregisterController($0)
+            },
             ServedAPI(.createAcls, CreateAclsRequest.validVersions) { try self.createAcls($0) },
             ServedAPI(.deleteAcls, DeleteAclsRequest.validVersions) { try self.deleteAcls($0) },
             self.alterUserScramCredentials, self.alterClientQuotas, self.alterPartitionReassignments,
@@ -157,6 +161,13 @@ package final class ControllerHandlers: @unchecked Sendable {
             var response = ControllerRegistrationResponse()
             response.errorCode = error
             return response
+        }
+    }
+
+    private func unregisterController(_ request: Request) throws {
+        let quorum = self.service.quorum
+        try self.run(request, UnregisterControllerRequest.self) { controller, message, context in
+            controller.unregisterController(message, isVoter: quorum.hasVoter(message.controllerId), context: context)
         }
     }
 

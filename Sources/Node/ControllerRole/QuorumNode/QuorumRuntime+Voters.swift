@@ -41,6 +41,9 @@ extension QuorumRuntime {
         KRaftVersionState(level: self.driver.state.kraftVersion, obstacle: self.driver.state.upgradeObstacle)
     }
 
+    /// Whether the latest voter set, committed or not, has the node.
+    func hasVoter(_ id: NodeID) -> Bool { self.driver.state.voters.contains(id) }
+
     /// Makes the quorum dynamic. Calls `completion` when that is committed, or with the error.
     func upgradeKRaftVersion(completion: @escaping (ErrorCode, _ message: String?) -> Void) {
         let id = self.expect { response in

@@ -131,6 +131,10 @@ extension UnregisterBrokerRequest: ClusterChange {
     package var subjects: [String] { ["broker:\(self.brokerId)"] }
 }
 
+extension UnregisterControllerRequest: ClusterChange {
+    package var subjects: [String] { ["controller:\(self.controllerId)"] }
+}
+
 extension CreateAclsRequest: ClusterChange {
     package var subjects: [String] {
         self.creations.map { creation in

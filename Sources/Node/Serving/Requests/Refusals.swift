@@ -52,6 +52,7 @@ extension ListConfigResourcesRequest: RefusableRequest {}
 extension ListPartitionReassignmentsRequest: RefusableRequest {}
 extension UpdateFeaturesRequest: RefusableRequest {}
 extension UnregisterBrokerRequest: RefusableRequest {}
+extension UnregisterControllerRequest: RefusableRequest {}
 
 // MARK: - Error codes at the top level and in the entries
 

@@ -44,6 +44,7 @@ extension AccessTable {
         .init(DescribeQuorumRequest.self, .describe),
         .init(UpdateFeaturesRequest.self, .alter),
         .init(UnregisterBrokerRequest.self, .alter),
+        .init(UnregisterControllerRequest.self, .alter),
         .init(AddRaftVoterRequest.self, .alter),
         .init(RemoveRaftVoterRequest.self, .alter),
     ])

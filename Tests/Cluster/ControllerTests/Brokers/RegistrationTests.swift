@@ -172,6 +172,30 @@ struct RegistrationTests {
         }
     }
 
+    @Test("A controller is unregistered only if it is not a voter, and its record keeps its features")
+    func controllerUnregistration() throws {
+        var test = try TestController()
+        var feature = ControllerRegistrationRequest.Feature()
+        feature.name = "metadata.version"
+        feature.maxSupportedVersion = 30
+        var registration = ControllerRegistrationRequest()
+        registration.controllerId = 77
+        registration.features = [feature]
+        try test.run { [registration] in $0.registerController(registration, context: $1) }
+        var request = UnregisterControllerRequest()
+        request.controllerId = 77
+        func unregister(isVoter: Bool) throws -> CommandResult<MetadataRecord, UnregisterControllerResponse> {
+            try test.run { [request] in $0.unregisterController(request, isVoter: isVoter, context: $1) }
+        }
+        #expect(try unregister(isVoter: true).response.errorCode == .invalidRequest)
+        let removal = ControllerRegistration(
+            id: 77, incarnationID: ControllerRegistration.removalID,
+            features: ["metadata.version": FeatureRange(min: 0, max: 30)])
+        #expect(try unregister(isVoter: false).records == [.registerController(removal.record)])
+        #expect(test.image.controllers[77] == nil)
+        #expect(try unregister(isVoter: false).response.errorCode == .controllerIDNotRegistered)
+    }
+
     @Test("An unregistered broker is removed")
     func unregistration() throws {
         var test = try TestController()

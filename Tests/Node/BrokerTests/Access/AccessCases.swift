@@ -184,6 +184,9 @@ extension AccessCase {
             request.brokerId = 77
             return try $0.ask(request, through: $1).errorCode
         },
+        AccessCase("UnregisterController", [.cluster(.alter)], denial: .clusterAuthorizationFailed) {
+            try $0.ask(UnregisterControllerRequest(), through: $1).errorCode
+        },
         AccessCase("AddRaftVoter", [.cluster(.alter)], denial: .clusterAuthorizationFailed) {
             try $0.ask(AddRaftVoterRequest(), through: $1).errorCode
         },

@@ -340,6 +340,7 @@ struct OrderCases {
             OrderedRequest(ListPartitionReassignmentsRequest.self, 0), OrderedRequest(DescribeQuorumRequest.self, 2),
             OrderedRequest(UpdateFeaturesRequest.self, 1),
             OrderedRequest(UnregisterBrokerRequest.self, 0) { $0.brokerId = 77 },
+            OrderedRequest(UnregisterControllerRequest.self, 0),
             OrderedRequest(AddRaftVoterRequest.self, 1), OrderedRequest(RemoveRaftVoterRequest.self, 0),
             OrderedRequest(AlterReplicaLogDirsRequest.self, 2),
         ]
