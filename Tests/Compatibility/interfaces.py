@@ -17,6 +17,7 @@ from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.consumer import HeartbeatRequest
 from released_data import configs
+from subscriptions import subscribe
 from wire import Wire, advertised
 
 LIST = pathlib.Path(__file__).resolve().parent / "interfaces.txt"
@@ -50,10 +51,11 @@ def commands(program, path=()):
 
 
 def configs_in_page(program):
-    """The configs that have an effect. The sections for topics and groups are last, and have no column `Update`."""
+    """The configs that have an effect. The sections that are not for brokers are last, and have no column `Update`."""
     found = set()
     for section in printed(program, "settings").split("\n## ")[1:]:
-        scope = "broker" if "| Update |" in section else "topic" if section.startswith("Topics") else "group"
+        scopes = {"Topics": "topic", "Subscriptions": "client-metrics"}
+        scope = "broker" if "| Update |" in section else scopes.get(section.split()[0], "group")
         found |= {f"config {scope} {name}" for name, support in CONFIG.findall(section) if support == "honoured"}
     return found
 
@@ -71,7 +73,9 @@ def metrics(cluster):
         text = cluster.scrape(node)
         found |= {f"metric {name} {kind}" for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE)}
         for name, labels in SAMPLE.findall(text):
-            found |= {f"metric {name} label {label}" for label in re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', labels)}
+            found |= {f"metric {name} label {label}" for label in re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', labels)
+                      # Clients choose these.
+                      if not label.startswith("attribute_")}
     return found
 
 
@@ -87,6 +91,7 @@ def used_cluster(program, folder):
     try:
         cluster.start()
         create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic("used", 1, 3))
+        subscribe(cluster, "used", {"metrics": "org.apache.kafka.producer.", "interval.ms": "500"})
         with Wire(port) as wire:
             assert wire.ask(HeartbeatRequest, 0, group_id="none", generation_id=1, member_id="none").error_code != 0
         producer = Producer({"bootstrap.servers": cluster.plain})
@@ -102,6 +107,7 @@ def used_cluster(program, folder):
             assert producer.flush(20 * PATIENCE) == 0
             printed(program, "alerts", "add", "used", "--group", "used", "--records", "0", "-b", cluster.plain)
             wait_until(lambda: "metric apus_findings_by_check label check" in metrics(cluster), 20, "a finding is shown", 0.2)
+            wait_until(lambda: "metric apus_client_cumulative_total label name" in metrics(cluster), 20, "a push is shown", 0.2)
             yield cluster
     finally:
         cluster.stop()

@@ -1,11 +1,13 @@
 """docs/protocol.md contains the same versions as the ApiVersions responses of running nodes."""
 
 from cluster import ROOT
+from subscriptions import subscribed
 from wire import advertised
 
 
 def test_the_page_lists_what_is_served(cluster):
-    listeners = {"broker": advertised(cluster.port), "controller": advertised(cluster.port + 100)}
+    with subscribed(cluster, "page", {"match": "client_id=none"}):
+        listeners = {"broker": advertised(cluster.port), "controller": advertised(cluster.port + 100)}
     told, served = {}, {}
     for line in (ROOT / "docs" / "protocol.md").read_text().splitlines():
         cells = [cell.strip() for cell in line.split("|")[1:-1]]
