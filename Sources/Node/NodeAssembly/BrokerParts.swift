@@ -100,17 +100,25 @@ package struct BrokerParts: Sendable {
                     self.services, store, self.coordinators.transactions, producerIDs: producerIDs,
                     forwarded: forwarded, loggers: node.loggers, configs: node.configChanges),
                 ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
-                BrokerMetrics(registry: node.metrics, services: self.services, store: store),
-                ZoneRiskMonitor(
-                    configuration: configuration, metadata: metadata, storage: platform.storage,
-                    log: logs.logger("zones")),
-                BalancerDriver(
-                    configuration: configuration, loop: platform.largeRequests, access: access,
-                    log: logs.logger("balancer"), metrics: node.metrics),
-            ] + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter)
+            ] + Self.ofUpkeep(node, self.services, store, access)
+            + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter)
             + Self.statementSenders(self.services, self.calls, on: platform.largeRequests)
             + Self.ofFailover(node, self.services, store, access, self.calls, channel)
             + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
+    }
+
+    private static func ofUpkeep(
+        _ node: SharedParts, _ services: BrokerServices, _ store: LogStore, _ peers: PeerAccess
+    ) -> [any NodeComponent] {
+        [
+            BrokerMetrics(registry: node.metrics, services: services, store: store),
+            ZoneRiskMonitor(
+                configuration: node.configuration, metadata: node.metadata, storage: node.platform.storage,
+                log: node.logs.logger("zones")),
+            BalancerDriver(
+                configuration: node.configuration, loop: node.platform.largeRequests, access: peers,
+                log: node.logs.logger("balancer"), metrics: node.metrics),
+        ]
     }
 
     private static func telemetry(

@@ -3,7 +3,6 @@ package import KafkaPrimitives
 import KafkaStoredMessages
 package import StateMachine
 
-// A key consists of a 16-bit type and fixed fields, a value of a 16-bit version and its body.
 extension GroupRecord {
     // MARK: - Reading
 
@@ -15,53 +14,48 @@ extension GroupRecord {
         switch type {
         // Type 0 was written by brokers before 0.8.3. Its values have the same format.
         case LegacyOffsetCommitKey.recordType, OffsetCommitKey.recordType:
-            return .offset(try OffsetCommitKey(from: &key, version: 0), try Self.value(record), producer)
+            return .offset(try OffsetCommitKey(from: &key, version: 0), try record.decodedValue(), producer)
         case GroupMetadataKey.recordType:
-            return .classicGroup(try GroupMetadataKey(from: &key, version: 0), try Self.value(record))
+            return .classicGroup(try GroupMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ConsumerGroupMetadataKey.recordType:
-            return .consumerGroup(try ConsumerGroupMetadataKey(from: &key, version: 0), try Self.value(record))
+            return .consumerGroup(try ConsumerGroupMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ConsumerGroupPartitionMetadataKey.recordType:
             return .consumerTopics(
-                try ConsumerGroupPartitionMetadataKey(from: &key, version: 0), try Self.value(record))
+                try ConsumerGroupPartitionMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ConsumerGroupMemberMetadataKey.recordType:
-            return .consumerMember(try ConsumerGroupMemberMetadataKey(from: &key, version: 0), try Self.value(record))
+            return .consumerMember(
+                try ConsumerGroupMemberMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ConsumerGroupTargetAssignmentMetadataKey.recordType:
             return .consumerTarget(
-                try ConsumerGroupTargetAssignmentMetadataKey(from: &key, version: 0), try Self.value(record))
+                try ConsumerGroupTargetAssignmentMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ConsumerGroupTargetAssignmentMemberKey.recordType:
             return .consumerMemberTarget(
-                try ConsumerGroupTargetAssignmentMemberKey(from: &key, version: 0), try Self.value(record))
+                try ConsumerGroupTargetAssignmentMemberKey(from: &key, version: 0), try record.decodedValue())
         case ConsumerGroupCurrentMemberAssignmentKey.recordType:
             return .consumerMemberAssignment(
-                try ConsumerGroupCurrentMemberAssignmentKey(from: &key, version: 0), try Self.value(record))
+                try ConsumerGroupCurrentMemberAssignmentKey(from: &key, version: 0), try record.decodedValue())
         case ConsumerGroupRegularExpressionKey.recordType:
             return .consumerRegularExpression(
-                try ConsumerGroupRegularExpressionKey(from: &key, version: 0), try Self.value(record))
+                try ConsumerGroupRegularExpressionKey(from: &key, version: 0), try record.decodedValue())
         case ShareGroupMemberMetadataKey.recordType:
-            return .shareMember(try ShareGroupMemberMetadataKey(from: &key, version: 0), try Self.value(record))
+            return .shareMember(try ShareGroupMemberMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ShareGroupMetadataKey.recordType:
-            return .shareGroup(try ShareGroupMetadataKey(from: &key, version: 0), try Self.value(record))
+            return .shareGroup(try ShareGroupMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ShareGroupTargetAssignmentMetadataKey.recordType:
             return .shareTarget(
-                try ShareGroupTargetAssignmentMetadataKey(from: &key, version: 0), try Self.value(record))
+                try ShareGroupTargetAssignmentMetadataKey(from: &key, version: 0), try record.decodedValue())
         case ShareGroupTargetAssignmentMemberKey.recordType:
             return .shareMemberTarget(
-                try ShareGroupTargetAssignmentMemberKey(from: &key, version: 0), try Self.value(record))
+                try ShareGroupTargetAssignmentMemberKey(from: &key, version: 0), try record.decodedValue())
         case ShareGroupCurrentMemberAssignmentKey.recordType:
             return .shareMemberAssignment(
-                try ShareGroupCurrentMemberAssignmentKey(from: &key, version: 0), try Self.value(record))
+                try ShareGroupCurrentMemberAssignmentKey(from: &key, version: 0), try record.decodedValue())
         case ShareGroupStatePartitionMetadataKey.recordType:
-            return .shareTopics(try ShareGroupStatePartitionMetadataKey(from: &key, version: 0), try Self.value(record))
+            return .shareTopics(
+                try ShareGroupStatePartitionMetadataKey(from: &key, version: 0), try record.decodedValue())
         default:
             return try StreamsRecord.decode(type, &key, record).map(GroupRecord.streams)
         }
-    }
-
-    static func value<Value: KafkaMessage>(_ record: EncodedRecord) throws(DecodeError) -> Value? {
-        guard let bytes = record.value else { return nil }
-        var reader = ByteReader(bytes)
-        let version = try reader.readInt16()
-        return try Value(from: &reader, version: version)
     }
 
     // MARK: - Writing
@@ -72,61 +66,47 @@ extension GroupRecord {
             try Self.check(value?.metadata, "metadata")
             // Only version 1 has a field for the expiry time of the offset.
             let hasRetention = value.map { $0.expireTimestamp != Timestamp.none } ?? false
-            return Self.write(OffsetCommitKey.recordType, key, value, version: hasRetention ? 1 : 4)
+            return EncodedRecord(type: OffsetCommitKey.recordType, key, value, version: hasRetention ? 1 : 4)
         case .classicGroup(let key, let value):
             if let value { try Self.check(value) }
-            return Self.write(GroupMetadataKey.recordType, key, value, version: 3)
+            return EncodedRecord(type: GroupMetadataKey.recordType, key, value, version: 3)
         case .consumerGroup(let key, let value):
-            return Self.write(ConsumerGroupMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ConsumerGroupMetadataKey.recordType, key, value)
         case .consumerTopics(let key, let value):
-            return Self.write(ConsumerGroupPartitionMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ConsumerGroupPartitionMetadataKey.recordType, key, value)
         case .consumerMember(let key, let value):
             try Self.check(key.memberId, "memberId")
             if let value { try Self.check(value) }
-            return Self.write(ConsumerGroupMemberMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ConsumerGroupMemberMetadataKey.recordType, key, value)
         case .consumerTarget(let key, let value):
-            return Self.write(ConsumerGroupTargetAssignmentMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ConsumerGroupTargetAssignmentMetadataKey.recordType, key, value)
         case .consumerMemberTarget(let key, let value):
             try Self.check(key.memberId, "memberId")
-            return Self.write(ConsumerGroupTargetAssignmentMemberKey.recordType, key, value)
+            return EncodedRecord(type: ConsumerGroupTargetAssignmentMemberKey.recordType, key, value)
         case .consumerMemberAssignment(let key, let value):
             try Self.check(key.memberId, "memberId")
-            return Self.write(ConsumerGroupCurrentMemberAssignmentKey.recordType, key, value)
+            return EncodedRecord(type: ConsumerGroupCurrentMemberAssignmentKey.recordType, key, value)
         case .consumerRegularExpression(let key, let value):
             try Self.check(key.regularExpression, "regularExpression")
-            return Self.write(ConsumerGroupRegularExpressionKey.recordType, key, value)
+            return EncodedRecord(type: ConsumerGroupRegularExpressionKey.recordType, key, value)
         case .shareMember(let key, let value):
             if let value { try Self.check(value) }
-            return Self.write(ShareGroupMemberMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ShareGroupMemberMetadataKey.recordType, key, value)
         case .shareGroup(let key, let value):
-            return Self.write(ShareGroupMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ShareGroupMetadataKey.recordType, key, value)
         case .shareTarget(let key, let value):
-            return Self.write(ShareGroupTargetAssignmentMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ShareGroupTargetAssignmentMetadataKey.recordType, key, value)
         case .shareMemberTarget(let key, let value):
-            return Self.write(ShareGroupTargetAssignmentMemberKey.recordType, key, value)
+            return EncodedRecord(type: ShareGroupTargetAssignmentMemberKey.recordType, key, value)
         case .shareMemberAssignment(let key, let value):
-            return Self.write(ShareGroupCurrentMemberAssignmentKey.recordType, key, value)
+            return EncodedRecord(type: ShareGroupCurrentMemberAssignmentKey.recordType, key, value)
         case .shareTopics(let key, let value):
-            return Self.write(ShareGroupStatePartitionMetadataKey.recordType, key, value)
+            return EncodedRecord(type: ShareGroupStatePartitionMetadataKey.recordType, key, value)
         case .streams(let record):
             return record.encoded
         case .marker:
             preconditionFailure("a marker is a control record, which the log writes itself")
         }
-    }
-
-    static func write(
-        _ type: Int16, _ key: some KafkaMessage, _ value: (some KafkaMessage)?, version: Int16 = 0
-    ) -> EncodedRecord {
-        var writer = ByteWriter(capacity: 64)
-        writer.writeInt16(type)
-        key.encode(into: &writer, version: 0)
-        let keyBytes = writer.finish()
-        guard let value else { return EncodedRecord(key: keyBytes, value: nil) }
-        var valueWriter = ByteWriter(capacity: 64)
-        valueWriter.writeInt16(version)
-        value.encode(into: &valueWriter, version: version)
-        return EncodedRecord(key: keyBytes, value: valueWriter.finish())
     }
 
     /// Strings are stored with a 16-bit length.

@@ -34,17 +34,17 @@ package enum StreamsRecord: Equatable, Sendable {
     ) throws(DecodeError) -> StreamsRecord? {
         switch type {
         case StreamsGroupMetadataKey.recordType:
-            .streamsGroup(try .init(from: &key, version: 0), try GroupRecord.value(record))
+            .streamsGroup(try .init(from: &key, version: 0), try record.decodedValue())
         case StreamsGroupMemberMetadataKey.recordType:
-            .streamsMember(try .init(from: &key, version: 0), try GroupRecord.value(record))
+            .streamsMember(try .init(from: &key, version: 0), try record.decodedValue())
         case StreamsGroupTargetAssignmentMetadataKey.recordType:
-            .streamsTarget(try .init(from: &key, version: 0), try GroupRecord.value(record))
+            .streamsTarget(try .init(from: &key, version: 0), try record.decodedValue())
         case StreamsGroupTargetAssignmentMemberKey.recordType:
-            .streamsMemberTarget(try .init(from: &key, version: 0), try GroupRecord.value(record))
+            .streamsMemberTarget(try .init(from: &key, version: 0), try record.decodedValue())
         case StreamsGroupCurrentMemberAssignmentKey.recordType:
-            .streamsMemberAssignment(try .init(from: &key, version: 0), try GroupRecord.value(record))
+            .streamsMemberAssignment(try .init(from: &key, version: 0), try record.decodedValue())
         case StreamsGroupTopologyKey.recordType:
-            .streamsTopology(try .init(from: &key, version: 0), try GroupRecord.value(record))
+            .streamsTopology(try .init(from: &key, version: 0), try record.decodedValue())
         default: nil
         }
     }
@@ -52,12 +52,12 @@ package enum StreamsRecord: Equatable, Sendable {
     /// All strings come from requests, whose decoder has the same limit of length as the encoder.
     var encoded: EncodedRecord {
         switch self {
-        case .streamsGroup(let key, let value): GroupRecord.write(type(of: key).recordType, key, value)
-        case .streamsMember(let key, let value): GroupRecord.write(type(of: key).recordType, key, value)
-        case .streamsTarget(let key, let value): GroupRecord.write(type(of: key).recordType, key, value)
-        case .streamsMemberTarget(let key, let value): GroupRecord.write(type(of: key).recordType, key, value)
-        case .streamsMemberAssignment(let key, let value): GroupRecord.write(type(of: key).recordType, key, value)
-        case .streamsTopology(let key, let value): GroupRecord.write(type(of: key).recordType, key, value)
+        case .streamsGroup(let key, let value): EncodedRecord(type: type(of: key).recordType, key, value)
+        case .streamsMember(let key, let value): EncodedRecord(type: type(of: key).recordType, key, value)
+        case .streamsTarget(let key, let value): EncodedRecord(type: type(of: key).recordType, key, value)
+        case .streamsMemberTarget(let key, let value): EncodedRecord(type: type(of: key).recordType, key, value)
+        case .streamsMemberAssignment(let key, let value): EncodedRecord(type: type(of: key).recordType, key, value)
+        case .streamsTopology(let key, let value): EncodedRecord(type: type(of: key).recordType, key, value)
         }
     }
 }

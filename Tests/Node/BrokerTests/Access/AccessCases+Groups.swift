@@ -1,13 +1,44 @@
 import ApusCore
 import Authorization
 import KafkaProtocol
+import Shares
 
 extension AccessCase {
     private static func group(_ operation: AccessOperation) -> Right {
         Right(operation: operation, type: .group, name: "reports")
     }
 
+    private static func shareState<Message: ShareStateRequest>(_: Message.Type) -> AccessCase {
+        AccessCase("\(Message.apiKey)", [.cluster(.clusterAction)], denial: .clusterAuthorizationFailed) {
+            var request = Message()
+            request.arguments = [(TopicIDPartition(topicID: .zero, partition: 0), ShareState())]
+            return Message.answers(in: try $0.ask(request, through: $1)).first?.value.error
+        }
+    }
+
     static let groups: [AccessCase] = [
+        Self.shareState(InitializeShareGroupStateRequest.self), Self.shareState(ReadShareGroupStateRequest.self),
+        Self.shareState(WriteShareGroupStateRequest.self), Self.shareState(DeleteShareGroupStateRequest.self),
+        Self.shareState(ReadShareGroupStateSummaryRequest.self),
+        AccessCase(
+            "FindCoordinator of a share partition", [.cluster(.clusterAction)], denial: .clusterAuthorizationFailed
+        ) {
+            let request = made(FindCoordinatorRequest()) { ($0.keyType, $0.coordinatorKeys) = (2, ["reports"]) }
+            return try $0.ask(request, through: $1).coordinators.first?.errorCode
+        },
+        AccessCase("ShareFetch", [Self.group(.read)], denial: .groupAuthorizationFailed) {
+            try $0.ask(made(ShareFetchRequest()) { $0.groupId = "reports" }, through: $1).errorCode
+        },
+        AccessCase("ShareFetch of a topic", [Self.group(.read), .topic(.read)], denial: .topicAuthorizationFailed) {
+            var request = made(ShareFetchRequest()) { ($0.groupId, $0.memberId, $0.maxRecords) = ("reports", "m", 1) }
+            request.topics = Array([(TopicIDPartition(topicID: try Self.topicID($0), partition: 0), ())]) { _, _ in }
+            // Without the right to the group, the response has no partitions.
+            return try $0.ask(request, through: $1).responses.first?.partitions.first?.errorCode
+                ?? .topicAuthorizationFailed
+        },
+        AccessCase("ShareAcknowledge", [Self.group(.read)], denial: .groupAuthorizationFailed) {
+            try $0.ask(made(ShareAcknowledgeRequest()) { $0.groupId = "reports" }, through: $1).errorCode
+        },
         AccessCase("FindCoordinator", [Self.group(.describe)], [Self.group(.read)], denial: .groupAuthorizationFailed) {
             var request = FindCoordinatorRequest()
             request.coordinatorKeys = ["reports"]

@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import KafkaProtocol
 import Testing
 

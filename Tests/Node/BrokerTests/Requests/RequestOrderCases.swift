@@ -263,6 +263,16 @@ struct OrderCases {
             OrderedRequest(AlterShareGroupOffsetsRequest.self, 0) { $0 = .of("queue", topic: self.topic, offset: 0) },
             OrderedRequest(DeleteShareGroupOffsetsRequest.self, 0) { $0 = .of("queue", topic: self.topic) },
             OrderedRequest(DescribeShareGroupOffsetsRequest.self, 1) { $0 = .of("queue") },
+            OrderedRequest(ShareFetchRequest.self, 2) {
+                ($0.groupId, $0.memberId, $0.shareSessionEpoch) = ("queue", "m", Int32(clamping: self.number % 2))
+            },
+            OrderedRequest(ShareAcknowledgeRequest.self, 2) {
+                ($0.groupId, $0.memberId, $0.shareSessionEpoch) = ("queue", "m", -1)
+            },
+            OrderedRequest(InitializeShareGroupStateRequest.self, 0),
+            OrderedRequest(ReadShareGroupStateRequest.self, 0),
+            OrderedRequest(WriteShareGroupStateRequest.self, 1), OrderedRequest(DeleteShareGroupStateRequest.self, 0),
+            OrderedRequest(ReadShareGroupStateSummaryRequest.self, 1),
         ]
     }
 
