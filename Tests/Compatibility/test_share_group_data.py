@@ -52,7 +52,7 @@ def test_share_groups_change_hands(apus, tmp_path, first):
     node.create(first)
     try:
         wait_until(is_serving, 30, "the first program serves")
-        ask("CreateTopics", 7, Topics=[{"Name": "t", "NumPartitions": 2, "ReplicationFactor": 1}], TimeoutMs=30_000)
+        ask("CreateTopics", 7, Topics=[{"Name": "t", "NumPartitions": 2, "ReplicationFactor": 1}])
         ask("FindCoordinator", 3, Key="queue")
         for program in ("apus" if first == "kafka" else "kafka", first):
             # Each program writes all types of records and tombstones.

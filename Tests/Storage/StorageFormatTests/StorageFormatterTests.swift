@@ -131,7 +131,7 @@ struct StorageFormatterTests {
             }
             for path in configuration.allDirectories {
                 let bootstrap = try Self.contents(fileSystem, "\(path)/bootstrap.checkpoint")
-                #expect(try BootstrapCheckpoint(decoding: bootstrap).records.count == 4, "step \(step)")
+                #expect(try BootstrapCheckpoint(decoding: bootstrap).records.count == 6, "step \(step)")
             }
             let snapshot = "/data/a/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
             let voters = try Self.controlRecords(try Self.contents(fileSystem, snapshot)).voters.voters

@@ -40,7 +40,8 @@ package struct ConfigResolver: Sendable {
             if ConfigTable.broker[brokerName] == nil {
                 synonyms = [.init(name: key.name, value: key.defaultText, source: .defaultValue)]
             }
-            if let value = overrides[key.name] {
+            if let text = overrides[key.name] {
+                let value = Self.shown(text, of: key)
                 synonyms.insert(.init(name: key.name, value: value, source: .dynamicGroup), at: 0)
             }
             return DescribedConfig(
@@ -109,6 +110,10 @@ package struct ConfigResolver: Sendable {
 
     private func value(of key: ConfigKey) -> String? {
         guard let text = self.layers.storedText(key.name), !self.isReplaced(key) else { return key.defaultValue.text }
+        return Self.shown(text, of: key)
+    }
+
+    private static func shown(_ text: String, of key: ConfigKey) -> String? {
         do {
             return try key.parse(text).text
         } catch {

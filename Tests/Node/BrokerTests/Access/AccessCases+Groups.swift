@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import KafkaPrimitives
 import KafkaProtocol
 import Shares
 
