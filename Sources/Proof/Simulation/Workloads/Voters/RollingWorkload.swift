@@ -82,7 +82,9 @@ final class RollingWorkload: Workload {
         switch self.phase {
         case .waitingForReady:
             let areReady = self.cluster.nodes.allSatisfy { node in
-                node.state == .running && node.node.map { $0.status.readinessProblem == nil } == true
+                // A paused process does not answer its probe.
+                node.state == .running && node.host?.isPaused == false
+                    && node.node.map { $0.status.readinessProblem == nil } == true
             }
             if areReady, let node = self.cluster.nodes.randomElement(using: &self.random) { self.stop(node) }
         case .stopped(let node, let since, let until, let staysDown, let start):
