@@ -583,12 +583,7 @@ let targets: [Target] =
                     "ClusterMetadata", "TestSupport",
                 ]),
             tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine", "TestSupport"]),
-            tests(
-                "Shares",
-                [
-                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages",
-                    "StateMachine",
-                ]),
+            tests("Shares", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
             tests("ClientMetrics", ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),

@@ -1,6 +1,7 @@
 """Share groups: the cost and the rate of a queue, its latency, the loss of a leader, and growth."""
 
 import contextlib
+import itertools
 import struct
 import threading
 import time
@@ -38,8 +39,8 @@ class Worker(threading.Thread):
         while not self.must_end:
             messages, now = self.consumer.poll(1), time.monotonic()
             self.count += len(messages)
-            if messages and len(messages[0].value() or b"") < RECORD:
-                self.arrivals += [(each.partition(), struct.unpack("d", each.value())[0], now)
+            if messages and len(next(iter(messages)).value() or b"") < RECORD:
+                self.arrivals += [(each.partition() or 0, struct.unpack("d", each.value() or b"")[0], now)
                                   for each in messages if each.error() is None]
             if messages and self.pause:
                 time.sleep(self.pause)
@@ -158,7 +159,7 @@ def failover(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
                 time.sleep({"apus": 5, "kafka": 40}[kind])
                 found, end = arrivals(workers, begin), time.monotonic()
                 times = [sorted([begin, end, *(each[2] for each in found if each[0] == index)]) for index in range(PARTITIONS)]
-                pauses.append(max(second - first for one in times for first, second in zip(one, one[1:], strict=False)))
+                pauses.append(max(second - first for one in times for first, second in itertools.pairwise(one)))
                 cluster.launch(node)
                 time.sleep(6)
     say(f"{kind}: a killed leader pauses its queue for " + " ".join(f"{each * 1000:.0f}" for each in pauses) + " ms")

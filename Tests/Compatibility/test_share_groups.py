@@ -37,10 +37,12 @@ def new_group(cluster, **configs):
                for key, value in {"share.auto.offset.reset": "earliest", **configs}.items()]
     admin, resource = AdminClient(cluster.settings()), ConfigResource(ResourceType.GROUP, name, incremental_configs=entries)
     admin.incremental_alter_configs([resource])[resource].result(20)
-    for node in cluster.processes:
+
+    def knows(node):
         with Connection(cluster.port + node) as connection:
             wanted = [{"ResourceType": 32, "ResourceName": name, "ConfigurationKeys": ["share.auto.offset.reset"]}]
-            wait_until(lambda: "earliest" in repr(connection.ask("DescribeConfigs", 4, Resources=wanted)), 20, "the configs are known")
+            return "earliest" in repr(connection.ask("DescribeConfigs", 4, Resources=wanted))
+    wait_until(lambda: all(map(knows, cluster.processes)), 20, "the configs are known")
     return name
 
 

@@ -83,13 +83,7 @@ package final class SimulationRun {
             self.workloads.append(
                 ShareWorkload(self.context, topics: scenario.sharedTopics, memberCount: scenario.shareMembers))
         }
-        if let store = self.watch.store {
-            self.storageKinds = scenario.storageKinds
-            self.workloads.append(StorageWorkload(store, memory: self.watch.memory))
-        }
-        if let pause = scenario.switchPause {
-            self.workloads.append(TieringWorkload(self.context, topics: scenario.switchableTopics, pause: pause))
-        }
+        self.addStorage()
         if scenario.hasTenants {
             self.workloads += [TenantAlertWorkload(self.context, groupCount: 1), TenantTrafficWorkload(self.context)]
         }
@@ -101,6 +95,16 @@ package final class SimulationRun {
         }
         if let sink { self.world.trace.sink = { sink($0.line) } }
         self.world.afterEvent = { [unowned self] in self.watch.lookAfterEvent() }
+    }
+
+    private func addStorage() {
+        if let store = self.watch.store {
+            self.storageKinds = self.scenario.storageKinds
+            self.workloads.append(StorageWorkload(store, memory: self.watch.memory))
+        }
+        if let pause = self.scenario.switchPause {
+            self.workloads.append(TieringWorkload(self.context, topics: self.scenario.switchableTopics, pause: pause))
+        }
     }
 
     private func addMovers(pause: Interval) {

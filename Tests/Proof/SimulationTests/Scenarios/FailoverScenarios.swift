@@ -174,10 +174,12 @@ struct FailoverScenarios {
             let group = try s.group(on: [1, 2, 3])
             try group.commit(1)
             try s.pass(.seconds(2))
-            try s.inflict(.cutFromNodes(1), .cutFromNodes(2))
+            // Without the controller there is no verdict.
+            try s.inflict(.pause(ClusterShape.controller), .cutFromNodes(1))
             _ = try group.beginCommit(2)
             try s.pass(.seconds(3))
-            try s.heal()
+            try s.undo(.cutFromNodes(1))
+            try s.pass(.seconds(1))
             try group.commit(3)
         }
     }
@@ -187,10 +189,13 @@ struct FailoverScenarios {
         try Scenario.run(self.split) { s in
             let events = try self.events(s, on: [1, 2, 3])
             let producer = try s.transactionalProducer(on: [2, 3])
+            // The first transaction opens the connection on which the next marker gets no response.
+            try producer.write(to: events)
+            try producer.commit()
             try producer.write(to: events)
             try s.inflict(.pause(1))
             try producer.commit()
-            let time = try s.wait(until: "it has its marker") { s.replica(of: events, on: 2)?.highWatermark == 3 }
+            let time = try s.wait(until: "it has its marker") { s.replica(of: events, on: 2)?.highWatermark == 5 }
             #expect(time < .seconds(2))
         }
     }
