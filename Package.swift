@@ -307,14 +307,14 @@ let targets: [Target] =
                 [
                     "ApusCore", "Authorization", "Broker", "BrokerReports", "ClusterMetadata", "Coordinators",
                     "EventLoop", "Groups", "KafkaPrimitives", "Lag", "Networking", "Replicas", "Serving", "LogStorage",
-                    "LossReports", "Configuration", "Telemetry", "ClientMetrics", "ClientTelemetry",
+                    "LossReports", "Configuration", "Telemetry", "ClientMetrics", "ClientTelemetry", "Shares",
                 ]),
             target(
                 "StoreKeeping",
                 [
                     "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Coordinators", "EventLoop",
                     "Groups", "KafkaPrimitives", "KafkaStoredMessages", "LogStorage", "ObjectStore", "Replicas",
-                    "Serving", "StateMachine", "StoredObjects", "Telemetry", "ColdReads", "RemoteTier",
+                    "Serving", "StateMachine", "StoredObjects", "Telemetry", "ColdReads", "RemoteTier", "Shares",
                 ]),
             target(
                 "NodeAssembly",
@@ -415,7 +415,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
-                    "StateMachine", "StorageFormat", "StoredObjects", "Liveness",
+                    "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators",
                 ]),
             target(
                 "QuorumRecovery",
@@ -671,7 +671,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "ClusterMetadata", "Groups", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine",
                     "StoredObjects", "Configuration", "FileSystem", "KafkaRecords", "ObjectStore", "SimulatedStorage",
-                    "StorageFormat",
+                    "StorageFormat", "Shares",
                 ]),
             tests(
                 "QuorumRecovery",

@@ -13,16 +13,19 @@ package struct TopicFigures: Hashable, Sendable {
     package var rates: Rates?
 }
 
-/// A committed offset with its lag.
+/// A committed offset, or the start offset of a share group, with its lag.
 package struct GroupPositionLag: Hashable, Sendable {
     package var partition: TopicPartition
     package var committed: Offset
+    /// Negative for a share group.
     package var committedAt: Timestamp
     /// Nil if the leader or the coordinator did not respond.
     package var log: UnreadLog?
     package var lag: PartitionLag
     /// When the group was last seen without lag in this partition.
     var caughtUpAt: Timestamp?
+    /// Only for a share group; nil if the leader did not respond.
+    package var delivery: QueueDelivery?
 }
 
 /// A group with its lag.
@@ -40,8 +43,16 @@ package struct GroupSummary: Hashable, Sendable {
     package var positions: [GroupPositionLag]
     /// The total of `positions`.
     package var lag: PartitionLag
-    /// False if the coordinator has omitted the positions, because the group has too many.
+    /// False if a coordinator has omitted positions because the group has too many, or a share coordinator is missing.
     package var hasAllPositions = true
+
+    /// Whether it is a share group.
+    package var isQueue: Bool { self.type == "share" }
+
+    /// Sums up `positions`.
+    mutating func updateLag() {
+        self.lag = self.hasAllPositions ? PartitionLag(total: self.positions.lazy.map(\.lag)) : .unknown
+    }
 
     /// The topics of `positions`, in ascending order.
     package var topics: [String] {
@@ -55,9 +66,17 @@ package final class ClusterReport: Sendable {
     package struct Answers: Sendable {
         package var reports: [NodeID: BrokerReport] = [:]
         package var groups: [NodeID: [CoordinatedGroup]] = [:]
+        package var queues: [NodeID: QueueReport] = [:]
         package var logs: [LogPlace: UnreadLog] = [:]
 
         package init() {}
+
+        /// Where the groups stand. `logs` needs an entry for each.
+        package var places: Set<LogPlace> {
+            let commits = self.groups.values.joined().flatMap { $0.commits ?? [] }
+            let positions = self.queues.values.flatMap(\.positions).flatMap { $0.entries ?? [] }
+            return Set(commits.map(\.position) + positions.map(\.start))
+        }
     }
 
     package let time: Timestamp
@@ -148,35 +167,58 @@ package final class ClusterReport: Sendable {
         for var group in previous?.groups ?? [] where answers.groups[group.coordinator] == nil {
             for index in group.positions.indices {
                 (group.positions[index].log, group.positions[index].lag) = (nil, .unknown)
+                group.positions[index].delivery = nil
             }
             group.lag = .unknown
             // The groups of a fenced broker have another coordinator.
             if image.brokers[group.coordinator]?.isFenced == false { found[ExactText(group.id)] = group }
         }
+        let queues = QueueTable(answers.queues, image)
         for (broker, groups) in answers.groups.sorted(by: { $0.key < $1.key }) {
             for group in groups {
+                let id = ExactText(group.id)
                 let caughtUp = previous?.caughtUpTimes(of: group.id) ?? [:]
-                let positions = (group.commits ?? []).compactMap {
-                    Self.position($0, answers.logs[$0.position], image, time, caughtUp)
-                }
-                found[ExactText(group.id)] = GroupSummary(
+                var summary = GroupSummary(
                     id: group.id, type: group.type, state: group.state, protocolType: group.protocolType,
                     coordinator: broker, members: group.members, rebalances: group.rebalances,
-                    lastRebalance: group.lastRebalance, positions: positions.sorted { $0.partition < $1.partition },
-                    lag: PartitionLag(total: positions.lazy.map(\.lag)), hasAllPositions: group.commits != nil)
+                    lastRebalance: group.lastRebalance, positions: [], lag: .unknown)
+                if summary.isQueue {
+                    summary.hasAllPositions = queues.hasAllPositions(of: id)
+                    summary.positions = queues.positions(of: id).compactMap { stored in
+                        var position = Self.position(
+                            ReportedCommit(position: stored.start, time: .none), finishedCount: stored.finishedCount,
+                            answers.logs[stored.start], image, time, caughtUp)
+                        position?.delivery = queues.delivery(to: id, of: stored.start.partition, image)
+                        return position
+                    }
+                } else {
+                    summary.hasAllPositions = group.commits != nil
+                    summary.positions = (group.commits ?? []).compactMap {
+                        Self.position($0, finishedCount: nil, answers.logs[$0.position], image, time, caughtUp)
+                    }
+                }
+                summary.positions.sort { $0.partition < $1.partition }
+                summary.updateLag()
+                found[id] = summary
             }
         }
         return found.sorted { $0.key < $1.key }.map(\.value)
     }
 
+    /// - Parameter finishedCount: nil unless the position is that of a share group.
     private static func position(
-        _ commit: ReportedCommit, _ log: UnreadLog?, _ image: MetadataImage, _ time: Timestamp,
+        _ commit: ReportedCommit, finishedCount: Int32?, _ log: UnreadLog?, _ image: MetadataImage, _ time: Timestamp,
         _ caughtUp: [TopicPartition: Timestamp]
     ) -> GroupPositionLag? {
         let place = commit.position
         guard let topic = image.topic(id: place.partition.topicID) else { return nil }
         let partition = TopicPartition(topic: topic.name, partition: place.partition.partition)
-        let lag = PartitionLag(committed: place.offset, log: log, now: time, caughtUpAt: caughtUp[partition])
+        var lag = PartitionLag(committed: place.offset, log: log, now: time, caughtUpAt: caughtUp[partition])
+        if let finishedCount, let log {
+            lag = lag.ofQueue(
+                unfinished: ShareLag.records(
+                    from: place.offset, finishedCount: finishedCount, logStart: log.start, end: log.end))
+        }
         return GroupPositionLag(
             partition: partition, committed: place.offset, committedAt: commit.time, log: log, lag: lag,
             caughtUpAt: lag.records == 0 ? time : caughtUp[partition])

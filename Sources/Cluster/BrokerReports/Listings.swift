@@ -91,7 +91,7 @@ package struct GroupQuery: Hashable, Sendable {
         for var group in report.groups where search.matches(group.id) && mayDescribeGroup(group.id) {
             if !group.positions.allSatisfy({ isShown($0.partition.topic) }) {
                 group.positions.removeAll { !isShown($0.partition.topic) }
-                group.lag = PartitionLag(total: group.positions.lazy.map(\.lag))
+                group.updateLag()
             }
             if self.topic == nil || !group.positions.isEmpty { groups.append(group) }
         }

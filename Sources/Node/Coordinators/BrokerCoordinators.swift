@@ -43,7 +43,7 @@ package final class BrokerCoordinators: NodeComponent {
             shareState: ShareStateDriver(client: self.shareState, metadata: services.metadata, log: log))
         self.groups = groups
         self.ends = PartitionEnds(services: services, replicas: replicas, access: access)
-        self.census = GroupCensus(shards: groups, ends: self.ends, services: services)
+        self.census = GroupCensus(shards: groups, shares: self.shares.shards, ends: self.ends, services: services)
         groupMetrics.register(metrics, self.census)
         self.transactions = TransactionService(
             services: services, replicas: replicas, producerIDs: producerIDs, access: access

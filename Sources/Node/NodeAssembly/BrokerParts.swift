@@ -87,7 +87,8 @@ package struct BrokerParts: Sendable {
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
         self.listeners = NodeListeners(.broker, of: node)
         self.reporter = BrokerReporter(
-            services: self.services, coordinators: self.coordinators, platform: platform, calls: self.calls
+            services: self.services, coordinators: self.coordinators, shares: self.shares, platform: platform,
+            calls: self.calls
         ) { [listeners] in listeners.requestMetrics }
         self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
         self.recoveries = RecoveryCaller(calls: self.calls)

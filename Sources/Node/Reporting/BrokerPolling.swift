@@ -49,11 +49,13 @@ struct BrokerPolling: Sendable {
     /// One round of reports.
     func answers(of brokers: [NodeID], _ image: MetadataImage) async -> ClusterReport.Answers {
         async let reports: [NodeID: BrokerReport] = self.ask(.report, of: brokers)
+        let hasQueues = image.topic(named: InternalTopic.shares) != nil
+        async let queues: [NodeID: QueueReport] = self.ask(.queues, of: hasQueues ? brokers : [])
         var answers = ClusterReport.Answers()
         answers.groups = await self.ask(.groups, of: brokers)
         answers.reports = await reports
-        let places = answers.groups.values.joined().flatMap { $0.commits ?? [] }.map(\.position)
-        answers.logs = await self.logs(at: Set(places), image, among: Set(answers.reports.keys))
+        answers.queues = await queues
+        answers.logs = await self.logs(at: answers.places, image, among: Set(answers.reports.keys))
         return answers
     }
 
@@ -66,6 +68,19 @@ struct BrokerPolling: Sendable {
             await self.logs(at: places, of: leader)
         }
         return parts.reduce(into: [:]) { $0.merge($1) { $1 } }
+    }
+
+    /// Asks the leaders among `brokers` what they are delivering to a share group.
+    func deliveries(
+        to group: String, of partitions: [TopicIDPartition], _ image: MetadataImage, among brokers: Set<NodeID>
+    ) async -> [TopicIDPartition: QueueDelivery] {
+        let byLeader = Dictionary(grouping: partitions) { image.partition($0)?.leader ?? .none }
+        let parts = await byLeader.filter { brokers.contains($0.key) }.concurrentMap { leader, partitions in
+            let result: Result<[QueueDelivery], NodeCallError> = await self.ask(.deliveries, group.payload, of: leader)
+            guard case .success(let reported) = result else { return [QueueDelivery]() }
+            return partitions.map { QueueDelivery(partition: $0) } + reported
+        }
+        return Dictionary(parts.joined().map { ($0.partition, $0) }) { $1 }
     }
 
     /// The lag in records at those positions whose leaders respond.

@@ -20,6 +20,9 @@ extension NodeCallKind {
     package static let lag = NodeCallKind(4, "lag")
     static let clients = NodeCallKind(5, "clients")
     static let rebalances = NodeCallKind(6, "rebalances")
+    package static let queues = NodeCallKind(7, "queues")
+    static let deliveries = NodeCallKind(8, "deliveries")
+    static let obstacle = NodeCallKind(9, "obstacles")
 }
 
 /// Reports on this broker when another one asks. It does nothing in between.
@@ -38,8 +41,8 @@ package final class BrokerReporter: NodeComponent {
 
     /// - Parameter listeners: the request metrics of the broker's listeners.
     package init(
-        services: BrokerServices, coordinators: BrokerCoordinators, platform: NodePlatform, calls: NodeCalls,
-        listeners: @escaping @Sendable () -> [RequestMetrics]
+        services: BrokerServices, coordinators: BrokerCoordinators, shares: ShareLeader, platform: NodePlatform,
+        calls: NodeCalls, listeners: @escaping @Sendable () -> [RequestMetrics]
     ) {
         self.services = services
         self.coordinators = coordinators
@@ -58,6 +61,12 @@ package final class BrokerReporter: NodeComponent {
         calls.serve(.rebalances) { payload, reply in
             reply(Self.answer(payload) { coordinators.rebalances.current[GroupID($0)].map(Rebalance.init) })
         }
+        let queues = QueueReporter(services: services, shards: coordinators.shares.shards, leader: shares)
+        calls.serve(.queues) { _, reply in
+            queues.readCoordinators { machines in self.compute(reply) { queues.report(machines).payload } }
+        }
+        calls.serve(.deliveries) { payload, reply in reply(Self.answer(payload, with: queues.deliveries)) }
+        calls.serve(.obstacle) { payload, reply in self.obstacle(payload, reply) }
     }
 
     /// Adds figures to each report. `source` is not called on a loop, and should not wait for a disk.
@@ -149,6 +158,18 @@ package final class BrokerReporter: NodeComponent {
                 members: group.memberCount, rebalances: rebalances.count { $0.time >= since },
                 lastRebalance: rebalances.last.map(Rebalance.init), commits: commits)
         }
+    }
+
+    private func obstacle(_ payload: ByteSlice, _ reply: @escaping NodeCalls.Reply) {
+        let group: String
+        do {
+            group = try String(payload: payload)
+        } catch {
+            return reply(.failure(.refused(.invalidRequest)))
+        }
+        let shards = self.coordinators.groups
+        guard let partition = shards.partition(of: group) else { return reply(.failure(.refused(.notCoordinator))) }
+        shards.read(partition) { reply(.success(($0?.obstacle(ofStreamsGroup: GroupID(group))).payload)) }
     }
 
     // MARK: - Clients

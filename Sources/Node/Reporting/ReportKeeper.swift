@@ -96,6 +96,23 @@ package final class ReportKeeper: NodeComponent {
         return lags
     }
 
+    /// Asks the leaders what they are delivering to a share group. The partitions of those that do not respond are missing.
+    package func deliveries(to group: String, of names: [TopicPartition]) async -> [TopicPartition: QueueDelivery] {
+        let image = self.metadata.current.image
+        let ids = names.map { LogPlace($0, offset: 0, in: image)?.partition }
+        let found = await self.polling.deliveries(
+            to: group, of: ids.compactMap(\.self), image, among: Set(await self.respondingBrokers()))
+        return Dictionary(zip(names, ids).compactMap { name, id in id.flatMap { found[$0] }.map { (name, $0) } }) { $1 }
+    }
+
+    /// Why a streams group is NotReady; nil if it is ready, or if its coordinator does not tell.
+    package func obstacle(ofStreamsGroup group: String, coordinator: NodeID) async -> String? {
+        switch await self.polling.ask(.obstacle, group.payload, of: coordinator) as Result<String?, _> {
+        case .success(let obstacle): obstacle
+        case .failure: nil
+        }
+    }
+
     /// The latest rebalances of a group, the oldest first; nil if its coordinator does not report them.
     package func rebalances(of group: String, coordinator: NodeID) async -> [Rebalance]? {
         switch await self.polling.ask(.rebalances, group.payload, of: coordinator) as Result<[Rebalance], _> {

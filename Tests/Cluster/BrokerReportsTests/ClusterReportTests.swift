@@ -114,6 +114,56 @@ struct ClusterReportTests {
         #expect(GroupQuery().list(report, mayDescribeGroup: { _ in false }, mayDescribeTopic: { _ in true }).isEmpty)
     }
 
+    /// The share group `q` at offset 5 of `a`, with one later record finished.
+    private func queue(in image: MetadataImage, _ change: (inout QueueReport) -> Void = { _ in }) throws -> GroupSummary
+    {
+        let start = LogPlace(partition: Self.id(0), offset: 5)
+        var delivery = QueueDelivery(partition: start.partition)
+        delivery.inFlightCount = 2
+        delivery.stalledFor = 9
+        var report = QueueReport(
+            coordinated: [0],
+            positions: [ReportedQueue(id: "q", entries: [QueuePosition(start: start, finishedCount: 1)])],
+            deliveries: [ReportedQueue(id: "q", entries: [delivery])])
+        change(&report)
+        var answers = ClusterReport.Answers()
+        answers.groups[2] = [
+            CoordinatedGroup(
+                id: "q", type: "share", state: "Stable", protocolType: "share", members: 1, rebalances: 0,
+                lastRebalance: nil, commits: [])
+        ]
+        answers.queues[1] = try QueueReport(payload: report.payload)
+        for place in answers.places { answers.logs[place] = UnreadLog(end: 9, first: .data(0), bytes: 40) }
+        return try #require(ClusterReport(answers, image: image, time: 7, previous: nil).group("q"))
+    }
+
+    @Test("the lag of a share group omits finished records, and is unknown without all share coordinators")
+    func queues() throws {
+        var (image, topic, partition) = (self.image, TopicRecord(), PartitionRecord())
+        (topic.name, topic.topicId) = (InternalTopic.shares, Self.id(9).topicID)
+        (partition.topicId, partition.partitionId) = (topic.topicId, 0)
+        (partition.replicas, partition.isr, partition.leader) = ([1], [1], 1)
+        try image.apply(.topic(topic), at: 100, epoch: 0)
+        try image.apply(.partition(partition), at: 101, epoch: 0)
+        let whole = try self.queue(in: image)
+        #expect(whole.lag == PartitionLag(records: 3, bytes: 30, milliseconds: 7))
+        #expect(whole.positions.map(\.delivery?.stalledFor) == [9])
+        #expect(try self.queue(in: image) { $0.deliveries = [] }.positions.map(\.delivery?.inFlightCount) == [0])
+        #expect(try self.queue(in: image) { $0.deliveries[0].entries = nil }.positions.map(\.delivery) == [nil])
+        for group in [
+            try self.queue(in: image) { $0.coordinated = [] },
+            try self.queue(in: image) { $0.positions[0].entries = nil },
+        ] {
+            #expect(group.lag == .unknown && !group.hasAllPositions)
+        }
+    }
+
+    @Test("a report has whole share groups within its limit, and names the others")
+    func queueLimit() {
+        let entries = ["b", "a", "b", "c"].map { (group: ExactText($0), entry: 1) }
+        #expect(ReportedQueue.list(entries, countMax: 2, in: self.image).map(\.entries) == [[1], nil, [1]])
+    }
+
     @Test("the rates of a broker begin anew when it restarts or is silent")
     func samples() {
         var figures = BrokerFigures()

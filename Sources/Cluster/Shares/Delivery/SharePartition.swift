@@ -66,12 +66,14 @@ package struct SharePartition: Sendable {
     package var figures: ShareFigures? {
         guard self.phase == .active else { return nil }
         let runs = self.window.runs
+        // The limit of locks may have been raised since.
+        let isStalled = self.stall?.start == self.window.startOffset && self.window.span >= self.policy.lockCountMax
         return ShareFigures(
             startOffset: self.window.startOffset,
             finishedCount: runs.reduce(0) { $0 + ($1.isFinished ? $1.length : 0) },
             acquiredCount: runs.reduce(0) { $0 + ($1.state == .acquired ? $1.length : 0) },
             redeliveredCount: self.redeliveredCount,
-            stalledSince: self.stall?.start == self.window.startOffset ? self.stall?.since : nil)
+            stalledSince: isStalled ? self.stall?.since : nil)
     }
 
     private var refusal: ShareRefusal? {

@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import Configuration
 package import Coordinators
 import EventLoop
@@ -56,7 +56,16 @@ package final class ShareLeader: NodeComponent {
 
     /// The share partitions that this broker leads and that have sessions, in ascending order.
     package var figures: [(key: SharePartitionKey, figures: ShareFigures)] {
-        self.state.withLock { $0.queues.values.flatMap(\.values) }.sorted { $0.key < $1.key }.compactMap { queue in
+        Self.figures(of: self.state.withLock { $0.queues.values.flatMap(\.values) })
+    }
+
+    /// The part of `figures` that belongs to one group.
+    package func figures(of group: ExactText) -> [(key: SharePartitionKey, figures: ShareFigures)] {
+        Self.figures(of: self.state.withLock { Array($0.queues[group, default: [:]].values) })
+    }
+
+    private static func figures(of queues: [ShareQueue]) -> [(key: SharePartitionKey, figures: ShareFigures)] {
+        queues.sorted { $0.key < $1.key }.compactMap { queue in
             guard queue.replica.leaderBounds(.logEnd) != nil else { return nil }
             return queue.withMachine { $0.figures }.map { (queue.key, $0) }
         }

@@ -3,6 +3,7 @@ import Authorization
 import ClusterMetadata
 import Groups
 import KafkaProtocol
+import Lag
 import Networking
 import Replicas
 import Serving

@@ -51,7 +51,7 @@ final class GroupMetrics: Sendable {
         registry.gauge("apus_group_offsets", "Partitions with a committed offset.") {
             Double(census.current.figures.offsetCount)
         }
-        registry.gauges("apus_group_lag_records", "Records that a group has yet to read after its committed offset.") {
+        registry.gauges("apus_group_lag_records", "Records that a group has yet to read, or a share group to finish.") {
             census.current.lags.map { lag in
                 let partition = lag.position.partition
                 return (
@@ -62,7 +62,8 @@ final class GroupMetrics: Sendable {
                 )
             }
         }
-        registry.gauge("apus_group_lag_omitted", "Committed offsets without apus_group_lag_records.") {
+        registry.gauge("apus_group_lag_omitted", "Committed offsets and start offsets without apus_group_lag_records.")
+        {
             Double(census.current.omittedLagCount)
         }
         for (kind, counter) in self.rebalances {

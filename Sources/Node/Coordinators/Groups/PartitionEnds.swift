@@ -22,15 +22,15 @@ final class PartitionEnds: Sendable {
 
     func stop() { self.queues.stop() }
 
-    /// The high watermarks that were available in time. Do not call it on an event loop.
-    func highWatermarks(of partitions: Set<TopicPartition>, patience: Interval) -> [TopicPartition: Offset] {
+    /// Like `offsets(at:of:completion:)`, but returns those that were available in time. Do not call it on an event loop.
+    func offsets(at timestamp: Timestamp, of partitions: Set<TopicPartition>, patience: Interval) -> [TopicPartition:
+        Offset]
+    {
         let image = self.services.metadata.current.image
         let byLeader = Self.byLeader(partitions, image)
         let awaited = AwaitedValues<[TopicPartition: Offset]>(count: byLeader.count)
         for (leader, partitions) in byLeader {
-            self.ask(
-                leader, .init(timestamp: ListOffsetsTimestamp.latest, partitions: partitions) { awaited.add($0) }, image
-            )
+            self.ask(leader, .init(timestamp: timestamp, partitions: partitions) { awaited.add($0) }, image)
         }
         return Self.merged(awaited.wait(atMost: patience))
     }

@@ -37,7 +37,7 @@ package final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipOb
     }
 
     /// The partition that coordinates a group or a transactional id; nil if the topic does not exist yet.
-    func partition(of id: String) -> PartitionIndex? {
+    package func partition(of id: String) -> PartitionIndex? {
         CoordinatorKey.partition(of: id, topic: self.topic, self.services.metadata.current.image)
     }
 

@@ -30,21 +30,34 @@ final class SimulatedReports: @unchecked Sendable {
         let image = self.metadata.current.image
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
         self.ask(.groups, brokers.map { ($0, .empty) }) { (groups: [NodeID: [CoordinatedGroup]]) in
-            let all = brokers.flatMap { groups[$0] ?? [] }.flatMap { $0.commits ?? [] }.map(\.position)
-            let places = Dictionary(grouping: all) { image.partition($0.partition)?.leader ?? .none }
-            let questions = brokers.compactMap { broker in places[broker].map { (broker, $0.payload) } }
-            self.ask(.lag, questions) { (logs: [NodeID: UnreadLogs]) in
-                var answers = ClusterReport.Answers()
-                answers.groups = groups
-                for (leader, answer) in logs {
-                    for (place, log) in zip(places[leader] ?? [], answer.logs) { answers.logs[place] = log }
-                }
-                let report = ClusterReport(answers, image: image, time: self.loop.clock.wall, previous: self.last)
-                self.last = report
-                let coordinators = image.topic(named: InternalTopic.offsets)?.partitions.map(\.leader) ?? []
-                let isComplete = coordinators.allSatisfy { groups[$0] != nil }
-                completion(GroupsView(report.groups.map(GroupsView.Group.init), isComplete: isComplete), image)
+            let asked = image.topic(named: InternalTopic.shares) == nil ? [] : brokers.map { ($0, ByteSlice.empty) }
+            self.ask(.queues, asked) { (queues: [NodeID: QueueReport]) in
+                self.measure(groups, queues, of: brokers, image, completion)
             }
+        }
+    }
+
+    private func measure(
+        _ groups: [NodeID: [CoordinatedGroup]], _ queues: [NodeID: QueueReport], of brokers: [NodeID],
+        _ image: MetadataImage, _ completion: @escaping @Sendable (GroupsView, MetadataImage) -> Void
+    ) {
+        let commits = brokers.flatMap { groups[$0] ?? [] }.flatMap { $0.commits ?? [] }
+        let starts = brokers.flatMap { queues[$0]?.positions ?? [] }.flatMap { $0.entries ?? [] }
+        let all = commits.map(\.position) + starts.map(\.start)
+        let places = Dictionary(grouping: all) { image.partition($0.partition)?.leader ?? .none }
+        let questions = brokers.compactMap { broker in places[broker].map { (broker, $0.payload) } }
+        self.ask(.lag, questions) { (logs: [NodeID: UnreadLogs]) in
+            var answers = ClusterReport.Answers()
+            answers.groups = groups
+            answers.queues = queues
+            for (leader, answer) in logs {
+                for (place, log) in zip(places[leader] ?? [], answer.logs) { answers.logs[place] = log }
+            }
+            let report = ClusterReport(answers, image: image, time: self.loop.clock.wall, previous: self.last)
+            self.last = report
+            let coordinators = image.topic(named: InternalTopic.offsets)?.partitions.map(\.leader) ?? []
+            let isComplete = coordinators.allSatisfy { groups[$0] != nil }
+            completion(GroupsView(report.groups.map(GroupsView.Group.init), isComplete: isComplete), image)
         }
     }
 

@@ -116,7 +116,8 @@ package struct RecoveryRoutes: Sendable {
         let coordinators = Set((call.node.image.topic(named: InternalTopic.offsets)?.partitions ?? []).map(\.leader))
         commits.isComplete =
             !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.report.missingBrokers)
-        for group in figures.groups where call.allows(.describe, on: .group, group.id) {
+        // A leader moves a share group back by itself if its state is beyond the end of the log.
+        for group in figures.groups where !group.isQueue && call.allows(.describe, on: .group, group.id) {
             if !group.hasAllPositions { commits.isComplete = false }
             for position in group.positions where names.contains(position.partition) {
                 commits.byPartition[position.partition, default: []].append(

@@ -119,15 +119,6 @@ struct ShareStateTests {
         #expect(harness.codes(harness.deleteShareOffsets(["t"])) == [.noError, .unknownTopicOrPartition])
     }
 
-    @Test("The lag leaves out finished and deleted records, and is never negative")
-    func lag() {
-        #expect(ShareLag.records(from: 10, finishedCount: 3, logStart: 0, end: 20) == 7)
-        #expect(ShareLag.records(from: 10, finishedCount: 3, logStart: 16, end: 20) == 4)
-        #expect(ShareLag.records(from: Offset(.max), finishedCount: .max, logStart: 0, end: 0) == 0)
-        #expect(ShareLag.records(from: -1, finishedCount: 0, logStart: 0, end: 20) == nil)
-        #expect(ShareLag.records(from: 10, finishedCount: -1, logStart: 0, end: 20) == nil)
-    }
-
     @Test("A group is deleted after its state")
     func deleteGroup() throws {
         let harness = try Harness.sharing()

@@ -14,3 +14,19 @@ package enum ShareLag {
         return max(min(unfinished, end.rawValue - logStart.rawValue), 0)
     }
 }
+
+extension PartitionLag {
+    /// The lag of a share group, if this is the lag of a consumer at its start offset. The bytes are an estimate.
+    ///
+    /// - Parameter unfinished: the result of `ShareLag.records`.
+    package func ofQueue(unfinished: Int64?) -> PartitionLag {
+        guard let unfinished else { return .unknown }
+        guard unfinished > 0 else { return .zero }
+        var lag = self
+        lag.records = unfinished
+        if let bytes = self.bytes, let records = self.records, unfinished < records {
+            lag.bytes = Int64(exactly: (Double(bytes) * Double(unfinished) / Double(records)).rounded())
+        }
+        return lag
+    }
+}

@@ -1,0 +1,152 @@
+package import ApusCore
+package import ClusterMetadata
+package import KafkaPrimitives
+
+/// What a broker knows of share groups: as a share coordinator, and as the leader of partitions that they read.
+package struct QueueReport: Hashable, ReportPart {
+    /// The partitions of `__share_group_state` from which `positions` are.
+    package var coordinated: [PartitionIndex]
+    package var positions: [ReportedQueue<QueuePosition>]
+    package var deliveries: [ReportedQueue<QueueDelivery>]
+
+    package init(
+        coordinated: [PartitionIndex], positions: [ReportedQueue<QueuePosition>],
+        deliveries: [ReportedQueue<QueueDelivery>]
+    ) {
+        self.coordinated = coordinated
+        self.positions = positions
+        self.deliveries = deliveries
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(coordinated: try reader.part(), positions: try reader.part(), deliveries: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.coordinated)
+        writer.put(self.positions)
+        writer.put(self.deliveries)
+    }
+}
+
+/// The entries of one share group in a report, one for each partition.
+package struct ReportedQueue<Entry: Hashable & ReportPart>: Hashable, ReportPart {
+    package var id: String
+    /// Nil if the broker has too many to report them.
+    package var entries: [Entry]?
+
+    /// All groups in ascending order, with the entries of as many as fit into `countMax`. Each owner has a share.
+    package static func list(
+        _ entries: [(group: ExactText, entry: Entry)], countMax: Int, in image: MetadataImage
+    ) -> [ReportedQueue] {
+        let groups = Dictionary(grouping: entries, by: \.group).sorted { $0.key < $1.key }
+        let fitting = groups.fairlyLimited(to: countMax, size: \.value.count) { image.owners(ofGroup: $0.key.text) }
+        let ids = Set(fitting.map(\.key))
+        return groups.map { ReportedQueue(id: $0.text, entries: ids.contains($0) ? $1.map(\.entry) : nil) }
+    }
+
+    package init(id: String, entries: [Entry]?) {
+        self.id = id
+        self.entries = entries
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(id: try reader.part(), entries: try [Entry]?(from: &reader))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.id)
+        writer.put(self.entries)
+    }
+}
+
+/// How far a share group has come in a partition, as its share coordinator has stored it.
+package struct QueuePosition: Hashable, ReportPart {
+    /// All earlier records are finished.
+    package var start: LogPlace
+    /// The finished offsets from `start` on; negative if that is unknown.
+    package var finishedCount: Int32
+
+    package init(start: LogPlace, finishedCount: Int32) {
+        self.start = start
+        self.finishedCount = finishedCount
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(start: try reader.part(), finishedCount: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.start)
+        writer.put(self.finishedCount)
+    }
+}
+
+/// What the leader of a partition is delivering to a share group. All counts are 0 while no member has a session there.
+package struct QueueDelivery: Hashable, ReportPart {
+    package var partition: TopicIDPartition
+    /// The records that members hold.
+    package var inFlightCount: Int64 = 0
+    /// The finished offsets from the start offset on.
+    package var finishedCount: Int64 = 0
+    /// Since the leader has loaded the group's state.
+    package var redeliveredCount: Int64 = 0
+    /// For how long new records have waited for the one at the start offset, in milliseconds; nil if they do not.
+    package var stalledFor: Int64?
+
+    package init(partition: TopicIDPartition) { self.partition = partition }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.partition = try reader.part()
+        self.inFlightCount = try reader.part()
+        self.finishedCount = try reader.part()
+        self.redeliveredCount = try reader.part()
+        self.stalledFor = try Int64?(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.partition)
+        for count in [self.inFlightCount, self.finishedCount, self.redeliveredCount] { writer.put(count) }
+        writer.put(self.stalledFor)
+    }
+}
+
+/// The `QueueReport`s of one round, by group.
+struct QueueTable {
+    private var positions: [ExactText: [TopicIDPartition: QueuePosition]] = [:]
+    private var omitted: Set<ExactText> = []
+    private let hasAllCoordinators: Bool
+    /// By the broker that has reported. Nil for a group that it has omitted.
+    private var deliveries: [NodeID: [ExactText: [TopicIDPartition: QueueDelivery]?]] = [:]
+
+    init(_ reports: [NodeID: QueueReport], _ image: MetadataImage) {
+        let coordinated = Set(reports.values.flatMap(\.coordinated))
+        self.hasAllCoordinators =
+            image.topic(named: InternalTopic.shares)?.partitionIndexes.allSatisfy(coordinated.contains) ?? true
+        for (broker, report) in reports.sorted(by: { $0.key < $1.key }) {
+            for queue in report.positions {
+                if queue.entries == nil { self.omitted.insert(ExactText(queue.id)) }
+                for position in queue.entries ?? [] {
+                    self.positions[ExactText(queue.id), default: [:]][position.start.partition] = position
+                }
+            }
+            let groups = report.deliveries.map { queue in
+                (ExactText(queue.id), queue.entries.map { Dictionary($0.map { ($0.partition, $0) }) { $1 } })
+            }
+            self.deliveries[broker] = Dictionary(groups) { $1 }
+        }
+    }
+
+    /// In any order.
+    func positions(of group: ExactText) -> [QueuePosition] { Array(self.positions[group, default: [:]].values) }
+
+    func hasAllPositions(of group: ExactText) -> Bool { self.hasAllCoordinators && !self.omitted.contains(group) }
+
+    /// Nil if the leader has not told.
+    func delivery(to group: ExactText, of partition: TopicIDPartition, _ image: MetadataImage) -> QueueDelivery? {
+        guard let leader = image.partition(partition)?.leader, let groups = self.deliveries[leader],
+            let partitions = groups[group, default: [:]]
+        else { return nil }
+        return partitions[partition] ?? QueueDelivery(partition: partition)
+    }
+}

@@ -1,0 +1,57 @@
+import ApusCore
+import Broker
+import BrokerReports
+import ClusterMetadata
+import Coordinators
+import EventLoop
+import Networking
+import Serving
+import Shares
+
+/// Makes this broker's reports on share groups.
+struct QueueReporter: Sendable {
+    let services: BrokerServices
+    let shards: CoordinatorShards<ShareCoordinator>
+    let leader: ShareLeader
+
+    /// The most stored positions, and the most deliveries. A report then has some tens of megabytes.
+    private static let entryCountMax = 250_000
+
+    /// Copies the share coordinators that are loaded. `completion` is called on any thread, also on an event loop.
+    func readCoordinators(completion: @escaping @Sendable ([(PartitionIndex, ShareCoordinator)]) -> Void) {
+        let partitions = self.shards.activePartitions
+        let collected = CollectedParts<ShareCoordinator?>(count: partitions.count) { machines in
+            completion(zip(partitions, machines).compactMap { partition, machine in machine.map { (partition, $0) } })
+        }
+        for (index, partition) in partitions.enumerated() {
+            self.shards.read(partition) { collected.add($0, at: index) }
+        }
+    }
+
+    /// Its work grows with the number of share partitions.
+    func report(_ coordinators: [(PartitionIndex, ShareCoordinator)]) -> QueueReport {
+        let image = self.services.metadata.current.image
+        let positions = coordinators.flatMap(\.1.states).filter { $0.state.startOffset >= 0 }.map { key, state in
+            let start = LogPlace(partition: key.partition, offset: state.startOffset)
+            return (group: key.group, entry: QueuePosition(start: start, finishedCount: state.finishedCount))
+        }
+        let deliveries = self.leader.figures.map { (group: $0.group, entry: self.delivery($0.partition, $1)) }
+        return QueueReport(
+            coordinated: coordinators.map(\.0),
+            positions: ReportedQueue.list(positions, countMax: Self.entryCountMax, in: image),
+            deliveries: ReportedQueue.list(deliveries, countMax: Self.entryCountMax, in: image))
+    }
+
+    func deliveries(to group: String) -> [QueueDelivery] {
+        self.leader.figures(of: ExactText(group)).map { self.delivery($0.partition, $1) }
+    }
+
+    private func delivery(_ partition: TopicIDPartition, _ figures: ShareFigures) -> QueueDelivery {
+        var delivery = QueueDelivery(partition: partition)
+        delivery.inFlightCount = figures.acquiredCount
+        delivery.finishedCount = figures.finishedCount
+        delivery.redeliveredCount = figures.redeliveredCount
+        delivery.stalledFor = figures.stalledSince.map { (self.services.clock.monotonic - $0).milliseconds }
+        return delivery
+    }
+}
