@@ -63,6 +63,20 @@ struct RuleCheckTests {
         }
     }
 
+    @Test("names the cause that fits a share group, and a streams group that is not ready", arguments: [true, false])
+    func kinds(isQueue: Bool) {
+        var check = RuleCheck(pace: Self.pace)
+        let rule = AlertRule(name: "r", owner: Self.owner, group: "g", measure: .stalled, threshold: 60)
+        var group = GroupsView.Group(id: "g", positions: [Self.position(3, end: 100)])
+        group.members = 2
+        group.isQueue = isQueue
+        group.isReady = isQueue
+        let view = GroupsView([group], isComplete: true)
+        let seen = (0...1).flatMap { check.results([rule], of: view, Context(), at: Self.time($0)).observations }
+        let cause = isQueue ? "No member finishes the record at the start offset." : "its topics are not ready."
+        #expect(seen.map { $0.cause.hasSuffix(cause) } == [true])
+    }
+
     @Test("advises more consumers only while the partition with the lag makes progress", arguments: [0, 1])
     func stuckPartition(progress: Int64) {
         var check = RuleCheck(pace: Self.pace)

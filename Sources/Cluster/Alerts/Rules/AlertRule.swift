@@ -1,7 +1,7 @@
 package import ApusCore
 package import Inspection
 
-/// A condition on the progress of consumer groups. Each group that meets it has a finding.
+/// A condition on the progress of groups. Each group that meets it has a finding.
 package struct AlertRule: Hashable, Sendable {
     package enum Measure: String, CaseIterable, Sendable {
         /// The unread records, summed over the partitions.

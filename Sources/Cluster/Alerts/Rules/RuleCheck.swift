@@ -95,11 +95,18 @@ package struct RuleCheck: Sendable {
         let (reason, remedy) =
             if group.members == 0 {
                 ("The group has no members.", "Start its consumers.")
+            } else if !group.isReady {
+                ("The group has no tasks, because its topics are not ready.", "apus groups describe names the cause.")
             } else if let first = position.unread?.openTransaction, first - position.committed <= 1 {
                 // The group may stand before the marker of the previous transaction.
                 (
                     "An open transaction holds back consumers with read_committed.",
                     "Find it with apus transactions list."
+                )
+            } else if progress == .stuck, group.isQueue {
+                (
+                    "No member finishes the record at the start offset.",
+                    "Check the consumers; apus groups describe shows the records in flight." + ifLeft
                 )
             } else if progress == .stuck {
                 (

@@ -12,6 +12,7 @@ package struct ClusterChecks {
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
         "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name, LossCheck.name,
+        QueueCheck.name,
     ]
 
     /// The checks that see a node which is down, or its effects.
@@ -262,7 +263,10 @@ package struct ClusterChecks {
 
     /// The groups that rebalance too often. The start of a group takes one rebalance for each member, which is not a problem.
     package static func results(of view: GroupsView) -> CheckResults {
-        let restless = view.groups.filter { $0.rebalances >= Self.rebalancesMax && $0.rebalances > $0.members }
+        // The members of a share group come and go without stopping the others.
+        let restless = view.groups.filter {
+            !$0.isQueue && $0.rebalances >= Self.rebalancesMax && $0.rebalances > $0.members
+        }
         var results = CheckResults(
             restless.map { group in
                 var seen = Observation(

@@ -57,17 +57,21 @@ package struct ClusterView: Sendable {
     }
 }
 
-/// The consumer groups of the cluster.
+/// The groups of the cluster.
 package struct GroupsView: Sendable {
     package struct Group: Sendable {
         package var id: String
+        /// Whether it is a share group.
+        package var isQueue = false
+        /// False for a streams group whose topics are missing or do not fit.
+        package var isReady = true
         package var members = 0
         /// Within the last ten minutes.
         package var rebalances = 0
         /// The cause of the last rebalance, with its member.
         package var lastRebalance: String?
         package var positions: [Position]
-        /// False if the coordinator has omitted the positions, because the group has too many.
+        /// False if a coordinator has omitted positions, or a share coordinator has not answered.
         package var hasAllPositions = true
 
         package init(id: String, positions: [Position] = []) {
@@ -76,17 +80,33 @@ package struct GroupsView: Sendable {
         }
     }
 
-    /// A committed offset.
+    /// A committed offset, or the start offset of a share group.
     package struct Position: Sendable {
         package var partition: TopicPartition
         package var committed: Offset
         /// Nil if the leader has not answered.
         package var unread: Unread?
+        /// Only for a share group; nil if the leader has not answered.
+        package var delivery: Delivery?
 
         package init(partition: TopicPartition, committed: Offset, unread: Unread?) {
             self.partition = partition
             self.committed = committed
             self.unread = unread
+        }
+    }
+
+    /// The records from the start offset of a share group on that the leader has delivered.
+    package struct Delivery: Sendable {
+        package var inFlightCount: Int64
+        package var finishedCount: Int64
+        /// For how many milliseconds newer records have waited for the first one; nil if they do not.
+        package var stalledFor: Int64?
+
+        package init(inFlightCount: Int64, finishedCount: Int64, stalledFor: Int64?) {
+            self.inFlightCount = inFlightCount
+            self.finishedCount = finishedCount
+            self.stalledFor = stalledFor
         }
     }
 

@@ -30,14 +30,22 @@ package struct ReportedFigures: Sendable {
 
 extension GroupsView.Group {
     package init(_ summary: GroupSummary) {
-        self.init(
-            id: summary.id,
-            positions: summary.positions.map {
-                GroupsView.Position(partition: $0.partition, committed: $0.committed, unread: GroupsView.Unread($0))
-            })
+        self.init(id: summary.id, positions: summary.positions.map { GroupsView.Position($0) })
+        self.isQueue = summary.isQueue
+        self.isReady = summary.state != "NotReady"
         (self.members, self.rebalances) = (summary.members, summary.rebalances)
         self.lastRebalance = summary.lastRebalance?.reason
         self.hasAllPositions = summary.hasAllPositions
+    }
+}
+
+extension GroupsView.Position {
+    fileprivate init(_ position: GroupPositionLag) {
+        self.init(partition: position.partition, committed: position.committed, unread: GroupsView.Unread(position))
+        self.delivery = position.delivery.map {
+            GroupsView.Delivery(
+                inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
+        }
     }
 }
 

@@ -1,0 +1,49 @@
+package import ApusCore
+
+/// Finds share groups in which an unfinished record holds up its partition.
+///
+/// A leader delivers only `share.partition.max.record.locks` records from the oldest unfinished one on. A busy group reaches
+/// that limit too, but its start offset moves, or its members still hold most of those records.
+package enum QueueCheck {
+    package static let name = "queue"
+
+    package static func results(of view: GroupsView, pace: Pace, at now: Timestamp) -> CheckResults {
+        // Twice the longest lock by default, so that one member that hangs does not open a finding.
+        let limit = pace.minutes(2).milliseconds
+        var results = CheckResults()
+        for group in view.groups where group.isQueue {
+            let stalls = group.positions.compactMap { position -> (position: GroupsView.Position, time: Int64)? in
+                guard let delivery = position.delivery, let time = delivery.stalledFor, time >= limit,
+                    delivery.finishedCount > delivery.inFlightCount
+                else { return nil }
+                return (position, time)
+            }
+            if let longest = stalls.max(by: { $0.time < $1.time }) {
+                var seen = self.observation(of: group, longest.position, time: longest.time, count: stalls.count)
+                seen.since = Timestamp(max(0, now.rawValue.subtractingClamped(longest.time)))
+                results.observations.append(seen)
+            } else if !group.hasAllPositions || group.positions.contains(where: { $0.delivery == nil }) {
+                results.unknownKeys.insert(FindingKey(check: self.name, subject: "group \(group.id)"))
+            }
+        }
+        if !view.isComplete { results.unknownChecks = [self.name] }
+        return results
+    }
+
+    private static func observation(
+        of group: GroupsView.Group, _ position: GroupsView.Position, time: Int64, count: Int
+    ) -> Observation {
+        var seen = Observation(
+            check: self.name, subject: "group \(group.id)", severity: .warning,
+            value: "an unfinished record has stalled \(Wording.partition(position.partition)) for "
+                + Wording.duration(milliseconds: time)
+                + (count > 1 ? ", and others stall \(Wording.count(count - 1, "more partition"))" : ""),
+            cause: "No member finishes the record at offset \(position.committed). The leader has delivered "
+                + "share.partition.max.record.locks records from there on, and newer ones wait.",
+            remedy: "Find the consumer that holds or renews the record, and make it accept or reject it; apus consume "
+                + "--offset shows the record. If such jobs are normal, raise share.partition.max.record.locks.")
+        seen.group = group.id
+        seen.topics = [position.partition.topic]
+        return seen
+    }
+}
