@@ -1,37 +1,47 @@
 package import ApusCore
 package import KafkaPrimitives
 
-/// What a new cluster needs besides the records of topics: the metadata, and the offsets of groups.
+/// What a new cluster needs besides the records of topics: the metadata, the offsets of groups, and the state of share
+/// groups.
 ///
 /// Of the backups of one subject, the one with the highest key is current. Key: `backups/<subject>/<metadata offset>-
 /// <time>-<node>`. Layout of the body: metadata offset 8, its epoch 4, time 8, node 4, the number of records 4, and for
-/// each its partition 4, key and value with lengths of 4.
+/// each its partition 4, key and value with lengths of 4. The partition is -1 for the metadata log, and -2 - n for partition n
+/// of `__share_group_state`.
 package struct Backup: Equatable, Sendable {
     package enum Subject: Hashable, Sendable {
         /// A snapshot of the metadata, including the credentials of users.
         case metadata
         /// The committed offsets in a partition of `__consumer_offsets`.
         case offsets(PartitionIndex)
-        /// The metadata and the offsets with which all nodes of a restored cluster begin.
+        /// The states in a partition of `__share_group_state`.
+        case shares(PartitionIndex)
+        /// The metadata, offsets and states with which all nodes of a restored cluster begin.
         case restore
 
         package var prefix: String {
             switch self {
             case .metadata: "\(Backup.prefix)metadata/"
             case .offsets(let index): "\(Backup.prefix)offsets/\(ObjectKeys.digits(Int64(index.rawValue), width: 10))/"
+            case .shares(let index): "\(Backup.prefix)shares/\(ObjectKeys.digits(Int64(index.rawValue), width: 10))/"
             case .restore: "\(Backup.prefix)restore/"
             }
         }
     }
 
     package struct Record: Equatable, Sendable {
-        /// The partition of `__consumer_offsets`; nil for a record of the metadata log, whose key is empty.
+        /// The partition of the internal topic; nil for a record of the metadata log, whose key is empty.
         package var partition: PartitionIndex?
+        /// Whether that topic is `__share_group_state`, and not `__consumer_offsets`.
+        package var isShareState: Bool
         package var key: ByteSlice
         package var value: ByteSlice
 
-        package init(partition: PartitionIndex? = nil, key: ByteSlice = .empty, value: ByteSlice) {
+        package init(
+            partition: PartitionIndex? = nil, isShareState: Bool = false, key: ByteSlice = .empty, value: ByteSlice
+        ) {
             self.partition = partition
+            self.isShareState = isShareState
             self.key = key
             self.value = value
         }
@@ -65,9 +75,10 @@ package struct Backup: Equatable, Sendable {
                 metadataEpoch: LeaderEpoch(try reader.readInt32()),
                 time: Timestamp(try reader.readInt64()), writer: NodeID(try reader.readInt32()))
             backup.records = try reader.readList(elementSizeMin: 12) { (reader) throws(DecodeError) in
-                let partition = PartitionIndex(try reader.readInt32())
+                let number = try reader.readInt32()
                 return Record(
-                    partition: partition < 0 ? nil : partition, key: try reader.readBytes(compact: false),
+                    partition: number == -1 ? nil : PartitionIndex(number < 0 ? -2 - number : number),
+                    isShareState: number < -1, key: try reader.readBytes(compact: false),
                     value: try reader.readBytes(compact: false))
             }
             return backup
@@ -85,8 +96,9 @@ package struct Backup: Equatable, Sendable {
         let parts = key.split(separator: "/")
         let name = parts.last?.split(separator: "-").map { UInt64($0) } ?? []
         guard name.count == 3, !name.contains(nil) else { return nil }
-        let index = parts.count == 4 ? Int32(parts[2]).map { Subject.offsets(PartitionIndex($0)) } : nil
-        return [.metadata, .restore, index].compactMap(\.self).first { key == $0.prefix + parts[parts.count - 1] }
+        let index = parts.count == 4 ? Int32(parts[2]).map { PartitionIndex($0) } : nil
+        let subjects: [Subject] = index.map { [.offsets($0), .shares($0)] } ?? [.metadata, .restore]
+        return subjects.first { key == $0.prefix + parts[parts.count - 1] }
     }
 
     /// The parts of the object. The last one has the records and nothing else.
@@ -103,7 +115,7 @@ package struct Backup: Equatable, Sendable {
         var writer = ByteWriter()
         writer.writeCount(self.records.count, compact: false)
         for record in self.records {
-            writer.writeInt32(record.partition?.rawValue ?? -1)
+            writer.writeInt32(record.partition.map { record.isShareState ? -2 - $0.rawValue : $0.rawValue } ?? -1)
             writer.writeBytes(record.key, compact: false)
             writer.writeBytes(record.value, compact: false)
         }

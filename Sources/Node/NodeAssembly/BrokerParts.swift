@@ -165,7 +165,7 @@ package struct BrokerParts: Sendable {
     ) -> [any NodeComponent] {
         guard let monitor, let tier else { return [] }
         reporter.add { monitor.figures }
-        return [monitor] + (BackupWriter(tier, groups: coordinators.groups).map { [$0] } ?? [])
+        return [monitor] + (BackupWriter(tier, coordinators: coordinators).map { [$0] } ?? [])
     }
 
     private static func storageWork(on platform: NodePlatform, log: Logger) -> StorageWork {

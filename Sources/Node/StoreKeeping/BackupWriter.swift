@@ -3,20 +3,21 @@ import ClusterMetadata
 import Configuration
 package import Coordinators
 import EventLoop
-package import Groups
+import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
 import ObjectStore
 package import RemoteTier
 import Replicas
 import Serving
+import Shares
 import StateMachine
 import StoredObjects
 import Synchronization
 import Telemetry
 
 /// Stores what `apus cloud restore` needs besides the records: one broker the metadata, and each coordinator the offsets of
-/// its groups. A backup that would equal the last one is seldom written. Runs on the loop of the `RemoteTier`.
+/// its groups or the state of its share partitions. A backup that would equal the last one is seldom written. Runs on the loop of the `RemoteTier`.
 package final class BackupWriter: NodeComponent {
     private struct State {
         /// The checksum of the records that this process has stored last, for as long as it is responsible for them.
@@ -34,6 +35,7 @@ package final class BackupWriter: NodeComponent {
 
     private let tier: RemoteTier
     private let groups: CoordinatorShards<GroupCoordinator>
+    private let shares: CoordinatorShards<ShareCoordinator>
     private let interval: Interval
     private let nodeID: NodeID
     private let log: Logger
@@ -41,11 +43,12 @@ package final class BackupWriter: NodeComponent {
     private let state = Mutex(State())
 
     /// Nil for a broker without backups.
-    package init?(_ tier: RemoteTier, groups: CoordinatorShards<GroupCoordinator>) {
+    package init?(_ tier: RemoteTier, coordinators: BrokerCoordinators) {
         let services = tier.services
         guard let interval = services.configuration.cloud?.backupInterval else { return nil }
         self.tier = tier
-        self.groups = groups
+        self.groups = coordinators.groups
+        self.shares = coordinators.shares.shards
         self.interval = interval
         self.nodeID = services.configuration.nodeID
         self.log = services.log
@@ -64,6 +67,7 @@ package final class BackupWriter: NodeComponent {
             self.logDeletions()
             let subjects =
                 (self.tier.isCollector ? [.metadata] : []) + self.groups.activePartitions.map(Backup.Subject.offsets)
+                + self.shares.activePartitions.map(Backup.Subject.shares)
             let idle = self.state.withLock { state in
                 state.stored = state.stored.filter { number > 0 && subjects.contains($0.key) }
                 defer { state.writing.formUnion(subjects) }
@@ -77,27 +81,40 @@ package final class BackupWriter: NodeComponent {
     }
 
     private func collect(_ subject: Backup.Subject, _ image: MetadataImage) {
-        guard case .offsets(let partition) = subject else {
-            return self.store(subject, image) {
+        switch subject {
+        case .metadata, .restore:
+            self.store(subject, image) {
                 image.snapshotRecords().map { record in
                     var writer = ByteWriter()
                     record.encode(into: &writer, version: record.writtenVersion(at: image.metadataVersion ?? .oldest))
                     return Backup.Record(value: writer.finish())
                 }
             }
-        }
-        self.groups.read(partition) { coordinator in
-            guard let records = coordinator?.committedOffsetRecords() else { return self.finish(subject) }
-            self.tier.loop.execute {
-                self.store(subject, image) { records.compactMap { Self.record($0, in: partition) } }
+        case .offsets(let partition):
+            self.groups.read(partition) { coordinator in
+                guard let records = coordinator?.committedOffsetRecords() else { return self.finish(subject) }
+                self.tier.loop.execute {
+                    self.store(subject, image) { records.compactMap { Self.record($0, in: partition) } }
+                }
+            }
+        case .shares(let partition):
+            self.shares.read(partition) { coordinator in
+                guard let coordinator else { return self.finish(subject) }
+                self.tier.loop.execute {
+                    self.store(subject, image) {
+                        coordinator.backupRecords().compactMap { Self.record($0, in: partition) }
+                    }
+                }
             }
         }
     }
 
-    private static func record(_ record: GroupRecord, in partition: PartitionIndex) -> Backup.Record? {
+    private static func record(_ record: some CoordinatorRecord, in partition: PartitionIndex) -> Backup.Record? {
         do {
             let encoded = try record.encoded()
-            return encoded.value.map { Backup.Record(partition: partition, key: encoded.key, value: $0) }
+            return encoded.value.map {
+                Backup.Record(partition: partition, isShareState: record is ShareRecord, key: encoded.key, value: $0)
+            }
         } catch {
             // The coordinator has encoded it before, when it was committed.
             return nil

@@ -29,7 +29,8 @@ package struct RestorePlanner {
         self.brokers = brokers.sorted()
         self.old.topics.forEach { id, topic in
             // The other internal topics are created again when they are needed.
-            guard topic.name == InternalTopic.offsets || !InternalTopic.isInternal(topic.name) else { return }
+            let isKept = [InternalTopic.offsets, InternalTopic.shares].contains(topic.name)
+            guard isKept || !InternalTopic.isInternal(topic.name) else { return }
             self.topics[topic.name] = (id, self.old.configuration(of: .topic(topic.name)), topic.partitions.count)
         }
         for manifest in manifests {
@@ -49,7 +50,7 @@ package struct RestorePlanner {
 
     /// - Parameters:
     ///   - metadataOffset: the last offset of the new metadata.
-    ///   - offsets: the current backup of each partition of `__consumer_offsets`.
+    ///   - offsets: the current backup of each partition of `__consumer_offsets` and `__share_group_state`.
     package func plan(metadataOffset: Offset, offsets: [Backup], time: Timestamp, writer: NodeID) throws(DamagedObject)
         -> Backup
     {
@@ -59,7 +60,6 @@ package struct RestorePlanner {
         guard let version = self.old.metadataVersion else {
             throw DamagedObject(key: self.backup.key, reason: "it has no metadata.version")
         }
-        let offsetPartitions = offsets.compactMap { if case .offsets(let index) = $0.subject { index } else { nil } }
         var metadata = self.clusterRecords(at: max(time, self.backup.time))
         for (name, topic) in self.topics.sorted(by: { $0.key < $1.key }) {
             metadata += try self.records(
@@ -70,17 +70,35 @@ package struct RestorePlanner {
             record.encode(into: &writer, version: record.writtenVersion(at: version))
             return Backup.Record(value: writer.finish())
         }
-        for (index, backup) in zip(offsetPartitions, offsets)
-        where index.rawValue < self.topics[InternalTopic.offsets]?.partitionCount ?? 0 {
+        let image = try Self.image(of: plan)
+        var queues = QueueRestore(image) { self.restoredEnd(of: $0.name, $1) }
+        var committers: Set<ExactText> = []
+        for backup in offsets {
+            if case .shares = backup.subject { try queues.add(backup) }
+            guard case .offsets(let index) = backup.subject,
+                index.rawValue < self.topics[InternalTopic.offsets]?.partitionCount ?? 0
+            else { continue }
             for record in backup.records {
-                guard let restored = try self.restored(record, of: backup, at: time), let value = restored.value else {
-                    continue
-                }
+                guard let (group, restored) = try self.restored(record, of: backup, at: time),
+                    let value = restored.value
+                else { continue }
+                committers.insert(group)
                 plan.records.append(Backup.Record(partition: index, key: restored.key, value: value))
             }
         }
-        _ = try Self.image(of: plan)
+        do {
+            plan.records += try queues.records(except: committers, at: time)
+        } catch {
+            throw DamagedObject(key: self.backup.key, reason: "a share group cannot be restored: \(error)")
+        }
         return plan
+    }
+
+    /// The offset from which a restored partition has lost its records. A cloud partition loses none.
+    private func restoredEnd(of name: String, _ partition: PartitionIndex) -> Offset {
+        guard let topic = self.topics[name], CloudConfigKey.needsObjectStore(topic.configs) else { return 0 }
+        guard !CloudConfigKey.isCloud(topic.configs[CloudConfigKey.storage]) else { return Offset(.max) }
+        return self.manifests[topic.id]?[partition]?.endOffset ?? 0
     }
 
     /// The metadata in a backup or a plan.
@@ -162,7 +180,7 @@ package struct RestorePlanner {
     ///
     /// The groups have no members after a restore, so their offsets expire by their commit time, which therefore starts anew.
     private func restored(_ record: Backup.Record, of backup: Backup, at time: Timestamp) throws(DamagedObject)
-        -> EncodedRecord?
+        -> (group: ExactText, record: EncodedRecord)?
     {
         do {
             let decoded = try GroupRecord.decode(EncodedRecord(key: record.key, value: record.value), producer: nil)
@@ -170,12 +188,12 @@ package struct RestorePlanner {
                 CloudConfigKey.needsObjectStore(topic.configs),
                 topic.id == (value.topicId == .zero ? self.old.topicIDs[key.topic] ?? topic.id : value.topicId)
             else { return nil }
-            let end = self.manifests[topic.id]?[key.partition]?.endOffset ?? 0
-            if !CloudConfigKey.isCloud(topic.configs[CloudConfigKey.storage]), value.offset > end {
+            let end = self.restoredEnd(of: key.topic, key.partition)
+            if value.offset > end {
                 (value.offset, value.leaderEpoch) = (end, .unknown)
             }
             value.commitTimestamp = time
-            return try GroupRecord.offset(key, value, nil).encoded()
+            return (ExactText(key.group), try GroupRecord.offset(key, value, nil).encoded())
         } catch {
             throw DamagedObject(key: backup.key, reason: "an offset is invalid: \(error)")
         }

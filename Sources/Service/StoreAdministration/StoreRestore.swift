@@ -2,10 +2,12 @@ package import ApusCore
 import ClusterMetadata
 package import Configuration
 package import FileSystem
+import Groups
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
 import ObjectStore
+import StateMachine
 package import StorageFormat
 package import StoredObjects
 
@@ -19,9 +21,13 @@ package struct StoreRestore {
         /// They are created empty.
         package var localTopics: [String] = []
         package var offsetCount = 0
+        /// The partitions in which a share group has a state, counted for each group.
+        package var sharePartitionCount = 0
     }
 
-    private static let recordsPerBatch = 1000
+    private static let offsetsPerBatch = 1000
+    /// A state can have 4,000 ranges, which take 80 kB.
+    private static let statesPerBatch = 10
 
     private let session: StoreSession
     private let configuration: BrokerConfiguration
@@ -120,7 +126,13 @@ package struct StoreRestore {
                 summary.localTopics.append(name)
             }
         }
-        summary.offsetCount = plan.records.count { $0.partition != nil }
+        summary.sharePartitionCount = plan.records.count(where: \.isShareState)
+        for record in plan.records where record.partition != nil && !record.isShareState {
+            let stored = EncodedRecord(key: record.key, value: record.value)
+            if case .offset = try StoreFailure.catching({ try GroupRecord.decode(stored, producer: nil) }) {
+                summary.offsetCount += 1
+            }
+        }
         return summary
     }
 
@@ -131,7 +143,11 @@ package struct StoreRestore {
     package func format(with plan: Backup, hasStarted: Bool) throws(StoreFailure) {
         try StoreFailure.catching {
             let image = try RestorePlanner.image(of: plan)
-            if self.configuration.roles.contains(.broker) { try self.writeOffsets(of: plan, image) }
+            if self.configuration.roles.contains(.broker) {
+                for isShareState in [false, true] {
+                    try self.writeReplicas(of: plan, isShareState: isShareState, image)
+                }
+            }
             var formatter = StorageFormatter(
                 configuration: self.configuration, clusterID: try self.clusterID(in: image), quorum: self.quorum,
                 fileSystem: self.files)
@@ -178,7 +194,7 @@ package struct StoreRestore {
         }
         var offsets: [Backup] = []
         for subject in inventory.backups.keys.sorted(by: { $0.prefix < $1.prefix }) {
-            guard case .offsets = subject else { continue }
+            guard subject != .metadata, subject != .restore else { continue }
             let found = try inventory.backup(of: subject, self.session)
             if found.backup == nil, let damage = found.damage.first {
                 throw StoreFailure(
@@ -206,12 +222,16 @@ package struct StoreRestore {
         return try StoreFailure.catching { try StoreIdentity(bytes, key: key).clusterID }
     }
 
-    /// Writes this node's replicas of `__consumer_offsets`. All replicas get the same batches.
-    private func writeOffsets(of plan: Backup, _ image: MetadataImage) throws {
-        guard let topic = image.topic(named: InternalTopic.offsets) else { return }
+    /// Writes this node's replicas of `__consumer_offsets` or `__share_group_state`. All replicas get the same batches.
+    private func writeReplicas(of plan: Backup, isShareState: Bool, _ image: MetadataImage) throws {
+        guard let topic = image.topic(named: isShareState ? InternalTopic.shares : InternalTopic.offsets) else {
+            return
+        }
+        let recordsPerBatch = isShareState ? Self.statesPerBatch : Self.offsetsPerBatch
+        let own = plan.records.filter { $0.isShareState == isShareState }
         let directory = try LogDirectory(
             path: self.configuration.log.directories[0], cache: OpenFileCache(fileSystem: self.files, capacity: 16))
-        for case (let index?, let records) in Dictionary(grouping: plan.records, by: \.partition)
+        for case (let index?, let records) in Dictionary(grouping: own, by: \.partition)
         where topic[index]?.replicas.contains(self.configuration.nodeID) == true {
             let folder = PartitionFolder(TopicPartition(topic: topic.name, partition: index))
             try directory.createFolder(folder, topicID: topic.id)
@@ -219,11 +239,11 @@ package struct StoreRestore {
                 folder, configuration: LogConfiguration(), recoveryPoint: 0, logStartOffset: 0, isClean: true,
                 isNew: true,
                 seed: 0, now: plan.time)
-            for start in stride(from: 0, to: records.count, by: Self.recordsPerBatch) {
+            for start in stride(from: 0, to: records.count, by: recordsPerBatch) {
                 var options = RecordBatchBuilder.Options()
                 (options.baseOffset, options.leaderEpoch) = (log.logEndOffset, 0)
                 var builder = RecordBatchBuilder(options)
-                for record in records[start...].prefix(Self.recordsPerBatch) {
+                for record in records[start...].prefix(recordsPerBatch) {
                     builder.append(timestamp: plan.time, key: record.key, value: record.value)
                 }
                 guard let batch = try builder.finish(scratch: CompressionScratch()) else { continue }

@@ -3,6 +3,7 @@ import ClusterMetadata
 import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
+import Shares
 import StateMachine
 import StoreAdministration
 import StoredObjects
@@ -78,6 +79,83 @@ struct RestorePlannerTests {
         let (_, plan) = try Self.plan([Self.manifest("orders", 2, at: 110)], offsets: [backup])
         (value.offset, value.commitTimestamp) = (50, plan.time)
         #expect(plan.records.last?.value == (try GroupRecord.offset(key, value, nil).encoded().value))
+    }
+
+    private static func range(_ offsets: ClosedRange<Offset>, _ state: DeliveryRange.State) -> DeliveryRange {
+        DeliveryRange(firstOffset: offsets.lowerBound, lastOffset: offsets.upperBound, state: state, deliveryCount: 1)
+    }
+
+    /// The plan for a share group that stands at `start` in partition 0 of `orders`, and has finished 45 to 54.
+    private static func queuePlan(_ manifests: [Manifest], start: Offset = 40, offsets: [Backup] = []) throws -> Backup
+    {
+        var topic = TopicRecord()
+        (topic.name, topic.topicId) = (InternalTopic.shares, Self.id(9))
+        let state = PartitionState(replicas: [7], directories: [.zero], isr: [7], leader: 7, leaderEpoch: 3)
+        var metadata = Self.metadata
+        for record in [MetadataRecord.topic(topic), .partition(state.record(topic: topic.topicId, partition: 0))] {
+            var writer = ByteWriter()
+            record.encode(into: &writer, metadataVersion: 21)
+            metadata.records.append(Backup.Record(value: writer.finish()))
+        }
+        var backup = Backup(.shares(0), metadataOffset: 100, metadataEpoch: 2, time: 5, writer: 7)
+        // Topic 3 was deleted.
+        for id in [Self.id(2), Self.id(3)] {
+            let key = SharePartitionKey(group: ExactText("q"), partition: TopicIDPartition(topicID: id, partition: 0))
+            let ranges = [Self.range(41...41, .available), Self.range(45...54, .acknowledged)]
+            let encoded = try ShareRecord(restoring: key, start: start, ranges: ranges, at: 0).encoded()
+            backup.records.append(
+                Backup.Record(partition: 0, isShareState: true, key: encoded.key, value: encoded.value ?? .empty))
+        }
+        let stored = try Backup(ByteSlice(backup.encoded().flatMap(\.array)), key: backup.key)
+        #expect(stored == backup)
+        return try RestorePlanner(metadata: metadata, manifests: manifests, brokers: [1])
+            .plan(metadataOffset: 1000, offsets: offsets + [stored], time: 6, writer: 1)
+    }
+
+    private static func states(_ plan: Backup) throws -> [ShareState] {
+        try plan.records.filter(\.isShareState).compactMap {
+            let record = try ShareRecord.decode(EncodedRecord(key: $0.key, value: $0.value), producer: nil)
+            return if case .snapshot(_, let snapshot?) = record { snapshot.state } else { nil }
+        }
+    }
+
+    private static func state(_ start: Offset, finished: Int32 = 0, _ ranges: DeliveryRange...) -> ShareState {
+        ShareState(stateEpoch: 1, leaderEpoch: 0, startOffset: start, finishedCount: finished, ranges: ranges)
+    }
+
+    @Test("a share group keeps its state as far as the records are restored, and skips none that get their offsets")
+    func queues() throws {
+        var manifest = Self.manifest("orders", 2, at: 110)
+        let open = Self.range(41...41, .available)
+        #expect(try Self.states(Self.queuePlan([])) == [Self.state(0)])
+        #expect(try Self.states(Self.queuePlan([manifest], start: Offset(.max))) == [Self.state(50)])
+        #expect(try Self.states(Self.queuePlan([manifest], start: -1)) == [Self.state(-1, finished: -1)])
+        #expect(
+            try Self.states(Self.queuePlan([manifest, Self.manifest("orders", 2, partition: 1, at: 110)])) == [
+                Self.state(40, finished: 5, open, Self.range(45...49, .acknowledged)), Self.state(0),
+            ])
+        manifest.configs = [CloudConfigKey.storage: "cloud"]
+        let plan = try Self.queuePlan([manifest])
+        #expect(try Self.states(plan) == [Self.state(40, finished: 10, open, Self.range(45...54, .acknowledged))])
+        let group = try plan.records.filter { $0.partition != nil && !$0.isShareState }.map {
+            try GroupRecord.decode(EncodedRecord(key: $0.key, value: $0.value), producer: nil)
+        }
+        guard case .shareGroup = group.first ?? nil, case .shareTopics(_, let topics?) = group.last ?? nil else {
+            Issue.record("the plan has no share group: \(group)")
+            return
+        }
+        #expect(topics.initializedTopics.map(\.partitions) == [[0]])
+    }
+
+    @Test("an id that has committed offsets does not become a share group")
+    func reusedID() throws {
+        var (key, value) = (OffsetCommitKey(), OffsetCommitValue())
+        (key.group, key.topic, value.offset) = ("q", "orders", 8)
+        let encoded = try GroupRecord.offset(key, value, nil).encoded()
+        var backup = Backup(.offsets(0), metadataOffset: 100, metadataEpoch: 2, time: 5, writer: 7)
+        backup.records = [Backup.Record(partition: 0, key: encoded.key, value: encoded.value ?? .empty)]
+        let plan = try Self.queuePlan([Self.manifest("orders", 2, at: 110)], offsets: [backup])
+        #expect(plan.records.filter { $0.partition != nil }.map(\.key) == [encoded.key])
     }
 
     @Test("any change of a record in a backup with the right checksum gives a plan, or an error that names a backup")

@@ -1,4 +1,5 @@
 import ApusCore
+package import ClusterMetadata
 import KafkaStoredMessages
 
 extension GroupCoordinator {
@@ -22,5 +23,17 @@ extension GroupCoordinator {
             }
         }
         return records
+    }
+}
+
+extension GroupRecord {
+    /// The records of a share group without members that has a state in all partitions of these topics.
+    package static func restoring(shareGroup id: String, of topics: [TopicImage], in image: MetadataImage)
+        -> [GroupRecord]
+    {
+        let group = ShareGroup(GroupID(id))
+        var known = ShareTopics()
+        known.complete(.initialize(topics.flatMap(group.topics.missingStarts), stateEpoch: group.epoch))
+        return [group.epochRecord(group.epoch, hash: group.metadataHash), group.topicsRecord(known.value(image))]
     }
 }

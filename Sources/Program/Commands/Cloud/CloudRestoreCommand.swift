@@ -18,7 +18,8 @@ enum CloudRestoreCommand {
                 From the first run on, the old cluster can never write to the store again.
 
                 Cloud topics lose nothing, tiered topics what was not uploaded, and local topics are created empty. Configs, \
-                users, ACLs and the offsets of groups are those of the last backup. Open transactions are aborted.
+                users, ACLs, the offsets of groups and the state of share groups are those of the last backup. Open \
+                transactions are aborted.
                 """,
             options: [
                 StorageCommand.configOption,
@@ -67,7 +68,9 @@ enum CloudRestoreCommand {
             "  \(AdminOutput.counted(summary.cloudTopics.count, "cloud topic")), whole",
             "  \(AdminOutput.counted(summary.tieredTopics.count, "tiered topic")), as far as uploaded",
             "  \(AdminOutput.counted(summary.localTopics.count, "local topic")), empty",
-            "  \(AdminOutput.counted(summary.offsetCount, "committed offset"))",
+            "  \(AdminOutput.counted(summary.offsetCount, "committed offset"))"
+                + (summary.sharePartitionCount == 0
+                    ? "" : ", and share groups in \(AdminOutput.counted(summary.sharePartitionCount, "partition"))"),
             isDryRun
                 ? "Nothing was changed."
                 : "Formatted node \(configuration.nodeID)."
@@ -80,6 +83,7 @@ enum CloudRestoreCommand {
                 "cloudTopics": names(summary.cloudTopics), "tieredTopics": names(summary.tieredTopics),
                 "localTopics": names(summary.localTopics),
                 "committedOffsets": AdminOutput.json(count: summary.offsetCount),
+                "sharePartitions": AdminOutput.json(count: summary.sharePartitionCount),
                 "formatted": names(isDryRun ? [] : configuration.allDirectories),
             ]), or: lines, parsed, terminal)
         return 0
