@@ -31,7 +31,10 @@ enum DumpLogCommand {
                     + ".checkpoint files."),
             .flag(
                 "--offsets-decoder",
-                "Decode records of consumer groups. Implied in the directories of __consumer_offsets."),
+                "Decode records of groups. Implied in the directories of __consumer_offsets."),
+            .flag(
+                "--share-group-state-decoder",
+                "Decode the state of share groups. Implied in the directories of __share_group_state."),
             .flag("--json", "Print one JSON object per line."),
             OptionDeclaration(
                 "--offset", value: "RANGE",

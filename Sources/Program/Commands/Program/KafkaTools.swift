@@ -148,7 +148,7 @@ enum KafkaTools {
             for: "--index-sanity-check", "--verify-index-only"),
         Self.advice(
             "use --records, which prints keys and values as they are", for: "--key-decoder-class",
-            "--value-decoder-class", "--remote-log-metadata-decoder", "--share-group-state-decoder"))
+            "--value-decoder-class", "--remote-log-metadata-decoder"))
 
     private static let quorum = Self.joined(
         [

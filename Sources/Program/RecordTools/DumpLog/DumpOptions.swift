@@ -10,6 +10,8 @@ package struct DumpOptions {
     var isMetadata: Bool
     /// Whether to decode records of `__consumer_offsets`.
     var isGroupLog: Bool
+    /// Whether to decode records of `__share_group_state`.
+    var isShareLog: Bool
     var isJSON: Bool
     /// The offsets to print, inclusive.
     var offsets: ClosedRange<Offset>
@@ -19,6 +21,7 @@ package struct DumpOptions {
         self.isDeep = self.showsRecords || parsed.has("--deep")
         self.isMetadata = parsed.has("--metadata")
         self.isGroupLog = parsed.has("--offsets-decoder")
+        self.isShareLog = parsed.has("--share-group-state-decoder")
         self.isJSON = parsed.has("--json")
         self.offsets = Offset(0)...Offset(Int64.max)
         guard let text = parsed.value("--offset") else { return }

@@ -53,6 +53,9 @@ extension LogDump {
         } else if self.isGroupLog {
             kind = "groupRecord"
             fields = self.group(record, at: position, &report)
+        } else if self.isShareLog {
+            kind = "shareRecord"
+            fields = self.share(record, at: position, &report)
         } else {
             fields = self.plain(record)
         }
@@ -103,6 +106,31 @@ extension LogDump {
             return [.text("record", content.label ?? ""), DumpField("key", parts[0]), DumpField("value", parts[1])]
         } catch {
             report.problem(at: position, "cannot decode the group record with offset \(record.offset): \(error)")
+            return self.plain(record)
+        }
+    }
+
+    /// Like `group`, for a record of `__share_group_state`.
+    private func share(_ record: Record, at position: Int64, _ report: inout DumpReport) -> [DumpField] {
+        do throws(DecodeError) {
+            let stored = EncodedRecord(key: record.key ?? .empty, value: record.value)
+            var reader = ByteReader(stored.key)
+            let name: String
+            let value: JSONValue?
+            switch try reader.readInt16() {
+            case ShareSnapshotKey.recordType:
+                name = "shareSnapshot"
+                value = try stored.decodedValue(ShareSnapshotValue.self).map { ReflectedValue.json($0) }
+            case ShareUpdateKey.recordType:
+                name = "shareUpdate"
+                value = try stored.decodedValue(ShareUpdateValue.self).map { ReflectedValue.json($0) }
+            default: return self.plain(record)
+            }
+            // Both keys have the same fields.
+            let key = ReflectedValue.json(try ShareSnapshotKey(from: &reader, version: 0))
+            return [.text("record", name), DumpField("key", key), DumpField("value", value ?? .null)]
+        } catch {
+            report.problem(at: position, "cannot decode the share record with offset \(record.offset): \(error)")
             return self.plain(record)
         }
     }

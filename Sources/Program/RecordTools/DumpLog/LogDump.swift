@@ -14,6 +14,8 @@ struct LogDump {
     let isMetadata: Bool
     /// Whether to decode group records.
     let isGroupLog: Bool
+    /// Whether to decode the state of share groups.
+    let isShareLog: Bool
     private var lastOffset: Offset?
     private var leaderEpoch = LeaderEpoch.unknown
     /// The types of the control records so far. A snapshot begins and ends with one.
@@ -25,6 +27,7 @@ struct LogDump {
         self.content = content
         self.isMetadata = file.isMetadata || options.isMetadata
         self.isGroupLog = file.isGroupLog || options.isGroupLog
+        self.isShareLog = file.isShareLog || options.isShareLog
     }
 
     /// Records of the metadata log are always printed.

@@ -74,6 +74,11 @@ struct StoredFile {
         Self.name(FileSystemPort.parent(of: self.path)).hasPrefix("__consumer_offsets-")
     }
 
+    /// Whether the file belongs to `__share_group_state`.
+    var isShareLog: Bool {
+        Self.name(FileSystemPort.parent(of: self.path)).hasPrefix("__share_group_state-")
+    }
+
     /// The path of the segment of an index.
     var segmentPath: String? {
         self.offset.map { "\(FileSystemPort.parent(of: self.path))/\(SegmentFileName.name($0, .log))" }
