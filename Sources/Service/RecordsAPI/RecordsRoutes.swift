@@ -7,8 +7,8 @@ package struct RecordsRoutes {
 
     package init(reports: ReportKeeper) { self.reports = reports }
 
-    /// The route that lists the groups with their lag.
-    package var groupList: Route { GroupRoutes(reports: self.reports).list }
+    /// The routes that list and describe groups.
+    package var groupReads: [Route] { GroupRoutes(reports: self.reports).reads }
 
     package var all: [Route] {
         ProduceRoutes().all + [ReadRoute.route(threads: SearchThreads())]

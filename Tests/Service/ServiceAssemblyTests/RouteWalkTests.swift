@@ -126,6 +126,14 @@ struct RouteWalkTests {
             + Self.destructive.flatMap { id in steps.filter { $0.id == id } }
     }
 
+    /// A request about the consumer group is repeated for the share group.
+    private static func withShareGroup(_ step: Step) -> [Step] {
+        guard step.route.contains(" /apus/v1/group"), step.request.contains("id=acme.g") else { return [step] }
+        return [
+            step, Step(id: step.id, route: step.route, request: step.request.replacing("id=acme.g", with: "id=acme.q")),
+        ]
+    }
+
     /// The target and the body.
     private func request(_ operation: JSONValue, at path: String) -> String {
         var target = path.replacing("{cluster_id}", with: "<cluster>") + "?"
@@ -154,6 +162,8 @@ struct RouteWalkTests {
             acme: POST v3/topics/acme.t/records {} -> 200 error_code=200
             POST group/offsets?id=acme.g {"offsets":[{"topic":"acme.t","partition":0,"offset":0}]} -> 204
             POST group/offsets?id=acme.live {"offsets":[{"topic":"acme.v3","partition":0,"offset":0}]} -> 204
+            acme: POST group/offsets?id=acme.q {"share":true,"offsets":[{"topic":"acme.t","partition":0,"offset":0}]}
+                -> 204
             PATCH configs?type=broker_defaults {"set":{"compression.type":"producer"}} -> 204
             PATCH quotas {"user":"acme","values":{"producer_byte_rate":1000000}} -> 204
             acme: POST tokens {"owner":"User:acme.sub","renewers":["User:acme","User:admin"]} -> 201 id>token
@@ -216,7 +226,7 @@ struct RouteWalkTests {
                 let steps = try self.steps(api)
                 let changes = steps.map(\.route).sorted().difference(from: documented.map(\.route).sorted())
                 #expect(Array(changes) == [], "docs/routes.md needs these changes")
-                for step in steps {
+                for step in steps.flatMap(Self.withShareGroup) {
                     guard let least = documented.first(where: { $0.route == step.route })?.least else { continue }
                     for caller in callers {
                         let response = try api.send(step.request, caller.login)

@@ -13,8 +13,13 @@ package struct ListedGroup: Hashable, Sendable {
     package var protocolType: String
 }
 
-/// A classic group or consumer group with its members.
+/// A group with its members.
 package struct DescribedGroup: Hashable, Sendable {
+    /// The protocol of the group, with the names of ListGroups.
+    package enum Kind: String, CaseIterable, Sendable {
+        case classic, consumer, share, streams
+    }
+
     package struct Member: Hashable, Sendable {
         package var id: String
         package var instanceID: String?
@@ -22,6 +27,8 @@ package struct DescribedGroup: Hashable, Sendable {
         package var host: String
         /// In ascending order. Empty for members that are not consumers.
         package var partitions: [TopicPartition]
+        /// Only in a streams group. `partitions` are those that the active tasks read.
+        package var tasks: Tasks?
 
         package init(
             id: String, instanceID: String?, clientID: String, host: String, partitions: [TopicPartition]
@@ -35,20 +42,27 @@ package struct DescribedGroup: Hashable, Sendable {
     }
 
     package var id: String
+    package var kind: Kind
     package var state: String
     package var protocolType: String
     /// The assignor, such as range.
     package var protocolName: String
     package var coordinator: NodeID
     package var members: [Member]
-    /// Whether the group uses the protocol of KIP-848, and whether some members use the classic one nevertheless.
-    package var isConsumerGroup = false
+    /// Whether some members of a consumer group use the classic protocol.
     package var isMixed = false
+    /// Only in a streams group.
+    package var topology: [Subtopology]?
+
+    /// Whether it is a streams group whose topics are missing or do not fit.
+    package var isNotReady: Bool { self.state == "NotReady" }
 
     package init(
-        id: String, state: String, protocolType: String, protocolName: String, coordinator: NodeID, members: [Member]
+        id: String, kind: Kind = .classic, state: String, protocolType: String, protocolName: String,
+        coordinator: NodeID, members: [Member]
     ) {
         self.id = id
+        self.kind = kind
         self.state = state
         self.protocolType = protocolType
         self.protocolName = protocolName
@@ -86,7 +100,7 @@ extension Admin {
         for node in try await self.describeCluster().brokers.map(\.node) {
             for batch in Self.batches(of: try await self.groups(on: node)) {
                 var (classic, modern) = (DescribeGroupsRequest(), ConsumerGroupDescribeRequest())
-                classic.groups = batch.filter { $0.type.lowercased() != "consumer" }.map(\.id)
+                classic.groups = batch.filter { ["", "classic"].contains($0.type.lowercased()) }.map(\.id)
                 modern.groupIds = batch.filter { $0.type.lowercased() == "consumer" }.map(\.id)
                 if !classic.groups.isEmpty {
                     let groups = try await self.cluster.request(classic, to: .broker(node), timeout: self.timeout)
@@ -102,13 +116,27 @@ extension Admin {
         return found.sorted { ExactText($0.id) < ExactText($1.id) }
     }
 
-    /// A classic group or consumer group, or nil if it does not exist.
+    /// A group of any kind, or nil if it does not exist.
     package func describeGroup(_ id: String) async throws(ClientError) -> DescribedGroup? {
         if let classic = try await self.describeClassicGroup(id) { return classic }
+        if let consumer = try await self.describeConsumerGroup(id) { return consumer }
+        if let share = try await self.describeShareGroup(id) { return share }
+        return try await self.describeStreamsGroup(id)
+    }
+
+    /// The coordinator's answer about a group of one kind; nil if it has no such group, or does not serve that kind.
+    func description<Message: KafkaRequest, Group>(
+        of id: String, _ request: Message, group: (Message.Response) -> Group?, code: (Group) -> ErrorCode
+    ) async throws(ClientError) -> (group: Group, coordinator: NodeID)? {
         do throws(ClientError) {
-            return try await self.describeConsumerGroup(id)
+            let (response, node) = try await self.ask(coordinatorOf: id, request) {
+                group($0).map(code) ?? .unknownServerError
+            }
+            guard let found = group(response), ![.groupIDNotFound, .unsupportedVersion].contains(code(found)) else {
+                return nil
+            }
+            return (found, node)
         } catch {
-            // Brokers before 3.7 have only classic groups.
             guard error.code == .unsupported || error.code == .refused(.unsupportedVersion) else { throw error }
             return nil
         }
@@ -117,10 +145,8 @@ extension Admin {
     private func describeConsumerGroup(_ id: String) async throws(ClientError) -> DescribedGroup? {
         var request = ConsumerGroupDescribeRequest()
         request.groupIds = [id]
-        let (response, node) = try await self.ask(coordinatorOf: id, request) {
-            $0.groups.first?.errorCode ?? .unknownServerError
-        }
-        guard let group = response.groups.first, group.errorCode != .groupIDNotFound else { return nil }
+        guard let (group, node) = try await self.description(of: id, request, group: \.groups.first, code: \.errorCode)
+        else { return nil }
         guard group.errorCode == .noError else {
             throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
         }
@@ -171,10 +197,11 @@ extension Admin {
         guard error == .noError else { throw .refused(error, nil, "committing offsets of group '\(group)'") }
     }
 
-    /// Deletes offsets of topics that no group member subscribes to.
+    /// Deletes offsets of topics that no group member subscribes to. A share group must have no members.
     package func deleteOffsets(
         _ partitions: [TopicPartition], of group: String
     ) async throws(ClientError) {
+        if try await self.isShareGroup(group) { return try await self.deleteShareOffsets(partitions, of: group) }
         var request = OffsetDeleteRequest()
         request.groupId = group
         for partition in Set(partitions).sorted() {
@@ -210,7 +237,7 @@ extension Admin {
     // MARK: Coordinators
 
     /// Sends a request to the coordinator of a group, and retries if the coordinator has moved.
-    private func ask<Message: KafkaRequest>(
+    func ask<Message: KafkaRequest>(
         coordinatorOf group: String, _ request: Message, newest: Int16 = Message.validVersions.upperBound,
         code: (Message.Response) -> ErrorCode
     ) async throws(ClientError) -> (response: Message.Response, coordinator: NodeID) {
@@ -265,9 +292,9 @@ extension DescribedGroup {
                 }.sorted())
         }
         self.init(
-            id: group.groupId, state: group.groupState, protocolType: "consumer", protocolName: group.assignorName,
+            id: group.groupId, kind: .consumer, state: group.groupState, protocolType: "consumer",
+            protocolName: group.assignorName,
             coordinator: coordinator, members: members)
-        self.isConsumerGroup = true
         self.isMixed = group.members.contains { $0.memberType == 0 }
     }
 

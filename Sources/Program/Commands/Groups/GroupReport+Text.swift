@@ -9,42 +9,50 @@ extension GroupReport {
         var text = "Group \(self.group.id)  state \(self.group.state)  members \(self.group.members.count)"
         text += "  coordinator \(self.group.coordinator)"
         if !self.group.protocolName.isEmpty { text += "  assignment \(self.group.protocolName)" }
-        return text.printable + "\n"
+        if [.share, .streams].contains(self.group.kind) { text += "  type \(self.group.kind.rawValue)" }
+        return text.printable + "\n" + self.obstacleText
     }
 
     /// The members as a table.
-    var membersText: String {
+    package var membersText: String {
+        guard !self.group.members.isEmpty else { return self.heading }
+        guard self.group.kind != .streams else { return self.heading + self.tasksTable.text }
         var table = TextTable([.init("Member"), .init("Instance"), .init("Client"), .init("Host"), .init("Partitions")])
         for member in self.group.members {
             let partitions = member.partitions.map { "\($0)" }.joined(separator: ",")
             table.add([member.id, member.instanceID ?? "-", member.clientID, member.host, partitions])
         }
-        return self.heading + (self.group.members.isEmpty ? "" : table.text)
+        return self.heading + table.text
     }
 
     /// The report as a table. Estimated values begin with `~`, unknown values are `-`.
     package var text: String {
         var text = self.heading
-        var table = TextTable([
-            .init("Topic"), .init("Partition", .right), .init("Committed", .right), .init("End", .right),
-            .init("Lag", .right), .init("Bytes", .right), .init("Waiting", .right), .init("Client"), .init("Host"),
-            .init("Note"),
-        ])
+        let isQueue = self.group.kind == .share
+        let numbers = ["Partition", isQueue ? "Start" : "Committed", "End", "Lag", "Bytes", "Waiting"]
+        let readers: [TextTable.Column] =
+            isQueue ? [.init("In flight", .right), .init("Redelivered", .right)] : [.init("Client"), .init("Host")]
+        let places = [TextTable.Column("Topic")] + numbers.map { TextTable.Column($0, .right) }
+        var table = TextTable(places + readers + [TextTable.Column("Note")])
         for row in self.rows {
-            table.add([
+            let reading =
+                isQueue
+                ? [row.delivery?.inFlight, row.delivery?.redelivered].map { $0?.description ?? "-" }
+                : [row.owner.map { $0.instanceID ?? $0.clientID } ?? "", row.owner?.host ?? ""]
+            let cells: [String] = [
                 row.partition.topic, "\(row.partition.partition)", row.committed?.description ?? "-",
                 row.end >= 0 ? "\(row.end)" : "-", row.lag?.description ?? "-",
                 row.lagBytes.map { $0 == 0 ? "0" : "~\(Self.size($0))" } ?? "-",
                 row.lagTime(now: self.now).map { row.lag == 0 ? "0" : Self.duration($0) } ?? "-",
-                row.owner.map { $0.instanceID ?? $0.clientID } ?? "", row.owner?.host ?? "", self.note(row),
-            ])
+            ]
+            table.add(cells + reading + [self.note(row)])
         }
         if !self.rows.isEmpty { text += table.text }
-        return text + self.total
+        return text + self.total + self.topologyText
     }
 
     private var total: String {
-        var text = "Total lag \(self.rows.compactMap(\.lag).reduce(0, +))"
+        var text = "Total lag \(self.rows.compactMap(\.lag).reduce(Int64(0)) { $0.addingClamped($1) })"
         let bytes = self.rows.compactMap(\.lagBytes).reduce(Int64(0)) { $0.addingClamped($1) }
         if bytes > 0 { text += ", about \(Self.size(bytes))" }
         if let longest = self.rows.compactMap({ $0.lagTime(now: self.now) }).max(), longest > 0 {
@@ -61,6 +69,7 @@ extension GroupReport {
         if let time = row.unownedSince.flatMap({ PartitionLag.age(of: $0, now: self.now) }) {
             notes.append("last commit \(Self.duration(time)) ago")
         }
+        if let time = row.delivery?.stalledFor { notes.append("at the limit of locks for \(Self.duration(time))") }
         if row.lag == 0 {
             let time = row.idleSince.flatMap { PartitionLag.age(of: $0, now: self.now) }
             notes.append(time.map { "idle for \(Self.duration($0))" } ?? "idle")
@@ -82,6 +91,10 @@ extension GroupReport {
 
     private static func number(_ value: Int64?) -> JSONValue { value.map { .integer($0) } ?? .null }
 
+    private static func seconds(_ milliseconds: Int64?) -> JSONValue {
+        milliseconds.map { .double(Double($0) / 1000) } ?? .null
+    }
+
     /// Durations are in seconds, timestamps in milliseconds since 1970. Unknown values are null.
     var json: JSONValue {
         let rows = self.rows.map { row in
@@ -91,25 +104,28 @@ extension GroupReport {
                 "end": Self.number(row.end >= 0 ? row.end.rawValue : nil),
                 "lag": Self.number(row.lag),
                 "estimatedLagBytes": Self.number(row.lagBytes),
-                "lagSeconds": row.lagTime(now: self.now).map { .double(Double($0) / 1000) } ?? .null,
+                "lagSeconds": Self.seconds(row.lagTime(now: self.now)),
                 "isIdle": .boolean(row.lag == 0),
                 "idleSince": Self.number(row.lag == 0 ? row.idleSince?.rawValue : nil),
                 "unownedSince": Self.number(row.unownedSince?.rawValue),
-                "member": row.owner.map { .string($0.id) } ?? .null,
+                "member": AdminOutput.json(text: self.group.kind == .share ? nil : row.owner?.id),
+                "inFlight": Self.number(row.delivery?.inFlight), "redelivered": Self.number(row.delivery?.redelivered),
+                "stalledSeconds": Self.seconds(row.delivery?.stalledFor),
             ])
         }
         let members = self.group.members.map { member in
             JSONValue.object([
                 "member": .string(member.id), "instance": member.instanceID.map { .string($0) } ?? .null,
                 "client": .string(member.clientID), "host": .string(member.host),
-                "partitionCount": .integer(Int64(member.partitions.count)),
+                "partitionCount": .integer(Int64(member.partitions.count)), "tasks": Self.json(member.tasks),
             ])
         }
         return .object([
             "group": .string(self.group.id), "state": .string(self.group.state),
             "protocolType": .string(self.group.protocolType), "assignment": .string(self.group.protocolName),
             "coordinator": .integer(Int64(self.group.coordinator.rawValue)), "members": .array(members),
-            "partitions": .array(rows),
+            "partitions": .array(rows), "type": .string(self.group.kind.rawValue), "topology": self.topologyJSON,
+            "notReady": AdminOutput.json(text: self.obstacle),
         ])
     }
 }

@@ -8,12 +8,12 @@ package import Lag
 package struct GroupReport: Hashable, Sendable {
     struct Row: Hashable, Sendable {
         var partition: TopicPartition
-        /// Nil if there is no committed offset.
+        /// Nil if there is no committed offset. For a share group, its start offset.
         var committed: Offset?
         /// Negative if the partition does not exist or has no leader.
         var end: Offset
         var hasLeader = true
-        /// The member that reads the partition; nil if there is none.
+        /// The member that reads the partition, or one of those in a share group; nil if there is none.
         var owner: DescribedGroup.Member?
         /// A sample of the first unread records.
         var unread: UnreadSample?
@@ -21,6 +21,9 @@ package struct GroupReport: Hashable, Sendable {
         var idleSince: Timestamp?
         /// The time of the last commit if the partition has no owner.
         var unownedSince: Timestamp?
+        /// Only for a share group.
+        var share: ShareOffset?
+        var delivery: Delivery?
 
         /// The lag in records; nil if there is no committed offset.
         var lag: Int64? { self.measured(now: 0).records }
@@ -33,13 +36,16 @@ package struct GroupReport: Hashable, Sendable {
 
         private func measured(now: Timestamp) -> PartitionLag {
             let log = self.committed.flatMap { self.unread?.log(from: $0, to: self.end) } ?? UnreadLog(end: self.end)
-            return PartitionLag(committed: self.committed, log: log, now: now)
+            let lag = PartitionLag(committed: self.committed, log: log, now: now)
+            return self.share.map { lag.ofQueue(unfinished: $0.lag) } ?? lag
         }
     }
 
     var group: DescribedGroup
     var rows: [Row]
     var now: Timestamp
+    /// Why a streams group is not ready, if a broker has told.
+    var obstacle: String?
 
     /// Combines committed offsets, assignments, log end offsets and timestamps.
     ///
@@ -47,11 +53,13 @@ package struct GroupReport: Hashable, Sendable {
     ///   - unread: samples of the records from the committed offsets on.
     ///   - newest: the timestamps of the last records of partitions without lag.
     ///   - commitTimes: when the offsets were committed.
+    ///   - shares: for a share group, the offsets of `committed` with their lags.
     ///   - leaderless: existing partitions without a leader, whose ends are unknown.
     package init(
         _ group: DescribedGroup, committed: [TopicPartition: Offset], ends: [TopicPartition: Offset],
         unread: [TopicPartition: UnreadSample], newest: [TopicPartition: Timestamp],
-        commitTimes: [TopicPartition: Timestamp] = [:], leaderless: Set<TopicPartition> = [], now: Timestamp
+        commitTimes: [TopicPartition: Timestamp] = [:], shares: [TopicPartition: ShareOffset] = [:],
+        leaderless: Set<TopicPartition> = [], now: Timestamp
     ) {
         self.group = group
         self.now = now
@@ -63,7 +71,7 @@ package struct GroupReport: Hashable, Sendable {
                 end: ends[partition] ?? .unknown, hasLeader: !leaderless.contains(partition),
                 owner: owners[partition], unread: unread[partition],
                 idleSince: newest[partition].flatMap { $0 >= 0 ? $0 : nil },
-                unownedSince: owners[partition] == nil ? commitTimes[partition] : nil)
+                unownedSince: owners[partition] == nil ? commitTimes[partition] : nil, share: shares[partition])
         }
     }
 
@@ -103,7 +111,9 @@ package struct GroupReport: Hashable, Sendable {
 
     private static func make(_ id: String, _ admin: Admin) async throws -> GroupReport? {
         guard let group = try await admin.describeGroup(id) else { return nil }
-        let committed = try await admin.committedOffsets(of: id)
+        let isQueue = group.kind == .share
+        let shares = isQueue ? try await admin.shareOffsets(of: id) : [:]
+        let committed = isQueue ? shares.mapValues(\.start) : try await admin.committedOffsets(of: id)
         let partitions = Set(committed.keys).union(group.members.flatMap(\.partitions))
         // Deleted partitions have no log end offset, and only leaders know it.
         let leaders = try await admin.leaders(of: partitions)
@@ -119,10 +129,18 @@ package struct GroupReport: Hashable, Sendable {
         let newest = try await self.newestTimes(idle, admin)
         let areAllOwned = partitions.isSubset(of: group.members.flatMap(\.partitions))
         let unread = await UnreadSampler.samples(from: starts, admin.cluster, timeout: self.sampleMax)
-        let commitTimes = areAllOwned ? [:] : await CommitTimeReader.times(of: id, admin, timeout: self.sampleMax)
-        return GroupReport(
+        let commitTimes =
+            areAllOwned || isQueue ? [:] : await CommitTimeReader.times(of: id, admin, timeout: self.sampleMax)
+        var report = GroupReport(
             group, committed: committed, ends: ends, unread: unread, newest: newest, commitTimes: commitTimes,
-            leaderless: Set(leaders.filter { $0.value < 0 }.keys), now: WallClock.now())
+            shares: shares, leaderless: Set(leaders.filter { $0.value < 0 }.keys), now: WallClock.now())
+        guard isQueue || group.isNotReady else { return report }
+        do {
+            report.add(details: try await RouteCall(admin: admin).json("GET", "/group", query: ["id": id]))
+        } catch {
+            // Only brokers that inspect have this route. Its figures are then unknown.
+        }
+        return report
     }
 
     private static func newestTimes(

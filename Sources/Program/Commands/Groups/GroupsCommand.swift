@@ -2,12 +2,12 @@ import ApusCore
 import CommandLineArguments
 import KafkaClient
 
-/// `apus groups`: like Kafka's `kafka-consumer-groups`.
+/// `apus groups`: like Kafka's `kafka-consumer-groups`, `kafka-share-groups` and `kafka-streams-groups`.
 enum GroupsCommand {
     static var command: Command {
         Command(
             CommandDeclaration(
-                "groups", "List, describe, reset and delete consumer groups.",
+                "groups", "List, describe, reset and delete consumer, share and streams groups.",
                 examples: [
                     "apus groups describe --group billing",
                     "apus groups reset-offsets --group billing --topic orders --to-earliest",
@@ -27,12 +27,13 @@ enum GroupsCommand {
     /// The options that `selectedGroups` reads.
     static let selectionOptions = [
         OptionDeclaration("--group", short: "-g", value: "NAME", repeated: true, "The group id."),
-        .flag("--all-groups", "All consumer groups."),
+        .flag("--all-groups", "All consumer, share and streams groups."),
     ]
     static let selectionNames = GroupsCommand.selectionOptions.map(\.name)
 
     private static let states = [
         "Unknown", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty", "Assigning", "Reconciling",
+        "NotReady",
     ]
 
     private static let listDeclaration = CommandDeclaration(
@@ -40,8 +41,10 @@ enum GroupsCommand {
         options: [
             OptionDeclaration("--state", value: "STATE,...", "Only groups in these states, such as stable,empty.")
                 .withOptionalValue,
-            OptionDeclaration("--type", value: "TYPE,...", "Only groups of these types: classic, consumer.")
-                .withOptionalValue,
+            OptionDeclaration(
+                "--type", value: "TYPE,...", "Only groups of these types: classic, consumer, share, streams."
+            )
+            .withOptionalValue,
             ClientSession.jsonOption, ClientSession.timeoutOption,
         ] + ClientSession.options)
 
@@ -52,16 +55,21 @@ enum GroupsCommand {
             estimated size, and Waiting is the age of the first of them. A partition without a member is currently not \
             read; its last commit is shown to users who may read __consumer_offsets. An idle partition has no lag; \
             its idle time is the age of its last record.
+
+            A share group has a start offset, before which all records are finished, and its lag omits later finished \
+            records. In flight are the records that members hold. A streams group also shows its topology, and why it is \
+            not ready.
             """,
         options: GroupsCommand.selectionOptions + [
             .flag("--offsets", "Show the partitions; the default."),
-            .flag("--members", "Show the members with their partitions instead."),
+            .flag("--members", "Show the members with their partitions or tasks instead."),
             .flag("--state", "Show only the state and the coordinator."),
         ] + AdminOutput.options,
         exclusive: [GroupsCommand.selectionNames, ["--offsets", "--members", "--state"]])
 
     private static let deleteOffsetsDeclaration = CommandDeclaration(
         "delete-offsets", "Delete committed offsets of topics that the group does not subscribe to.",
+        discussion: "A share group must have no members, and deletes its offsets only for whole topics.",
         options: [
             GroupsCommand.groupOption,
             OptionDeclaration(
@@ -87,7 +95,8 @@ enum GroupsCommand {
     /// The groups of `--group`, or with `--all-groups` those of consumers, without those of Connect and the like.
     static func selectedGroups(_ parsed: ParsedCommand, _ admin: Admin) async throws(ClientError) -> [String] {
         guard parsed.has("--all-groups") else { return parsed.values("--group") }
-        return try await admin.groups().filter { ["", "consumer"].contains($0.protocolType) }.map(\.id)
+        return try await admin.groups().filter { ["", "consumer", "share", "streams"].contains($0.protocolType) }.map(
+            \.id)
     }
 
     /// The entries of a list option in lower case; empty if it selects all.
@@ -101,7 +110,7 @@ enum GroupsCommand {
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let states = try self.filter("--state", of: self.states, parsed)
-        let types = try self.filter("--type", of: ["classic", "consumer"], parsed)
+        let types = try self.filter("--type", of: DescribedGroup.Kind.allCases.map(\.rawValue), parsed)
         let groups = try ClientSession.administer(parsed) { try await $0.groups() }.filter {
             (states.isEmpty || states.contains($0.state.lowercased()))
                 && (types.isEmpty || types.contains($0.type.lowercased()))

@@ -19,7 +19,7 @@ enum OffsetReset {
         var new: Offset
     }
 
-    private typealias Reset = (group: String, rows: [Row])
+    private typealias Reset = (group: String, isShareGroup: Bool, rows: [Row])
 
     private static let goalOptions: [OptionDeclaration] = [
         .flag("--to-earliest", "To the earliest record."),
@@ -39,20 +39,24 @@ enum OffsetReset {
 
     static let declaration = CommandDeclaration(
         "reset-offsets", "Set the offsets of a group without members. Shows the new offsets; --execute sets them.",
-        discussion: "If one of several groups has members, no offset is set.",
+        discussion: """
+            If one of several groups has members, no offset is set. A share group gets new start offsets, and forgets \
+            which later records it has finished.
+            """,
         options: GroupsCommand.selectionOptions + [
             OptionDeclaration(
                 "--topic", short: "-t", value: "NAME[:PARTITION,...]", repeated: true,
                 "The topic, optionally with partitions."),
             .flag("--all-topics", "All partitions with a committed offset, or all in the file; the default."),
         ] + OffsetReset.goalOptions + [
+            .flag("--share", "Create the group as a share group if it does not exist."),
             .flag("--execute", "Set the offsets."),
             .flag("--dry-run", "Change nothing; the default."),
             .flag("--export", "Print the new offsets as a file for --from-file."),
         ] + AdminOutput.options,
         exclusive: [
             GroupsCommand.selectionNames, ["--topic", "--all-topics"], ["--execute", "--dry-run"],
-            ["--export", "--json"],
+            ["--export", "--json"], ["--share", "--all-groups"],
         ],
         examples: [
             "apus groups reset-offsets --group billing --topic orders --to-datetime 2026-05-01T12:00:00Z",
@@ -68,8 +72,11 @@ enum OffsetReset {
             let chosen = choices.isEmpty ? nil : try await PartitionChoice.partitions(of: choices, admin)
             var resets: [Reset] = []
             for group in try await self.groups(for: goal, parsed, admin) {
-                let rows = try await self.plan(group, chosen, to: goal, mayBeEmpty: parsed.has("--all-groups"), admin)
-                if !rows.isEmpty || !parsed.has("--all-groups") { resets.append((group, rows)) }
+                let isShareGroup = parsed.has("--share") ? true : try await admin.isShareGroup(group)
+                let committed = try await admin.offsets(of: group, isShareGroup: isShareGroup).filter { $0.value >= 0 }
+                let rows = try await self.plan(
+                    group, chosen, from: committed, to: goal, mayBeEmpty: parsed.has("--all-groups"), admin)
+                if !rows.isEmpty || !parsed.has("--all-groups") { resets.append((group, isShareGroup, rows)) }
             }
             if mustExecute { try await self.execute(resets.filter { !$0.rows.isEmpty }, admin) }
             return resets
@@ -90,9 +97,9 @@ enum OffsetReset {
     ///   - chosen: the partitions of `--topic`; nil without it.
     ///   - mayBeEmpty: whether a group without a partition to reset is left out instead of refused.
     private static func plan(
-        _ group: String, _ chosen: [TopicPartition]?, to goal: Goal, mayBeEmpty: Bool, _ admin: Admin
+        _ group: String, _ chosen: [TopicPartition]?, from committed: [TopicPartition: Offset], to goal: Goal,
+        mayBeEmpty: Bool, _ admin: Admin
     ) async throws -> [Row] {
-        let committed = try await admin.committedOffsets(of: group).filter { $0.value >= 0 }
         func partitions() async throws -> [TopicPartition] {
             // Offsets of deleted topics cannot be reset.
             let partitions = if let chosen { chosen } else { try await admin.leaders(of: committed.keys).keys.sorted() }
@@ -131,13 +138,13 @@ enum OffsetReset {
     }
 
     private static func execute(_ resets: [Reset], _ admin: Admin) async throws {
-        for (group, _) in resets {
+        for (group, _, _) in resets {
             guard let members = try await admin.describeGroup(group)?.members, !members.isEmpty else { continue }
             throw CommandFailure("group '\(group)' has \(members.count) members; stop them first")
         }
-        for (group, rows) in resets {
-            try await admin.commitOffsets(
-                Dictionary(uniqueKeysWithValues: rows.map { ($0.partition, $0.new) }), of: group)
+        for (group, isShareGroup, rows) in resets {
+            let offsets = Dictionary(uniqueKeysWithValues: rows.map { ($0.partition, $0.new) })
+            try await admin.setOffsets(offsets, of: group, isShareGroup: isShareGroup)
         }
     }
 

@@ -142,8 +142,8 @@ enum AlertsCommand {
                 warnings.append("no group begins with '\(prefix)' yet")
             } else if let group = rule.text("group") {
                 let topic = rule.text("topic")
-                if try await !admin.committedOffsets(of: group).keys.contains(where: { $0.topic == topic ?? $0.topic })
-                {
+                let offsets = try await admin.offsets(of: group, isShareGroup: admin.isShareGroup(group))
+                if !offsets.keys.contains(where: { $0.topic == topic ?? $0.topic }) {
                     warnings.append("the group has no committed offsets\(topic.map { " in '\($0)'" } ?? "") yet")
                 }
             }

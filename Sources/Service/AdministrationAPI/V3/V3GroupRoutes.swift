@@ -35,7 +35,7 @@ enum V3GroupRoutes {
         o.field("state", .string) {
             String($0.state.map { $0.isUppercase ? "_\($0)" : $0.uppercased() }.joined().dropFirst())
         }
-        o.field("type", .string) { $0.isConsumerGroup ? "CONSUMER" : "CLASSIC" }
+        o.field("type", .string) { $0.kind == .consumer ? "CONSUMER" : "CLASSIC" }
         o.field("is_mixed_consumer_group", .bool) { $0.isMixed }
         o.link("coordinator") { $0.broker($1.coordinator) }
         o.link("consumers", below: "/consumers")
@@ -100,7 +100,15 @@ enum V3GroupRoutes {
 
     private static func declareGroup(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> DescribedGroup {
         let id = r.path("consumer_group_id", Inputs.name)
-        return { call in try await call.group(named: call[id]) }
+        return { call in
+            let group = try await call.group(named: call[id])
+            guard group.kind == .classic || group.kind == .consumer else {
+                throw APIError(
+                    .groupIDNotFound,
+                    "'\(group.id.excerpt)' is a \(group.kind.rawValue) group; GET /apus/v1/group describes it")
+            }
+            return group
+        }
     }
 
     private static func declareConsumer(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> Consumer {

@@ -12,7 +12,8 @@ import Serving
 struct GroupRoutes: Sendable {
     let reports: ReportKeeper
 
-    var all: [Route] { [self.list, self.show, self.delete] }
+    var reads: [Route] { [self.list, self.show] }
+    var all: [Route] { self.reads + [self.delete] }
 
     /// A list names this many topics of a group.
     private static let topicsMax = 20
@@ -29,6 +30,7 @@ struct GroupRoutes: Sendable {
         var group: DescribedGroup
         var offsets: [Position]
         var rebalances: [Rebalance]?
+        var obstacle: String?
     }
 
     private struct Position: Sendable {
@@ -36,9 +38,10 @@ struct GroupRoutes: Sendable {
         var committed: Offset?
         var measured: MeasuredLag?
         var member: String?
+        var delivery: QueueDelivery?
     }
 
-    var list: Route {
+    private var list: Route {
         Route(.get, "/apus/v1/groups", id: "listGroupSummaries", tag: "Groups", "List groups with their lag.") { r in
             let search = r.query("search", .text(0...255), default: "", "Only ids that contain this text, in any case.")
             let topic = r.query("topic", optional: .topic, "Only groups with offsets in this topic, and only that lag.")
@@ -90,15 +93,43 @@ struct GroupRoutes: Sendable {
             group.members[index].partitions.removeAll { !visible.contains($0.topic) || image.partition($0) == nil }
             for partition in group.members[index].partitions { owners[partition] = group.members[index].id }
         }
-        let offsets = try await admin.committedOffsets(of: id)
-            .merging(owners.mapValues { _ in .unknown }) { committed, _ in committed }
         let coordinator = group.coordinator
         async let rebalances = self.reports.rebalances(of: id, coordinator: coordinator)
+        let positions =
+            group.kind == .share
+            ? await self.positions(ofQueue: id, try await admin.shareOffsets(of: id), owners: owners)
+            : await self.positions(of: id, try await admin.committedOffsets(of: id), owners: owners)
+        // The coordinator has described the group, so the caller may describe all topics that this text names.
+        let obstacle =
+            group.isNotReady ? await self.reports.obstacle(ofStreamsGroup: id, coordinator: coordinator) : nil
+        return Details(group: group, offsets: positions, rebalances: await rebalances?.reversed(), obstacle: obstacle)
+    }
+
+    private func positions(of id: String, _ committed: [TopicPartition: Offset], owners: [TopicPartition: String]) async
+        -> [Position]
+    {
+        let offsets = committed.merging(owners.mapValues { _ in .unknown }) { committed, _ in committed }
         let lags = await self.reports.lags(of: offsets, group: id)
-        let positions = offsets.sorted { $0.key < $1.key }.map {
+        return offsets.sorted { $0.key < $1.key }.map {
             Position(partition: $0, committed: $1 >= 0 ? $1 : nil, measured: lags[$0], member: owners[$0])
         }
-        return Details(group: group, offsets: positions, rebalances: await rebalances?.reversed())
+    }
+
+    private func positions(
+        ofQueue id: String, _ stored: [TopicPartition: ShareOffset], owners: [TopicPartition: String]
+    )
+        async -> [Position]
+    {
+        async let pending = self.reports.deliveries(to: id, of: Array(Set(stored.keys).union(owners.keys)))
+        let positions = await self.positions(of: id, stored.mapValues(\.start), owners: owners)
+        let deliveries = await pending
+        return positions.map { position in
+            var measured = position.measured
+            measured?.lag = (position.measured?.lag ?? .unknown).ofQueue(unfinished: stored[position.partition]?.lag)
+            return Position(
+                partition: position.partition, committed: position.committed, measured: measured, member: nil,
+                delivery: deliveries[position.partition])
+        }
     }
 }
 
@@ -123,7 +154,8 @@ extension GroupRoutes {
         o.field("topics", .string.list, "The first 20.") { Array($0.topics.prefix(Self.topicsMax)) }
         o.field("topic_count", .int) { $0.topics.count }
         o.field("lag", Self.lag) { $0.lag }
-        o.field("uncounted", .int64, "The unread offsets that the lag omits: markers, deleted and aborted records.") {
+        o.field("uncounted", .int64, "The offsets that the lag omits: markers, deleted, aborted and finished records.")
+        {
             $0.positions.reduce(0) { sum, position in
                 guard let end = position.log?.end, let records = position.lag.records else { return sum }
                 return sum.addingClamped(PartitionLag.records(from: position.committed, to: end) - records)
@@ -144,18 +176,49 @@ extension GroupRoutes {
         o.field("client_id", .string) { $0.clientID }
         o.field("host", .string) { $0.host }
         o.field("assignment", Output.groupPartition.list) { $0.partitions }
+        o.field("tasks", Self.tasks.orNull, "Only in a streams group.") { $0.tasks }
+    }
+
+    private static let tasks = Output<DescribedGroup.Tasks>.object("StreamsTasks") { o in
+        let task = Output<DescribedGroup.StreamsTask>.object("StreamsTask") { o in
+            o.field("subtopology", .string) { $0.subtopology }
+            o.field("partition", .partition) { $0.partition }
+        }
+        o.field("process_id", .string, "The instance of the application.") { $0.processID }
+        o.field("active", task.list) { $0.active }
+        o.field("standby", task.list) { $0.standby }
+    }
+
+    private static let subtopology = Output<DescribedGroup.Subtopology>.object("Subtopology") { o in
+        o.field("id", .string) { $0.id }
+        o.field("source_topics", .string.list) { $0.sourceTopics }
+        o.field("repartition_sources", .string.list, "The repartition topics that it reads.") { $0.repartitionSources }
+        o.field("repartition_sinks", .string.list, "Those that it writes.") { $0.repartitionSinks }
+        o.field("changelogs", .string.list) { $0.changelogs }
     }
 
     private static let position = Output<Position>.object("GroupOffset") { o in
         o.include(.groupPartition) { $0.partition }
-        o.field("committed", .offset.orNull) { $0.committed }
+        o.field("committed", .offset.orNull, "For a share group, its start offset.") { $0.committed }
         o.field("start", .offset.orNull) { $0.measured?.log?.start }
         o.field("end", .offset.orNull) { $0.measured?.log?.end }
         o.field("stable_end", .offset.orNull, "Where the oldest open transaction begins, or else the end.") {
             $0.measured?.log?.stableEnd
         }
         o.field("lag", Self.lag) { $0.measured?.lag ?? .unknown }
-        o.field("member", .string.orNull, "The id of the member that reads the partition.") { $0.member }
+        o.field("member", .string.orNull, "The id of the member that reads the partition; null in a share group.") {
+            $0.member
+        }
+        o.field("in_flight", .int64.orNull, "The records that the members of a share group hold.") {
+            $0.delivery?.inFlightCount
+        }
+        o.field("redelivered", .int64.orNull, "Since the leader has loaded the share group's state.") {
+            $0.delivery?.redeliveredCount
+        }
+        o.field("stalled_seconds", .double.orNull, "For how long new records have waited for the first unfinished one.")
+        {
+            $0.delivery?.stalledFor.map { Double($0) / 1000 }
+        }
     }
 
     private static let rebalance = Output<Rebalance>.object("GroupRebalance") { o in
@@ -168,6 +231,7 @@ extension GroupRoutes {
 
     private static let details = Output<Details>.object("GroupDetails") { o in
         o.field("id", .string) { $0.group.id }
+        o.field("type", .string, "classic, consumer, share or streams.") { $0.group.kind.rawValue }
         o.field("state", .string) { $0.group.state }
         o.field("protocol_type", .string) { $0.group.protocolType }
         o.field("assignor", .string) { $0.group.protocolName }
@@ -178,6 +242,8 @@ extension GroupRoutes {
         o.field("members", Self.member.list) { $0.group.members }
         o.field("offsets", Self.position.list) { $0.offsets }
         o.field("rebalances", Self.rebalance.list.orNull, "The last 20, the newest first.") { $0.rebalances }
+        o.field("topology", Self.subtopology.list.orNull, "Only in a streams group.") { $0.group.topology }
+        o.field("not_ready", .string.orNull, "Why a streams group is NotReady, and the remedy.") { $0.obstacle }
     }
 }
 

@@ -41,6 +41,7 @@ struct OffsetRoutes: Sendable {
             let id = r.groupID()
             let entries = r.field("offsets", optional: Self.entry.list(1...Self.partitionsMax))
             let cursor = r.field("cursor", optional: ReadCursor.input, "Of a read of the oldest records first.")
+            let share = r.shareChoice()
             return r.returnsNothing { call in
                 guard !call[id].isEmpty else { throw APIError.invalid("must not be empty", field: "id") }
                 var offsets: [TopicPartition: Offset] = [:]
@@ -56,7 +57,8 @@ struct OffsetRoutes: Sendable {
                 case (nil, let cursor?): offsets = try Self.offsets(of: cursor, call)
                 default: throw APIError.invalid("give either offsets or a cursor", field: "offsets")
                 }
-                try await self.commit(offsets, of: call[id], call)
+                let isShareGroup = try await call.isShareGroup(call[id], asked: call[share])
+                try await self.commit(offsets, of: call[id], isShareGroup: isShareGroup, call)
             }
         }
     }
@@ -71,13 +73,16 @@ struct OffsetRoutes: Sendable {
             let time = r.field("time", optional: .time, "The first record from this time on.")
             let choices = r.field("topics", optional: Self.choice.list(1...1000), "Default: those with offsets.")
             let executes = r.field("execute", .bool, default: false, "Otherwise nothing is changed.")
+            let share = r.shareChoice()
             return r.returns(Self.plan) { call in
                 let target = try Self.target(call[goal], call[offset], call[shift], call[time])
-                let committed = try await call.committedOffsets(of: call[id])
+                let isShareGroup = try await call.isShareGroup(call[id], asked: call[share])
+                let committed = try await call.offsets(of: call[id], isShareGroup: isShareGroup)
                 let partitions = try Self.partitions(call[choices], committed, call)
                 let plan = try await call.admin.planReset(of: partitions, to: target, committed: committed)
                 if call[executes] {
-                    try await self.commit(Dictionary(plan.map { ($0.partition, $0.new) }) { $1 }, of: call[id], call)
+                    let offsets = Dictionary(plan.map { ($0.partition, $0.new) }) { $1 }
+                    try await self.commit(offsets, of: call[id], isShareGroup: isShareGroup, call)
                 }
                 return (call[executes], plan)
             }
@@ -88,7 +93,8 @@ struct OffsetRoutes: Sendable {
         Route(.delete, "/apus/v1/group/offsets", id: "deleteOffsets", tag: "Groups", "Delete a topic's offsets.") { r in
             let id = r.groupID()
             let topic = r.query("topic", .topic, "No member may subscribe to it.")
-            let partitions = r.query("partition", optional: .partition.list(1...1000), "Default: all partitions.")
+            let partitions = r.query(
+                "partition", optional: .partition.list(1...1000), "Default: all. A share group needs all.")
             return r.returnsNothing { call in
                 let choice = Choice(topic: call[topic], partitions: call[partitions])
                 let chosen = try choice.resolved(call, field: "partition")
@@ -99,15 +105,18 @@ struct OffsetRoutes: Sendable {
         }
     }
 
-    private func commit(_ offsets: [TopicPartition: Offset], of group: String, _ call: Call) async throws {
+    private func commit(_ offsets: [TopicPartition: Offset], of group: String, isShareGroup: Bool, _ call: Call)
+        async throws
+    {
         // A commit may succeed for some partitions and fail for others, so the rights are checked first.
         try call.require(.read, on: .group, group)
         for topic in Set(offsets.keys.map(\.topic)).sorted() { try call.require(.read, on: .topic, topic) }
         guard !offsets.isEmpty else { return }
         do {
-            try await call.admin.commitOffsets(offsets, of: group)
+            try await call.admin.setOffsets(offsets, of: group, isShareGroup: isShareGroup)
         } catch {
-            guard [.refused(.unknownMemberID), .refused(.rebalanceInProgress)].contains(error.code) else { throw error }
+            let inUse: [ErrorCode] = [.unknownMemberID, .rebalanceInProgress, .nonEmptyGroup]
+            guard inUse.contains(where: { error.code == .refused($0) }) else { throw error }
             throw APIError(.nonEmptyGroup, "group '\(group.excerpt)' has members; stop them first")
         }
         self.reports.invalidate()
@@ -180,11 +189,25 @@ struct OffsetRoutes: Sendable {
     }
 }
 
+extension RouteDeclaration {
+    fileprivate mutating func shareChoice() -> Parameter<Bool> {
+        self.field("share", .bool, default: false, "A group that does not exist is created as a share group.")
+    }
+}
+
+// Neither function creates `__consumer_offsets`, so that a read or a preview changes nothing and works without that topic.
 extension Call {
-    /// Does not create `__consumer_offsets`, so that a read or a preview changes nothing and works without that topic.
-    func committedOffsets(of group: String) async throws -> [TopicPartition: Offset] {
+    /// - Parameter asked: whether the caller has said so.
+    func isShareGroup(_ group: String, asked: Bool = false) async throws -> Bool {
+        guard !asked, self.node.image.topic(named: InternalTopic.offsets) != nil, self.node.image.hasShareGroups,
+            self.allows(.describe, on: .group, group)
+        else { return asked }
+        return try await self.admin.isShareGroup(group)
+    }
+
+    func offsets(of group: String, isShareGroup: Bool) async throws -> [TopicPartition: Offset] {
         guard self.node.image.topic(named: InternalTopic.offsets) == nil else {
-            return try await self.admin.committedOffsets(of: group)
+            return try await self.admin.offsets(of: group, isShareGroup: isShareGroup)
         }
         try self.require(.describe, on: .group, group)
         return [:]

@@ -129,7 +129,7 @@ struct ReadRoute: Sendable {
         var committed: [TopicPartition: Offset] = [:]
         if let group = call[self.group] {
             guard !isBackward else { throw APIError.invalid("cannot be combined with order=newest", field: "group") }
-            committed = try await call.committedOffsets(of: group)
+            committed = try await call.offsets(of: group, isShareGroup: call.isShareGroup(group))
         }
         return ReadCursor(
             topic: topic.id, isBackward: isBackward, isWholeTopic: call[self.partitions] == nil,

@@ -38,6 +38,54 @@ struct GroupCommandTests {
                 """)
     }
 
+    @Test("A share group shows its start offsets, the lag without finished records, and its deliveries")
+    func queue() throws {
+        let group = DescribedGroup(
+            id: "q", kind: .share, state: "Stable", protocolType: "share", protocolName: "simple", coordinator: 2,
+            members: [Self.member("a", [Self.partition(0), Self.partition(1)])])
+        var report = GroupReport(
+            group, committed: [Self.partition(0): 7], ends: [Self.partition(0): 10, Self.partition(1): 4],
+            unread: [Self.partition(0): UnreadSample(firstTime: 1000, bytes: 500, offsetCount: 5)], newest: [:],
+            shares: [Self.partition(0): ShareOffset(start: 7, lag: 2)], now: 6000)
+        let details =
+            #"{"offsets":[{"topic":"orders","partition":0,"in_flight":"1","redelivered":"4","stalled_seconds":3}]}"#
+        report.add(details: try #require(JSONValue(Array(details.utf8))))
+        #expect(
+            report.text == """
+                Group q  state Stable  members 1  coordinator 2  assignment simple  type share
+                Topic   Partition  Start  End  Lag   Bytes  Waiting  In flight  Redelivered  Note
+                orders          0      7   10    2  ~200 B      5 s          1            4  at the limit of locks for 3 s
+                orders          1      -    4    -       -        -          -            -
+                Total lag 2, about 200 B, waiting for 5 s
+
+                """)
+    }
+
+    @Test("A streams group shows its topology, its tasks and why it is not ready, without control characters")
+    func streams() {
+        var member = Self.member("a", [])
+        member.tasks = DescribedGroup.Tasks(processID: "p", active: [.init("0", 1), .init("\u{1B}", 2)], standby: [])
+        var group = DescribedGroup(
+            id: "s", kind: .streams, state: "NotReady", protocolType: "streams", protocolName: "", coordinator: 2,
+            members: [member])
+        group.topology = [DescribedGroup.Subtopology(id: "0")]
+        group.topology?[0].sourceTopics = ["orders", "prices"]
+        var report = GroupReport(group, committed: [:], ends: [:], unread: [:], newest: [:], now: 0)
+        #expect(report.text.contains("Not ready: Its topics are missing or do not fit."))
+        report.add(details: .object(["not_ready": .string("Create prices.")]))
+        #expect(
+            report.text == """
+                Group s  state NotReady  members 1  coordinator 2  type streams
+                Not ready: Create prices.
+                Total lag 0, members without a partition 1
+
+                Subtopology  Reads          Repartitions to  Changelogs
+                0            orders,prices  -                -
+
+                """)
+        #expect(report.membersText.contains("0_1,") && !report.membersText.contains("\u{1B}"))
+    }
+
     @Test("Unknown values are shown as unknown, not as zero")
     func unknown() {
         let group = DescribedGroup(

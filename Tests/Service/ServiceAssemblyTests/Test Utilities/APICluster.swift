@@ -40,6 +40,7 @@ final class APICluster {
         "offsets.topic.num.partitions": "1",
         "offsets.topic.replication.factor": "1", "transaction.state.log.num.partitions": "1",
         "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1",
+        "share.coordinator.state.topic.num.partitions": "2",
     ]
 
     /// The properties of a cluster that inspects and meters itself.

@@ -38,6 +38,8 @@ package struct ClusterActivity: Hashable, Sendable {
         package var recordsPerSecond = 0.0
         /// How fast the lag grows; negative if it shrinks.
         package var lagPerSecond = 0.0
+        /// The lag of a share group is the one that its coordinator has counted.
+        var isQueue = false
 
         fileprivate static func lagsMore(_ first: Group, than second: Group) -> Bool {
             (second.lag, ExactText(first.id)) < (first.lag, ExactText(second.id))
@@ -94,7 +96,7 @@ package struct ClusterActivity: Hashable, Sendable {
 
     /// Lowers the lags by the offsets that have no record for a consumer.
     package mutating func lowerLags(by uncounted: [ExactText: Int64]) {
-        for (index, group) in self.groups.enumerated() {
+        for (index, group) in self.groups.enumerated() where !group.isQueue {
             self.groups[index].lag -= min(group.lag, max(0, uncounted[ExactText(group.id)] ?? 0))
         }
         self.groups.sort(by: Group.lagsMore)
@@ -114,6 +116,8 @@ package struct ClusterActivity: Hashable, Sendable {
                 group.recordsPerSecond += read
                 group.lagPerSecond += self.rate(from: before[partition]?.rawValue, to: end.rawValue) - read
             }
+            group.lag = current.unfinished ?? group.lag
+            group.isQueue = current.unfinished != nil
             return group
         }.sorted(by: Group.lagsMore)
     }

@@ -16,7 +16,10 @@ package struct ClusterSample: Hashable, Sendable {
 
     package struct Group: Hashable, Sendable {
         package var state: String
+        /// For a share group, its start offsets.
         package var committed: [TopicPartition: Offset]
+        /// Only for a share group: the records that it has yet to finish.
+        package var unfinished: Int64?
 
         package init(state: String, committed: [TopicPartition: Offset]) {
             self.state = state
@@ -93,8 +96,9 @@ extension Admin {
     /// The groups of a coordinator. Those that it is still loading are missing.
     private func groupOffsets(on node: NodeID) async throws(ClientError) -> [ExactText: ClusterSample.Group] {
         let listed = try await self.cluster.request(ListGroupsRequest(), to: .broker(node), timeout: self.timeout)
+        let shareGroups = listed.groups.filter { $0.protocolType == "share" }
         var groups: [ExactText: ClusterSample.Group] = [:]
-        for batch in Self.batches(of: listed.groups) {
+        for batch in Self.batches(of: listed.groups.filter { $0.protocolType != "share" }) {
             let states = Dictionary(batch.map { (ExactText($0.groupId), $0.groupState) }, uniquingKeysWith: { $1 })
             var request = OffsetFetchRequest()
             request.groups = batch.map { group in
@@ -114,6 +118,30 @@ extension Admin {
                 }
                 let id = ExactText(group.groupId)
                 groups[id] = ClusterSample.Group(state: states[id] ?? "", committed: committed)
+            }
+        }
+        return groups.merging(await self.offsets(of: shareGroups, on: node)) { $1 }
+    }
+
+    private func offsets(
+        of shareGroups: [ListGroupsResponse.ListedGroup], on node: NodeID
+    ) async -> [ExactText: ClusterSample.Group] {
+        let states = Dictionary(shareGroups.map { (ExactText($0.groupId), $0.groupState) }, uniquingKeysWith: { $1 })
+        var groups: [ExactText: ClusterSample.Group] = [:]
+        for batch in Self.batches(of: shareGroups.map(\.groupId)) {
+            let response: DescribeShareGroupOffsetsResponse
+            do {
+                response = try await self.cluster.request(
+                    DescribeShareGroupOffsetsRequest(batch), to: .broker(node), timeout: self.timeout)
+            } catch {
+                // It waits for the share coordinators. One that is down must not hide the figures of this broker.
+                break
+            }
+            for answer in response.groups where answer.errorCode == .noError {
+                let (id, offsets) = (ExactText(answer.groupId), answer.offsets)
+                var group = ClusterSample.Group(state: states[id] ?? "", committed: offsets.mapValues(\.start))
+                group.unfinished = offsets.values.reduce(Int64(0)) { $0.addingClamped($1.lag ?? 0) }
+                groups[id] = group
             }
         }
         return groups
