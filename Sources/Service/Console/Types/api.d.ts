@@ -442,6 +442,8 @@ declare namespace API {
 
   interface GroupDetails {
     id: string;
+    /** classic, consumer, share or streams. */
+    type: string;
     state: string;
     protocol_type: string;
     assignor: string;
@@ -452,6 +454,10 @@ declare namespace API {
     offsets: GroupOffset[];
     /** The last 20, the newest first. */
     rebalances: GroupRebalance[] | null;
+    /** Only in a streams group. */
+    topology: Subtopology[] | null;
+    /** Why a streams group is NotReady, and the remedy. */
+    not_ready: string | null;
   }
 
   interface GroupLag {
@@ -468,19 +474,28 @@ declare namespace API {
     client_id: string;
     host: string;
     assignment: GroupPartition[];
+    /** Only in a streams group. */
+    tasks: StreamsTasks | null;
   }
 
   interface GroupOffset {
     topic: string;
     partition: number;
+    /** For a share group, its start offset. */
     committed: Int64 | null;
     start: Int64 | null;
     end: Int64 | null;
     /** Where the oldest open transaction begins, or else the end. */
     stable_end: Int64 | null;
     lag: GroupLag;
-    /** The id of the member that reads the partition. */
+    /** The id of the member that reads the partition; null in a share group. */
     member: string | null;
+    /** The records that the members of a share group hold. */
+    in_flight: Int64 | null;
+    /** Since the leader has loaded the share group's state. */
+    redelivered: Int64 | null;
+    /** For how long new records have waited for the first unfinished one. */
+    stalled_seconds: number | null;
   }
 
   interface GroupPartition {
@@ -507,7 +522,7 @@ declare namespace API {
     topics: string[];
     topic_count: number;
     lag: GroupLag;
-    /** The unread offsets that the lag omits: markers, deleted and aborted records. */
+    /** The offsets that the lag omits: markers, deleted, aborted and finished records. */
     uncounted: Int64;
     /** In the last ten minutes. */
     rebalances: number;
@@ -1047,6 +1062,28 @@ declare namespace API {
     data: PartitionOutcome[];
     /** The plan that restores the previous replicas. */
     rollback: Assignment[];
+  }
+
+  interface StreamsTask {
+    subtopology: string;
+    partition: number;
+  }
+
+  interface StreamsTasks {
+    /** The instance of the application. */
+    process_id: string;
+    active: StreamsTask[];
+    standby: StreamsTask[];
+  }
+
+  interface Subtopology {
+    id: string;
+    source_topics: string[];
+    /** The repartition topics that it reads. */
+    repartition_sources: string[];
+    /** Those that it writes. */
+    repartition_sinks: string[];
+    changelogs: string[];
   }
 
   interface Throughput {
