@@ -337,6 +337,40 @@ def test_groups_with_odd_names_are_opened_reset_and_deleted(site, console):
     console.forgive("404")
 
 
+def test_a_share_group_is_shown_reset_and_deleted(site, console):
+    offsets = [{"topic": "orders", "partition": 0, "offset": "20"}]
+    wait_until(lambda: site.api("POST", "group/offsets", {"offsets": offsets, "share": True}, id="queue") is None, 30, "the group exists")
+    console.open("group", id="queue")
+    console.sees("Share group", "Start offset", "In flight")
+    expect(console.row("orders")).to_contain_text("100")
+    console.click("Reset offsets")
+    console.complete("Reset", preview="105", to="shift", shift="-5")
+    expect(console.row("orders")).to_contain_text("105")
+    console.choose("Delete offsets")
+    console.complete("Deleted")
+    console.choose("Delete group")
+    console.complete("Deleted")
+    console.forgive("404")
+
+
+def test_a_streams_group_shows_its_tasks_its_topology_and_why_it_is_not_ready(site, console):
+    group = site.api("GET", "group", id="billing")
+    tasks = {"process_id": MARKUP, "active": [{"subtopology": MARKUP, "partition": 3}], "standby": []}
+    group |= {"type": "streams", "state": "NotReady", "not_ready": f"The source topics {MARKUP} are missing.",
+              "members": [{"id": "m", "instance_id": None, "client_id": "thread", "host": "/::1", "assignment": [], "tasks": tasks}],
+              "topology": [{"id": MARKUP, "source_topics": ["orders"], "repartition_sources": [], "repartition_sinks": [], "changelogs": ["sums"]}]}
+    url = re.compile(r"/apus/v1/group\?")
+    console.page.route(url, lambda route: route.fulfill(json=group))
+    try:
+        console.open("group", id="billing", tab="members")
+        console.sees("Streams group", group["not_ready"])
+        expect(console.row("thread")).to_contain_text(f"{MARKUP}_3")
+        console.main.get_by_role("link", name="Topology").click()
+        expect(console.row("sums")).to_contain_text(MARKUP)
+    finally:
+        console.page.unroute(url)
+
+
 def test_members_rebalances_clients_and_transactions(site, console):
     consumer = Consumer(site.settings("admin") | {"group.id": "live", "client.id": MARKUP})
     consumer.subscribe(["orders"])

@@ -127,6 +127,9 @@ static const unsigned char pages_groups_actions_js[] = {
 static const unsigned char pages_groups_group_js[] = {
 #embed "../Console/Site/pages/groups/group.js"
 };
+static const unsigned char pages_groups_kinds_js[] = {
+#embed "../Console/Site/pages/groups/kinds.js"
+};
 static const unsigned char pages_groups_lag_js[] = {
 #embed "../Console/Site/pages/groups/lag.js"
 };
@@ -293,6 +296,7 @@ static const apus_console_file files[] = {
     {"pages/findings.js", pages_findings_js, sizeof pages_findings_js},
     {"pages/groups/actions.js", pages_groups_actions_js, sizeof pages_groups_actions_js},
     {"pages/groups/group.js", pages_groups_group_js, sizeof pages_groups_group_js},
+    {"pages/groups/kinds.js", pages_groups_kinds_js, sizeof pages_groups_kinds_js},
     {"pages/groups/lag.js", pages_groups_lag_js, sizeof pages_groups_lag_js},
     {"pages/groups/list.js", pages_groups_list_js, sizeof pages_groups_list_js},
     {"pages/groups/progress.js", pages_groups_progress_js, sizeof pages_groups_progress_js},

@@ -54,9 +54,10 @@ const resetFields = (group) => [
 export function resetOffsets(group, given = {}) {
   const query = { id: group.id };
   const running = group.members.length > 0 && ` Stop its ${plural(group.members.length, "member")} first.`;
+  const forgets = group.type === "share" && " It forgets which later records it has finished.";
   change({
     title: "Reset offsets",
-    text: ["The group continues at the new offsets, so it skips records or reads them again.", running],
+    text: ["The group continues at the new offsets, so it skips records or reads them again.", forgets, running],
     fields: resetFields(group).map((field) => ({ ...field, value: given[field.name] })),
     submit: "Reset offsets",
     destructive: true,
@@ -96,10 +97,10 @@ export function resetOffsets(group, given = {}) {
 
 /** @param {API.GroupDetails} group */
 export function deleteOffsets(group) {
+  const config = group.type === "share" ? "share.auto.offset.reset" : "auto.offset.reset";
   change({
     title: "Delete offsets",
-    text:
-      "The group forgets how far it has read the topic. If it subscribes again, auto.offset.reset decides where it starts.",
+    text: `The group forgets how far it has read the topic. If it subscribes again, ${config} decides where it starts.`,
     fields: [{ name: "topic", label: "Topic", options: topicsOf(group) }],
     submit: "Delete offsets",
     destructive: true,

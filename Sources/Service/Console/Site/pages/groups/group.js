@@ -27,12 +27,14 @@ import { addRule, checkRules, ruleColumns } from "../alerts/rules.js";
 import { configsTab } from "../configs.js";
 import { findingList } from "../findings.js";
 import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
+import { deliveryColumns, notReady, stalledPartitions, taskColumns, topology } from "./kinds.js";
 import { lagColumns } from "./lag.js";
 import { groupState } from "./list.js";
 import { lagCharts, observe, stuckPartitions } from "./progress.js";
 
 /** @param {View} view @param {API.GroupDetails} group */
 function offsets(view, group) {
+  const isQueue = group.type === "share";
   const clients = new Map(group.members.map(({ id, client_id }) => [id, client_id]));
   /** @param {API.GroupOffset} row */
   const committed = ({ topic, partition, committed: at }) =>
@@ -42,16 +44,17 @@ function offsets(view, group) {
   return pagedTable(view, "partitions", localPage(view, group.offsets, ({ topic }) => topic), [
     { title: "Topic", kind: "wide", cell: ({ topic }) => topicLink(topic) },
     { title: "Partition", kind: "number", cell: ({ partition }) => partition },
-    {
+    !isQueue && {
       title: "Read by",
       minor: true,
       cell: ({ member }) =>
         member === null ? MISSING : h("span.clipped", { title: member }, name(clients.get(member) ?? member)),
     },
-    { title: "Committed", kind: "number", minor: true, cell: committed },
+    { title: isQueue ? "Start offset" : "Committed", kind: "number", minor: true, cell: committed },
     { title: "End offset", kind: "number", minor: true, cell: ({ end }) => count(end) },
+    ...(isQueue ? deliveryColumns : []),
     ...lagColumns(group.offsets).map((column) => ({ ...column, sort: undefined })),
-  ], empty("No offsets", "The group has not committed an offset."));
+  ], empty("No offsets", isQueue ? "The group has not begun to read." : "The group has not committed an offset."));
 }
 
 /** @param {API.PartitionName[]} assignment */
@@ -73,7 +76,8 @@ function members(view, group) {
     },
     { title: "Host", cell: ({ host }) => host.replace(/^\//, "") },
     { title: "Member id", kind: "text", minor: true, cell: ({ id }) => muted(mono(id)) },
-    { title: "Assignment", kind: "text", cell: ({ assignment }) => assigned(assignment) },
+    group.type !== "streams" && { title: "Assignment", kind: "text", cell: ({ assignment }) => assigned(assignment) },
+    ...(group.type === "streams" ? taskColumns : []),
   ], empty("No members", "No consumer of this group is running."));
 }
 
@@ -107,22 +111,33 @@ function content(view, group, allows) {
       allows("DELETE") && ["Delete group", () => deleteGroup(group), "danger"],
     ]),
   ];
+  /** @type {Parameters<typeof tabs>[3]} */
+  const sections = [
+    ["offsets", "Offsets", () => [lagCharts(), offsets(view, group)]],
+    ["members", "Members", () => members(view, group)],
+    ["topology", "Topology", () => topology(view, group)],
+    ["rebalances", "Rebalances", () => rebalances(view, group)],
+    ["configs", "Configs", () => null],
+  ];
+  const text = ["share", "streams"].includes(group.type) && `${words(group.type)} group`;
   return [
-    heading(name(id), { parent: ["groups", "Groups"], actions }),
+    heading(name(id), { parent: ["groups", "Groups"], text, actions }),
     stats([
       { label: "State", value: groupState(group.state), note: ["coordinated by ", brokerLink(group.coordinator)] },
       { label: "Members", value: count(group.members.length), note: group.assignor && `${group.assignor} assignor` },
       { label: "Lag in records", value: count(lag.records) },
       { label: "Lag in bytes", value: bytes(lag.bytes) },
-      { label: "Lag in time", value: duration(lag.seconds), note: "of the oldest unread record" },
+      {
+        label: "Lag in time",
+        value: duration(lag.seconds),
+        note: `of the oldest ${group.type === "share" ? "unfinished" : "unread"} record`,
+      },
     ]),
-    h("div.slot", stuckPartitions(group, allows("READ"))),
-    tabs(view, "group", { id }, [
-      ["offsets", "Offsets", () => [lagCharts(), offsets(view, group)]],
-      ["members", "Members", () => members(view, group)],
-      ["rebalances", "Rebalances", () => rebalances(view, group)],
-      ["configs", "Configs", () => null],
-    ]),
+    h(
+      "div.slot",
+      group.type === "share" ? stalledPartitions(group) : notReady(group) || stuckPartitions(group, allows("READ")),
+    ),
+    tabs(view, "group", { id }, sections.filter(([tab]) => tab !== "topology" || group.type === "streams")),
   ];
 }
 

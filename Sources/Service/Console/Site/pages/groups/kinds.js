@@ -1,0 +1,71 @@
+// What only share groups and streams groups show.
+
+import { h } from "../../core/dom.js";
+import { count, duration, MISSING } from "../../core/format.js";
+import { href } from "../../core/router.js";
+import { empty } from "../../ui/states.js";
+import { localPage, pagedTable } from "../../ui/table.js";
+import { mono, muted, name, notice, topicLink } from "../../ui/widgets.js";
+
+/** A busy queue is at its limit of locks for shorter times. */
+const STALLED_SECONDS = 30;
+
+/** If more partitions are stalled, the table has the others. */
+const STALLED_SHOWN = 3;
+
+/** @type {Column<API.GroupOffset>[]} */
+export const deliveryColumns = [
+  { title: "In flight", kind: "number", cell: ({ in_flight }) => count(in_flight) },
+  { title: "Redelivered", kind: "number", minor: true, cell: ({ redelivered }) => count(redelivered) },
+];
+
+/** Names the partitions of a share group in which new records wait for an old one. @param {API.GroupDetails} group */
+export function stalledPartitions({ offsets }) {
+  const stalled = offsets.filter(({ stalled_seconds }) => (stalled_seconds ?? 0) >= STALLED_SECONDS);
+  return stalled.length > 0 && notice(
+    "warn",
+    stalled.slice(0, STALLED_SHOWN).map(({ topic, partition, committed, stalled_seconds }) =>
+      h(
+        "p",
+        h("strong", `${topic}-${partition} is at its limit of locks. `),
+        `For ${duration(stalled_seconds)}, new records have waited until a consumer finishes `,
+        h(
+          "a",
+          { href: href("topic", { name: topic, partitions: partition, from: "offset", at: committed }) },
+          `the record at offset ${count(committed)}`,
+        ),
+        ". If such jobs are normal, raise share.partition.max.record.locks in the configs.",
+      )
+    ),
+  );
+}
+
+/** @param {API.GroupDetails} group */
+export function notReady({ state, not_ready }) {
+  const cause = not_ready ?? "Its topics are missing or do not fit. The log of the application names them.";
+  return state === "NotReady" && notice("warn", h("p", h("strong", "No member has a task. "), cause));
+}
+
+/** @param {API.StreamsTask[]} tasks */
+const taskNames = (tasks = []) =>
+  tasks.length === 0 ? muted("none") : mono(tasks.map((task) => `${task.subtopology}_${task.partition}`).join(" "));
+
+/** @type {Column<API.GroupMember>[]} */
+export const taskColumns = [
+  { title: "Process", kind: "text", minor: true, cell: ({ tasks }) => muted(mono(tasks?.process_id)) },
+  { title: "Active tasks", kind: "text", cell: ({ tasks }) => taskNames(tasks?.active) },
+  { title: "Standby tasks", kind: "text", cell: ({ tasks }) => taskNames(tasks?.standby) },
+];
+
+/** @param {string[]} topics */
+const topicList = (topics) => topics.length === 0 ? MISSING : topics.map((topic) => h("div", topicLink(topic)));
+
+/** @param {View} view @param {API.GroupDetails} group */
+export function topology(view, group) {
+  return pagedTable(view, "subtopologies", localPage(view, group.topology ?? [], ({ id }) => id), [
+    { title: "Subtopology", cell: ({ id }) => name(id) },
+    { title: "Reads", kind: "text", cell: (part) => topicList([...part.source_topics, ...part.repartition_sources]) },
+    { title: "Repartitions to", kind: "text", cell: (part) => topicList(part.repartition_sinks) },
+    { title: "Changelogs", kind: "text", minor: true, cell: (part) => topicList(part.changelogs) },
+  ], empty("No topology", "The first member that joins brings it."));
+}
