@@ -8,34 +8,11 @@ import uuid
 import pytest
 from cluster import wait_until
 from messages import Connection
+from share_groups import ACCEPT, REJECT, RELEASE, RENEW, Session
 from tools import needs_kafka
 from wire import Wire, batch
 
 pytestmark = [needs_kafka, pytest.mark.long]
-
-ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
-
-
-class Session:
-    def __init__(self, port, group, topic_id, member):
-        self.connection, self.topic_id, self.epoch = Connection(port), topic_id, 0
-        self.names = {"GroupId": group, "MemberId": member}
-
-    def ask(self, api, acknowledgements=(), skew=0, **fields):
-        """The errors, and the delivery count of each acquired offset."""
-        batches = [{"FirstOffset": first, "LastOffset": last, "AcknowledgeTypes": types} for first, last, types in acknowledgements]
-        topics = [{"TopicId": self.topic_id, "Partitions": [{"PartitionIndex": 0, "AcknowledgementBatches": batches}]}]
-        response = self.connection.ask(api, 2, **self.names, ShareSessionEpoch=self.epoch + skew, Topics=topics, **fields)
-        if response["ErrorCode"] != 0:
-            return (response["ErrorCode"],), {}
-        self.epoch += 1
-        found = [one for topic in response["Responses"] for one in topic["Partitions"]]
-        errors = tuple(code for one in found for code in (one["ErrorCode"], one.get("AcknowledgeErrorCode")) if code)
-        return errors, {offset: each["DeliveryCount"] for one in found for each in one.get("AcquiredRecords", [])
-                        for offset in range(each["FirstOffset"], each["LastOffset"] + 1)}
-
-    def fetch(self, count, is_exact, wait):
-        return self.ask("ShareFetch", MaxWaitMs=wait, MinBytes=1, MaxRecords=count, BatchSize=500, ShareAcquireMode=int(is_exact))
 
 
 def prepare(port, name):

@@ -6,20 +6,16 @@ import json
 import shlex
 import subprocess
 import threading
-import uuid
 from pathlib import Path
 
 import pytest
 from cluster import KAFKA, kafka_home, kafka_tool, wait_until
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
-from messages import Connection
+from share_groups import QUICK, new_group, offsets, write
 from tools import SOURCE_ADDRESS, needs_kafka
 from topics import leader, new_topic
 
-QUICK = ["group.share.heartbeat.interval.ms=300", "group.share.min.heartbeat.interval.ms=300", "group.share.assignment.interval.ms=0",
-         "share.coordinator.state.topic.num.partitions=3"]
 KILLS = """\
 summary: Each node is killed, with its leaders and coordinators.
 topics: [{ name: orders, partitions: 6 }]
@@ -28,40 +24,6 @@ faults: [{ at: 1 s, kill: next, for: 2 s, times: 3, every: 7 s }]
 expect: { lost: 0, duplicated: 0 }
 """
 quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])
-
-
-def new_group(cluster, **configs):
-    """A share group that reads from the beginning, as all running brokers know."""
-    name = f"q-{uuid.uuid4().hex[:12]}"
-    entries = [ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET)
-               for key, value in {"share.auto.offset.reset": "earliest", **configs}.items()]
-    admin, resource = AdminClient(cluster.settings()), ConfigResource(ResourceType.GROUP, name, incremental_configs=entries)
-    admin.incremental_alter_configs([resource])[resource].result(20)
-
-    def knows(node):
-        with Connection(cluster.port + node) as connection:
-            wanted = [{"ResourceType": 32, "ResourceName": name, "ConfigurationKeys": ["share.auto.offset.reset"]}]
-            return "earliest" in repr(connection.ask("DescribeConfigs", 4, Resources=wanted))
-    wait_until(lambda: all(map(knows, cluster.processes)), 20, "the configs are known")
-    return name
-
-
-def write(cluster, topic, values, partitions=1):
-    producer = Producer({**cluster.settings(), "enable.idempotence": True})
-    for index, value in enumerate(values):
-        producer.produce(topic, value, partition=index % partitions)
-    assert producer.flush(60) == 0
-
-
-def offsets(cluster, group):
-    """The start offset and the lag of each partition; None while the group has no coordinator."""
-    for node in cluster.processes:
-        with Connection(cluster.port + node) as connection:
-            [found] = connection.ask("DescribeShareGroupOffsets", 1, Groups=[{"GroupId": group, "Topics": None}])["Groups"]
-        if found["ErrorCode"] == 0:
-            partitions = sorted((one for topic in found["Topics"] for one in topic["Partitions"]), key=lambda one: one["PartitionIndex"])
-            return [(one["StartOffset"], one["Lag"]) for one in partitions]
-    return None
 
 
 @contextlib.contextmanager
