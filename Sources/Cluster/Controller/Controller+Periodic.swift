@@ -31,9 +31,9 @@ extension Controller {
         var draft = self.draft(at: appendOffset)
         var verdict: Verdict?
         for (broker, end) in self.awaited where end <= now {
-            // A broker whose disk hangs goes on sending heartbeats.
             let deadline = self.sessions.deadline(of: broker)
             if deadline > now { self.awaited[broker] = deadline } else { self.endWait(for: broker) }
+            if deadline > now, self.lingering.insert(broker).inserted { self.schedule.electUncleanly() }
         }
         if let gone = self.brokerToFence(now: now) {
             verdict = self.sessions.verdict(on: gone, now: now)

@@ -25,6 +25,8 @@ package struct Controller: ReplicatedStateMachine {
     var judge: FailoverJudge
     /// The brokers that were fenced early, and when their sessions may expire.
     var awaited: [NodeID: Instant] = [:]
+    /// Those of `awaited` that have renewed their sessions, as a broker does whose disk hangs.
+    var lingering: Set<NodeID> = []
     /// That of the image, which would parse it for each partition.
     private(set) var suspected: Set<NodeID>
     var schedule: Schedule
@@ -67,9 +69,7 @@ package struct Controller: ReplicatedStateMachine {
             self.sessions.registered(id, epoch: broker.epoch, at: Offset(broker.epoch.rawValue))
             if broker.isFenced { self.sessions.fenced(id, at: image.lastOffset) }
         }
-        for id in self.suspected where image.brokers[id]?.isFenced == true {
-            self.awaited[id] = self.sessions.deadline(of: id)
-        }
+        for id in image.fencedSuspects { self.awaited[id] = self.sessions.deadline(of: id) }
         if !image.brokers(in: .demoted).isEmpty { self.schedule.demote() }
         image.topics.forEach { _, topic in self.noteName(topic.name) }
         for (_, token) in image.delegationTokens { self.tokenCounts.replace(nil, by: token) }
@@ -144,6 +144,7 @@ package struct Controller: ReplicatedStateMachine {
     /// Unclean elections no longer wait for a broker that was fenced early.
     mutating func endWait(for broker: NodeID) {
         self.awaited[broker] = nil
+        self.lingering.remove(broker)
         self.schedule.electUncleanly()
     }
 
@@ -152,7 +153,8 @@ package struct Controller: ReplicatedStateMachine {
         PartitionPolicy(
             nodeID: self.configuration.nodeID, minInsyncReplicas: self.configuration.minInsyncReplicas,
             isUncleanLeaderElectionEnabled: self.configuration.isUncleanLeaderElectionEnabled,
-            awaited: Set(self.awaited.keys), suspected: self.suspected)
+            awaited: Set(self.awaited.keys).subtracting(self.lingering), lingering: self.lingering,
+            suspected: self.suspected)
     }
 
     func draft(at offset: Offset) -> RecordDraft {

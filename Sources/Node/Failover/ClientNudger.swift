@@ -3,7 +3,6 @@ package import Broker
 package import ClusterMetadata
 import Configuration
 package import EventLoop
-import Liveness
 import Serving
 
 /// Nudges the clients of this broker when another one was fenced early.
@@ -24,9 +23,8 @@ package final class ClientNudger: NodeComponent {
 
     package func replicasUpdated(_ publication: MetadataPublication) {
         let (image, before) = (publication.image, self.services.metadata.current.image)
-        let silent = publication.delta.changedBrokers.filter { id in
-            image.brokers[id]?.isFenced == true && before.brokers[id]?.isActive == true
-                && SuspicionCauses(image).byBroker[id]?.action == .fence && id != self.services.configuration.nodeID
+        let silent = publication.delta.changedBrokers.intersection(image.fencedSuspects).filter {
+            before.brokers[$0]?.isActive == true && $0 != self.services.configuration.nodeID
         }
         guard !silent.isEmpty else { return }
         let configuration = FailoverConfiguration(

@@ -101,10 +101,9 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         self.registrations = image.brokers
         self.watch.peers.follow(image, as: self.localID)
         self.links.keep(only: self.configuration.brokerSilence == nil ? [] : self.watch.peers.brokers)
-        let own = image.brokers[self.localID]
         self.isConvicted =
-            own?.epoch == self.services.brokerEpoch && own?.isFenced == true
-            && image.suspectedBrokers.contains(self.localID)
+            image.brokers[self.localID]?.epoch == self.services.brokerEpoch
+            && image.fencedSuspects.contains(self.localID)
         if self.timer == nil { self.tick() }
     }
 

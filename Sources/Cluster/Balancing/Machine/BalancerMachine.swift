@@ -353,13 +353,14 @@ package struct BalancerMachine: Sendable {
     /// Removes the next partitions that wait for an election, and returns those whose preferred leader can lead.
     private mutating func takeElections() -> [TopicPartition] {
         var elected: [TopicPartition] = []
+        let suspected = self.image.suspectedBrokers
         for id in self.elections.sorted() where elected.count < MoveQueue.batchMax {
             self.elections.remove(id)
             guard let topic = self.image.topic(id: id.topicID), let state = topic[id.partition], !state.isReassigning
             else { continue }
             let preferred = self.image.preferredLeader(of: state, topic: topic.name)
             guard state.leader != preferred, state.isr.contains(preferred), self.image.isActive(preferred),
-                !self.membership.decommissioned.contains(preferred), !self.image.suspectedBrokers.contains(preferred)
+                !self.membership.decommissioned.contains(preferred), !suspected.contains(preferred)
             else { continue }
             elected.append(TopicPartition(topic: topic.name, partition: id.partition))
         }

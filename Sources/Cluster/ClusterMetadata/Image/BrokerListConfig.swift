@@ -30,4 +30,7 @@ extension MetadataImage {
 
     /// The suspected brokers, including the demoted ones.
     package var suspectedBrokers: Set<NodeID> { self.brokers(in: .suspected).union(self.brokers(in: .demoted)) }
+
+    /// The suspected brokers that are fenced. Their sessions need not have expired.
+    package var fencedSuspects: Set<NodeID> { self.suspectedBrokers.filter { self.brokers[$0]?.isFenced == true } }
 }

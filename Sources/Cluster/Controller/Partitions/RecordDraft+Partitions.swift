@@ -20,9 +20,7 @@ extension RecordDraft {
             isELREnabled: self.image.isELREnabled,
             preference: self.image.leaderPreference(ofTopic: topic.name))
         change.suspected = policy.suspected
-        if policy.allowsUncleanElection(of: topic.name, in: self.image),
-            policy.awaited.isDisjoint(with: before.replicas)
-        {
+        if policy.allowsUncleanElection(of: topic.name, in: self.image), !policy.awaitsReplica(of: before) {
             change.election = .unclean
         }
         return change

@@ -7,8 +7,10 @@ struct PartitionPolicy: Sendable {
     let nodeID: NodeID
     let minInsyncReplicas: Int
     let isUncleanLeaderElectionEnabled: Bool
-    /// Fenced brokers whose sessions have not expired. No unclean election gives up what they have.
+    /// Brokers that were fenced early, less than a session ago.
     var awaited: Set<NodeID> = []
+    /// Brokers that were fenced early before that, and still send heartbeats.
+    var lingering: Set<NodeID> = []
     /// Brokers that are the last choice as leaders.
     var suspected: Set<NodeID> = []
 
@@ -19,6 +21,12 @@ struct PartitionPolicy: Sendable {
     func minInsyncReplicas(of topic: TopicImage, in image: MetadataImage) -> Int {
         let configured = image.dynamicValue(topic: topic.name, key: Self.minInsyncReplicasKey).flatMap { Int($0) }
         return min(configured ?? self.minInsyncReplicas, topic.partitions.first?.replicas.count ?? .max)
+    }
+
+    /// Whether an unclean election would give up records that only an early fence has put out of reach.
+    func awaitsReplica(of partition: PartitionState) -> Bool {
+        !self.awaited.isDisjoint(with: partition.replicas) || !self.lingering.isDisjoint(with: partition.isr)
+            || !self.lingering.isDisjoint(with: partition.eligibleLeaders)
     }
 
     /// Whether unclean elections are allowed.

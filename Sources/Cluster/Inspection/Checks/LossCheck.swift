@@ -13,7 +13,9 @@ enum LossCheck {
     static func observation(in image: MetadataImage, at time: Timestamp, pace: Pace) -> Observation? {
         let reports = LossReportStore.all(in: image)
         // The many partitions of internal topics must not hide those of users.
-        let all = reports.filter { !$0.topic.hasPrefix("__") } + reports.filter { $0.topic.hasPrefix("__") }
+        let all =
+            reports.filter { !InternalTopic.isInternal($0.topic) }
+            + reports.filter { InternalTopic.isInternal($0.topic) }
         let recent = all.filter { $0.isAlarming && time - $0.changedAt < pace.minutes(Self.minutes).milliseconds }
         guard !recent.isEmpty else { return nil }
         let certain = recent.filter { $0.verdict == .certain }

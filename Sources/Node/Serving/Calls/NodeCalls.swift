@@ -222,9 +222,7 @@ package final class NodeCalls: NodeComponent {
         guard !publication.delta.changedBrokers.isEmpty else { return }
         let image = publication.image
         // Calls to a broker that has fallen silent would wait for their timeouts.
-        let silent = publication.delta.changedBrokers.intersection(image.suspectedBrokers).filter {
-            image.brokers[$0]?.isFenced == true
-        }
+        let silent = publication.delta.changedBrokers.intersection(image.fencedSuspects)
         let nodes = Set(image.brokers.keys).union(image.controllers.keys).subtracting(silent)
         for links in self.links { links.keep(only: nodes) }
     }

@@ -141,6 +141,28 @@ struct FailoverScenarios {
         }
     }
 
+    @Test("A hung broker holds off an unclean election only where it has all committed records")
+    func hungReplica() throws {
+        try Scenario.run(self.split.with("replica.lag.time.max.ms", "500")) { s in
+            let settings = ["unclean.leader.election.enable": "true", "min.insync.replicas": "1"]
+            let behind = try self.events(s, on: [2, 1, 3], settings)
+            let complete = try s.topic("complete", on: [1, 3], settings)
+            try s.inflict(.kill(3))
+            try s.write(to: complete)
+            try s.inflict(.hangWrites(1))
+            _ = try self.failover(s, of: behind, from: 1)
+            try s.wait(until: "1 is fenced") { s.committedMetadata.fencedSuspects == [1] }
+            try s.inflict(.kill(2))
+            try s.wait(until: "it has no leader") { s.committedMetadata.partition(behind)?.hasLeader == false }
+            s.expectLoss(in: behind)
+            try s.undo(.kill(3))
+            try s.wait(until: "3 leads") { s.committedMetadata.partition(behind)?.leader == 3 }
+            try s.pass(.seconds(20))
+            #expect(s.committedMetadata.fencedSuspects == [1])
+            #expect(s.committedMetadata.partition(complete)?.hasLeader == false)
+        }
+    }
+
     @Test("A consumer of a healthy broker is told to ask for metadata", arguments: ["all", "none"])
     func nudge(audience: String) throws {
         try Scenario.run(self.split.with("apus.failover.nudge", audience)) { s in
