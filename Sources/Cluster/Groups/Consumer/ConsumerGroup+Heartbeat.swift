@@ -58,7 +58,7 @@ extension ConsumerGroup {
     // MARK: - Admission
 
     /// Members choose their ids, which are hashed for each of their partitions. Generated ids are a little shorter.
-    private static let memberIDBytesMax = 1100
+    static let memberIDBytesMax = 1100
 
     func checkRoom(for memberID: String, _ configuration: GroupConfiguration) throws(GroupRefusal) {
         guard memberID.utf8.count <= Self.memberIDBytesMax else {

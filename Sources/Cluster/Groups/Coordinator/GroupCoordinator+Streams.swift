@@ -48,7 +48,8 @@ extension GroupCoordinator {
         var description = StreamsGroupDescribeResponse.DescribedGroup()
         description.groupId = id.text
         description.errorCode = id.text.isEmpty ? .invalidGroupID : .groupIDNotFound
-        description.errorMessage = self.noGroup(id, of: .streams).message
+        description.errorMessage =
+            id.text.isEmpty ? "The group id must not be empty." : self.noGroup(id, of: .streams).message
         return description
     }
 

@@ -74,10 +74,12 @@ extension StreamsGroup {
         guard let sent, let own = self.topology else { return sent }
         guard !sent.isSame(as: own) else { return nil }
         guard !self.isEmpty else { return sent }
-        guard sent.epoch < own.epoch else {
+        // The member's rights were checked for the topics that it has named.
+        guard sent.epoch < own.epoch, Set(sent.requiredTopics).isSuperset(of: own.requiredTopics) else {
             throw GroupRefusal(
                 .invalidRequest,
-                "Group \(self.id) has members with another topology. Stop all of them before you start the new version."
+                "Group \(self.id) has members with another topology. Stop all of them, and wait until the group "
+                    + "is Empty."
             )
         }
         return nil
@@ -98,7 +100,7 @@ extension StreamsGroup {
 extension StreamsGroupHeartbeatRequest {
     private static let tagsMax = 100
     /// Ids are hashed for each task of a member, and all these strings are stored.
-    private static let textBytesMax = 1100
+    private static let textBytesMax = ConsumerGroup.memberIDBytesMax
 
     /// What is wrong with the request, whatever the state of its group; nil if it is valid.
     var problem: String? {

@@ -17,7 +17,7 @@ extension StreamsGroup {
         description.members = self.sortedMembers.map(self.describe)
         description.topology = self.topology.map { topology in
             // Until the topics are ready, the partition counts are those that the application has stated.
-            let layout = self.isReady ? self.checked?.layout ?? TopologyLayout(topology, image) : nil
+            let layout = self.isReady ? TopologyLayout(topology, image) : nil
             return Self.describe(topology, counts: layout?.obstacle == nil ? layout?.internalCounts ?? [:] : [:])
         }
         return description

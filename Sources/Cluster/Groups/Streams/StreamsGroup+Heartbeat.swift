@@ -5,6 +5,7 @@ import KafkaStoredMessages
 import StateMachine
 
 extension StreamsGroup {
+    typealias Endpoint = StreamsGroupHeartbeatResponse.EndpointToPartitions
     private typealias Status = TopologyLayout.Obstacle
 
     /// How often members of version 1 and later report their task offsets.
@@ -34,7 +35,7 @@ extension StreamsGroup {
             metadataHash: hash, readyTopologyEpoch: layout.obstacle == nil ? topology.epoch : -1,
             standbyCount: standbyCount)
         let epoch = self.renewEpoch(for: change, basis, &turn)
-        self.noteReports(of: request, &environment, &turn)
+        self.noteReports(of: request, in: layout, &environment, &turn)
         let delay = self.delay(ofEpoch: epoch, environment, turn)
         var target = (epoch: self.targetEpoch, replicas: change.stored.flatMap { self.targets[$0.id] } ?? [])
         if delay == nil, GroupEpoch.has(epoch, passed: self.targetEpoch) {
@@ -63,6 +64,7 @@ extension StreamsGroup {
         let hash = topics.hash(of: topology.requiredTopics)
         let layout = known.flatMap { $0.hash == hash ? $0.layout : nil } ?? TopologyLayout(topology, topics.image)
         if isStored { self.checked = (topics.revision, hash, layout) }
+        if known?.hash != hash { self.memberEndpoints = [:] }
         return (hash, layout)
     }
 
@@ -161,10 +163,14 @@ extension StreamsGroup {
 
     /// Notes what is not stored in the log.
     private mutating func noteReports(
-        of request: StreamsGroupHeartbeatRequest, _ environment: inout ConsumerEnvironment, _ turn: inout Turn
+        of request: StreamsGroupHeartbeatRequest, in layout: TopologyLayout, _ environment: inout ConsumerEnvironment,
+        _ turn: inout Turn
     ) {
-        if self.isEmpty {
+        // Static members keep their places when the application has shut down.
+        if request.memberEpoch == 0, self.members.values.allSatisfy({ $0.epoch == ConsumerMember.awayEpoch }) {
             self.shutdownRequester = nil
+        }
+        if self.isEmpty {
             let timer = GroupTimer(group: self.id, purpose: .initialDelay)
             let setting = turn.configuration.streamsInitialDelay
             let initialDelay = setting.value(of: self.id, environment.topics.image) ?? setting.value
@@ -173,15 +179,19 @@ extension StreamsGroup {
             }
         }
         self.noteShutdown(of: request)
-        // Only tasks that a group can have are worth their memory.
-        func plausible(_ offset: StreamsGroupHeartbeatRequest.TaskOffset) -> Bool {
-            offset.subtopologyId.utf8.count <= StreamsTopology.idBytesMax
+        // Only the tasks of the group are worth their memory.
+        func known(_ offsets: [StreamsGroupHeartbeatRequest.TaskOffset]) -> [StreamsGroupHeartbeatRequest.TaskOffset] {
+            var seen: Set<StreamsTask> = []
+            return offsets.filter {
+                let task = StreamsTask($0.subtopologyId, $0.partition)
+                return layout.contains(task) && seen.insert(task).inserted
+            }
         }
         if let offsets = request.taskOffsets {
-            self.progress[request.memberId, default: Progress()].offsets = offsets.filter(plausible)
+            self.progress[request.memberId, default: Progress()].offsets = known(offsets)
         }
         if let offsets = request.taskEndOffsets {
-            self.progress[request.memberId, default: Progress()].endOffsets = offsets.filter(plausible)
+            self.progress[request.memberId, default: Progress()].endOffsets = known(offsets)
         }
     }
 
@@ -214,9 +224,31 @@ extension StreamsGroup {
         }
         response.endpointInformationEpoch = self.endpointEpoch
         if request.endpointInformationEpoch != self.endpointEpoch {
-            response.partitionsByUserEndpoint = self.sortedMembers(with: change).compactMap { $0.endpoint(in: layout) }
+            response.partitionsByUserEndpoint = self.endpoints(after: change, in: layout)
         }
         return response
+    }
+
+    /// One entry for all threads of a process, because clients before 4.4 keep only the last entry of an endpoint.
+    private mutating func endpoints(after change: StreamsMemberChange, in layout: TopologyLayout) -> [Endpoint] {
+        var endpoints: [Endpoint] = []
+        var places: [ExactText: Int] = [:]
+        for member in self.sortedMembers(with: change) {
+            let isStored = member.id != change.member.id
+            guard let own = (isStored ? self.memberEndpoints[member.id] : nil) ?? member.endpoint(in: layout) else {
+                continue
+            }
+            if isStored { self.memberEndpoints[member.id] = own }
+            let address = ExactText("\(own.userEndpoint.host):\(own.userEndpoint.port)")
+            if let place = places[address] {
+                endpoints[place].activePartitions += own.activePartitions
+                endpoints[place].standbyPartitions += own.standbyPartitions
+            } else {
+                places[address] = endpoints.count
+                endpoints.append(own)
+            }
+        }
+        return endpoints
     }
 
     private func statuses(

@@ -46,6 +46,8 @@ struct StreamsGroup: ReconcilingGroup, Sendable {
     var shutdownRequester: String?
     /// Incremented when endpoints or their partitions change. Not stored.
     var endpointEpoch: Int32 = 0
+    /// The endpoints of unchanged members in the current layout, by member id. Not stored.
+    var memberEndpoints: [String: Endpoint] = [:]
     /// What members have reported, by member id. Not stored.
     var progress: [String: Progress] = [:]
 
@@ -150,6 +152,7 @@ extension StreamsGroup {
     private mutating func takeMember(_ id: String) -> StreamsMember? {
         guard let member = self.members.removeValue(forKey: id) else { return nil }
         self.holders.count(member, -1)
+        self.memberEndpoints[id] = nil
         if let instance = member.instanceID, self.instances[instance] == id { self.instances[instance] = nil }
         return member
     }

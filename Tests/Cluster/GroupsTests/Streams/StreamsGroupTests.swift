@@ -155,6 +155,33 @@ import Testing
         #expect(try harness.stream(.join("a")).codes == [])
     }
 
+    @Test("A request to shut down ends when all static members have left")
+    func shutdownOfStaticMembers() throws {
+        let harness = try GroupHarness.streams()
+        _ = try harness.stream(.join("a").with { $0.instanceId = "i" })
+        _ = try harness.stream(.beat("a", -2).with { ($0.instanceId, $0.shutdownApplication) = ("i", true) })
+        #expect(try harness.stream(.join("b", process: "a").with { $0.instanceId = "i" }).codes == [])
+    }
+
+    @Test("An older topology must name the topics of the group, because the rights on those were checked")
+    func olderTopology() throws {
+        let harness = try GroupHarness.streams()
+        _ = try harness.stream(.join("a", topologyEpoch: 1))
+        #expect(try harness.stream(.join("b", [])).errorCode == .invalidRequest)
+        #expect(try harness.stream(.join("b", topologyEpoch: -1)).errorCode == .streamsInvalidTopology)
+    }
+
+    @Test("The threads of a process share one entry of its endpoint")
+    func sharedEndpoint() throws {
+        let harness = try GroupHarness.streams()
+        try harness.settleTwo()
+        var endpoint = StreamsRequest.Endpoint()
+        endpoint.host = "host"
+        _ = try harness.stream(.beat("a", 3).with { $0.userEndpoint = endpoint })
+        let entries = try harness.stream(.beat("b", 3).with { $0.userEndpoint = endpoint }).partitionsByUserEndpoint
+        #expect(entries?.map { $0.activePartitions.flatMap(\.partitions) } == [[0, 1, 2, 3]])
+    }
+
     @Test("The first heartbeat of a group can request a shutdown and report task offsets")
     func reportsOfFirstMember() throws {
         let harness = try GroupHarness.streams()
@@ -163,7 +190,7 @@ import Testing
         offset.offset = 70
         let join = StreamsRequest.join("a").with {
             $0.shutdownApplication = true
-            $0.taskOffsets = [offset]
+            $0.taskOffsets = [offset, offset, StreamsRequest.TaskOffset()]
         }
         #expect(try harness.stream(join, version: 1).taskOffsetIntervalMs == 60_000)
         #expect(try harness.stream(.beat("a", 2)).codes == [.shutdownApplication])

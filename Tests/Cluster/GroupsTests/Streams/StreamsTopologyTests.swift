@@ -148,7 +148,7 @@ import Testing
         for epoch: Int32 in [1, 2] {
             #expect(try harness.stream(.join("b", other, topologyEpoch: epoch)).errorCode == .invalidRequest)
         }
-        #expect(try harness.stream(.join("b", other)).codes == [.staleTopology])
+        #expect(try harness.stream(.join("b", [.counting, .init("1", sources: ["u"])])).codes == [.staleTopology])
         _ = try harness.stream(.beat("a", -1))
         #expect(try harness.stream(.beat("b", 3)).activeTasks?.map(\.partitions) == [[0, 1, 2, 3]])
         _ = try harness.stream(.beat("b", -1))

@@ -68,7 +68,7 @@ package struct StickyAssignor {
         var positions: [StreamsTask: Int] = [:]
         // Dealing the stateful tasks first spreads them evenly.
         for subtopology in subtopologies.filter(\.isStateful) + subtopologies.filter({ !$0.isStateful }) {
-            for partition in 0..<max(subtopology.taskCount, 0) {
+            for partition in 0..<subtopology.taskCount {
                 let task = StreamsTask(subtopology.id, PartitionIndex(rawValue: partition))
                 positions[task] = self.placements.count
                 self.placements.append(Placement(task: task, isStateful: subtopology.isStateful))

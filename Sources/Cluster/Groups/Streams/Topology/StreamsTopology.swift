@@ -44,8 +44,9 @@ extension StreamsTopology.Subtopology {
 // MARK: - Requests
 
 extension StreamsTopology {
-    /// The most tasks of a group. The target assignment with two standbys then fits into one batch of the log.
     static let tasksMax = 50_000
+    /// The target assignment is one batch of the log, of at most 1 MiB.
+    static let targetBytesMax = 700 << 10
     /// The most partitions that a group reads. The response with the endpoints lists all of them.
     static let inputPartitionsMax = 500_000
     private static let subtopologiesMax = 2000
@@ -61,6 +62,9 @@ extension StreamsTopology {
                 .streamsInvalidTopology,
                 "A topology may have \(Self.subtopologiesMax) subtopologies and \(Self.bytesMax) bytes of names and "
                     + "configs at most. Split the application.")
+        }
+        guard sent.epoch >= 0 else {
+            throw GroupRefusal(.streamsInvalidTopology, "The epoch of a topology must not be negative.")
         }
         var value = StreamsGroupTopologyValue()
         value.epoch = sent.epoch

@@ -81,6 +81,7 @@ struct TopologyLayout: Sendable {
     private mutating func countTasks(_ topology: StreamsTopology, _ existing: (String) -> Int32?) throws(Obstacle) {
         var taskTotal = 0
         var partitionTotal = 0
+        var targetBytes = 0
         for subtopology in topology.sortedSubtopologies {
             let id = subtopology.subtopologyId
             let inputs = Set(subtopology.inputs).sorted().map {
@@ -94,12 +95,19 @@ struct TopologyLayout: Sendable {
                 StickyAssignor.Subtopology(
                     id: id, taskCount: taskCount, isStateful: !subtopology.stateChangelogTopics.isEmpty))
             taskTotal += Int(taskCount)
+            // At worst, each of up to three replicas is in a list of its own.
+            targetBytes += Int(taskCount) * (subtopology.stateChangelogTopics.isEmpty ? 1 : 3) * (id.utf8.count + 7)
             partitionTotal += inputs.reduce(0) { $0 + Int($1.partitionCount) }
         }
         guard taskTotal <= StreamsTopology.tasksMax, partitionTotal <= StreamsTopology.inputPartitionsMax else {
             throw Self.misfit(
                 "The topology has \(taskTotal) tasks that read \(partitionTotal) partitions. The limits are "
                     + "\(StreamsTopology.tasksMax) and \(StreamsTopology.inputPartitionsMax). Split the application.")
+        }
+        guard targetBytes <= StreamsTopology.targetBytesMax else {
+            throw Self.misfit(
+                "An assignment of the \(taskTotal) tasks may take \(targetBytes) bytes, and the limit is "
+                    + "\(StreamsTopology.targetBytesMax). Split the application.")
         }
     }
 

@@ -10,6 +10,8 @@ final class StreamsApplication {
         var process: String
         var active: [TopicPartition] = []
         var standby: [TopicPartition] = []
+        /// The active tasks and the standbys that the coordinator has confirmed; nil while a request has no answer.
+        var reported: [[TopicPartition]]?
     }
 
     let repartitionTopic: String
@@ -93,9 +95,14 @@ struct StreamsHeartbeats: HeartbeatProtocol {
     func send(as member: String, epoch: Int32, owned: [TopicPartition], _ completion: @escaping (Reply) -> Void) {
         var own = self.application.members[self.link.name] ?? .init(process: self.process)
         var request = self.request(of: member, epoch: epoch)
-        request.activeTasks = Self.lists(owned)
-        request.standbyTasks = Self.lists(own.standby)
-        request.warmupTasks = []
+        // Like Java's client, it repeats its tasks only if they have changed or a request has failed.
+        let tasks = [owned, own.standby]
+        if epoch == 0 || own.reported != tasks {
+            request.activeTasks = Self.lists(owned)
+            request.standbyTasks = Self.lists(own.standby)
+            request.warmupTasks = []
+        }
+        self.application.members[self.link.name]?.reported = nil
         if epoch == 0 {
             let brokerCount = self.group.context.cluster.shape.brokers.count
             request.topology = self.application.topology(replicationFactor: Int16(min(3, brokerCount)))
@@ -104,6 +111,7 @@ struct StreamsHeartbeats: HeartbeatProtocol {
         }
         self.link.ask(request) { response in
             guard let response, response.errorCode == .noError else { return completion(.failed(response?.errorCode)) }
+            own.reported = tasks
             own.active = response.activeTasks.map(Self.tasks) ?? owned
             own.standby = response.standbyTasks.map(Self.tasks) ?? own.standby
             self.application.members[self.link.name] = own
