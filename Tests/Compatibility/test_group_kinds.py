@@ -81,15 +81,17 @@ def test_the_commands_and_the_metrics_know_both_kinds(apus, watched):
     described = shell.json("groups describe -g app")
     assert (described["topology"][0]["sourceTopics"], described["members"][0]["tasks"]["active"]) == ([topic, late], ["0_0", "0_1"])
     assert "0_0,0_1" in shell.run("groups describe -g app --members").stdout
-    assert "has 1 members" in shell.error(f"groups reset-offsets --all-groups -t {topic} --to-latest --execute")
+    assert "has 1 members" in shell.error(f"groups reset-offsets -g queue -g app -t {topic} --to-latest --execute")
     assert streams_heartbeat(watched, "app", [], epoch=-1)
 
-    shell.run(f"groups reset-offsets --all-groups -t {topic} --to-offset 4 --execute")
+    shell.run(f"groups reset-offsets -g queue -g app -t {topic} --to-offset 4 --execute")
+    shell.run(f"groups reset-offsets --all-groups -t {topic} --to-earliest --execute")
+    shell.run("groups delete --all-groups")
     described = shell.json("groups describe --all-groups")
     assert [(group["type"], group["partitions"][0]["lag"]) for group in described] == [("streams", 1), ("share", 1)]
     shell.run(f"groups delete-offsets -g queue -t {topic}")
     assert shell.json("groups describe -g queue")["partitions"] == []
-    shell.run("groups delete --all-groups")
+    shell.run("groups delete -g queue -g app")
     assert shell.json("groups list") == []
 
 

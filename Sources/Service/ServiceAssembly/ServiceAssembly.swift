@@ -80,7 +80,7 @@ package struct ServiceAssembly {
             + ThroughputRoutes(leases: leases).all
             + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
         if inspector != nil {
-            let router = Router(node: node, routes: commandRoutes + records.groupReads)
+            let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
             CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
         }
         guard self.host.configuration.management.isEnabled else { return }

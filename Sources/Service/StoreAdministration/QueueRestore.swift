@@ -60,13 +60,10 @@ struct QueueRestore {
                         restoring: key, start: state.startOffset, ranges: state.ranges, end: self.end(topic, index),
                         at: time
                     ).encoded()
-                    records +=
-                        self.partition(of: key.coordinatorKey, in: InternalTopic.shares).map {
-                            [
-                                Backup.Record(
-                                    partition: $0, isShareState: true, key: encoded.key, value: encoded.value ?? .empty)
-                            ]
-                        } ?? []
+                    guard let place = self.partition(of: key.coordinatorKey, in: InternalTopic.shares) else { continue }
+                    records.append(
+                        Backup.Record(
+                            partition: place, isShareState: true, key: encoded.key, value: encoded.value ?? .empty))
                 }
             }
         }

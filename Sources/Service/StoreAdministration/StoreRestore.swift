@@ -198,7 +198,7 @@ package struct StoreRestore {
             let found = try inventory.backup(of: subject, self.session)
             if found.backup == nil, let damage = found.damage.first {
                 throw StoreFailure(
-                    "\(damage); repair it, or delete \(subject.prefix) to give up the offsets of its groups")
+                    "\(damage); repair it, or delete \(subject.prefix) to give up the progress of its groups")
             }
             offsets += found.backup.map { [$0] } ?? []
             skipped += found.damage

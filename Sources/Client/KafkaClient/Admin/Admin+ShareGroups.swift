@@ -22,6 +22,15 @@ extension Admin {
         return code == .noError || code == .topicAuthorizationFailed
     }
 
+    /// Whether the offsets that are set for a group are those of a share group.
+    ///
+    /// - Parameter asked: whether the caller has said so, which decides for a group that does not exist.
+    package func isShareGroup(_ id: String, asked: Bool) async throws(ClientError) -> Bool {
+        if try await self.isShareGroup(id) { return true }
+        guard asked, try await self.describeGroup(id) != nil else { return asked }
+        throw .refused(.groupIDNotFound, "it is not a share group", "setting offsets of group '\(id)'")
+    }
+
     func describeShareGroup(_ id: String) async throws(ClientError) -> DescribedGroup? {
         guard let (group, node) = try await self.shareDescription(id) else { return nil }
         guard group.errorCode == .noError else {
@@ -48,11 +57,15 @@ extension Admin {
     }
 
     /// The partitions in which a share group has a start offset.
-    package func shareOffsets(of group: String) async throws(ClientError) -> [TopicPartition: ShareOffset] {
+    ///
+    /// - Parameter mayBePartial: whether partitions whose share coordinator is unavailable are left out.
+    package func shareOffsets(of group: String, mayBePartial: Bool = false) async throws(ClientError)
+        -> [TopicPartition: ShareOffset]
+    {
         let (response, _) = try await self.ask(coordinatorOf: group, DescribeShareGroupOffsetsRequest([group])) {
-            $0.groups.first?.failure?.code ?? .noError
+            $0.groups.first?.failure(ofPartitions: !mayBePartial)?.code ?? .noError
         }
-        if let failure = response.groups.first?.failure {
+        if let failure = response.groups.first?.failure(ofPartitions: !mayBePartial) {
             throw .refused(failure.code, failure.message, "reading the offsets of group '\(group)'")
         }
         return response.groups.first?.offsets ?? [:]
@@ -134,8 +147,9 @@ extension DescribeShareGroupOffsetsRequest {
 
 extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup {
     /// The error of the group, or else of its first partition that has one.
-    var failure: (code: ErrorCode, message: String?)? {
+    func failure(ofPartitions: Bool) -> (code: ErrorCode, message: String?)? {
         guard self.errorCode == .noError else { return (self.errorCode, self.errorMessage) }
+        guard ofPartitions else { return nil }
         return self.topics.flatMap(\.partitions).first { $0.errorCode != .noError }
             .map { ($0.errorCode, $0.errorMessage) }
     }

@@ -32,12 +32,7 @@ package struct Admin: Sendable {
         topic.name = draft.name
         topic.numPartitions = draft.partitionCount ?? -1
         topic.replicationFactor = draft.replicationFactor ?? -1
-        topic.configs = draft.settings.map { setting in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            config.name = setting.name
-            config.value = setting.value
-            return config
-        }
+        topic.configs = draft.settings.map { .init($0.name, $0.value) }
         topic.assignments = draft.assignment.sorted { $0.key < $1.key }.map { index, replicas in
             var assignment = CreateTopicsRequest.CreatableReplicaAssignment()
             (assignment.partitionIndex, assignment.brokerIds) = (index, replicas)

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 import ClusterMetadata
 package import Configuration
 import KafkaPrimitives
@@ -11,7 +11,7 @@ import Synchronization
 ///
 /// The creation precedes whatever the client asks of the controller afterwards, because both use the `ForwardingQueue`.
 package final class AutoTopicCreation: Sendable {
-    package typealias Refusal = (code: ErrorCode, reason: String)
+    private typealias Refusal = (code: ErrorCode, reason: String)
 
     private let queue: ForwardingQueue
     private let configuration: BrokerConfiguration
@@ -63,12 +63,9 @@ package final class AutoTopicCreation: Sendable {
         }
     }
 
-    /// Why the controller has refused this broker's last request for an internal topic; nil if it has not. Thread-safe.
-    package func refusal(of internalTopic: String) -> Refusal? { self.refusals.withLock { $0[internalTopic] } }
-
     /// Why the topic of a coordinator does not exist, for an error message. Thread-safe.
     package func absence(of topic: String) -> String {
-        guard let refusal = self.refusal(of: topic) else { return "the topic \(topic) is being created" }
+        guard let refusal = self.refusals.withLock({ $0[topic] }) else { return "the topic \(topic) is being created" }
         let cause = "the topic \(topic) cannot be created: \(refusal.reason)"
         guard refusal.code == .invalidReplicationFactor else { return cause }
         let config =
@@ -122,7 +119,8 @@ package final class AutoTopicCreation: Sendable {
             shape = self.configuration.transactionTopic
             configs = ["compression.type": "uncompressed", "unclean.leader.election.enable": "false"]
         case InternalTopic.shares:
-            (shape, configs) = (self.configuration.shareTopic, ["compression.type": "producer", "retention.ms": "-1"])
+            shape = self.configuration.shareTopic
+            configs = ["compression.type": "producer", "retention.ms": "-1", "retention.bytes": "-1"]
         default:
             return topic
         }
@@ -162,13 +160,5 @@ package final class AutoTopicCreation: Sendable {
         } catch {
             return nil
         }
-    }
-}
-
-extension CreateTopicsRequest.CreatableTopicConfig {
-    package init(_ name: String, _ value: String) {
-        self.init()
-        self.name = name
-        self.value = value
     }
 }

@@ -98,7 +98,8 @@ enum ConsumeCommand {
                 group: shareGroup, topics: try self.topics(parsed, session).map(\.name))
             // Each record that it acquires and does not print loses one of its delivery attempts.
             if let limit {
-                (member.recordCountMax, member.isExact) = (min(member.recordCountMax, Int32(clamping: limit)), true)
+                member.recordCountMax = min(member.recordCountMax, Int32(clamping: limit))
+                member.isExact = true
             }
             let coordination = session.makeCluster()
             defer { coordination.close() }

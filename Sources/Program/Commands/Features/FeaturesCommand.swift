@@ -29,7 +29,7 @@ enum FeaturesCommand {
     private static let levelOptions = [
         OptionDeclaration(
             "--release-version", short: "-r", value: "RELEASE",
-            "The levels of a Kafka release such as 4.3, except those of kraft, share and streams."),
+            "The levels of a Kafka release such as 4.3, except that of kraft.version."),
         OptionDeclaration("--metadata", value: "RELEASE", "Only metadata.version, such as 4.3-IV0."),
         OptionDeclaration(
             "--feature", short: "-f", value: "NAME=LEVEL", repeated: true,

@@ -83,11 +83,17 @@ package struct GroupReport: Hashable, Sendable {
         let (reports, missing) = try ClientSession.administer(parsed) { admin in
             var reports: [GroupReport] = []
             var missing: [String] = []
-            for id in try await GroupsCommand.selectedGroups(parsed, admin) {
-                if let report = try await self.make(id, admin) {
-                    reports.append(report)
-                } else if !parsed.has("--all-groups") {
-                    missing.append(id)
+            for id in try await GroupsCommand.selectedGroups(parsed, admin, ofAllKinds: true) {
+                do {
+                    if let report = try await self.make(id, admin) {
+                        reports.append(report)
+                    } else if !parsed.has("--all-groups") {
+                        missing.append(id)
+                    }
+                } catch let error as ClientError
+                    where parsed.has("--all-groups") && error.code == .refused(.topicAuthorizationFailed)
+                {
+                    // Like the groups that the user may not describe, it is left out.
                 }
             }
             return (reports, missing)
@@ -112,7 +118,7 @@ package struct GroupReport: Hashable, Sendable {
     private static func make(_ id: String, _ admin: Admin) async throws -> GroupReport? {
         guard let group = try await admin.describeGroup(id) else { return nil }
         let isQueue = group.kind == .share
-        let shares = isQueue ? try await admin.shareOffsets(of: id) : [:]
+        let shares = isQueue ? try await admin.shareOffsets(of: id, mayBePartial: true) : [:]
         let committed = isQueue ? shares.mapValues(\.start) : try await admin.committedOffsets(of: id)
         let partitions = Set(committed.keys).union(group.members.flatMap(\.partitions))
         // Deleted partitions have no log end offset, and only leaders know it.

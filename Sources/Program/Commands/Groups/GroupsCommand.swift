@@ -27,7 +27,7 @@ enum GroupsCommand {
     /// The options that `selectedGroups` reads.
     static let selectionOptions = [
         OptionDeclaration("--group", short: "-g", value: "NAME", repeated: true, "The group id."),
-        .flag("--all-groups", "All consumer, share and streams groups."),
+        .flag("--all-groups", "All consumer groups. `describe` also shows share and streams groups."),
     ]
     static let selectionNames = GroupsCommand.selectionOptions.map(\.name)
 
@@ -93,10 +93,12 @@ enum GroupsCommand {
     static func selectsOne(_ parsed: ParsedCommand) -> Bool { parsed.values("--group").count == 1 }
 
     /// The groups of `--group`, or with `--all-groups` those of consumers, without those of Connect and the like.
-    static func selectedGroups(_ parsed: ParsedCommand, _ admin: Admin) async throws(ClientError) -> [String] {
+    static func selectedGroups(_ parsed: ParsedCommand, _ admin: Admin, ofAllKinds: Bool = false)
+        async throws(ClientError) -> [String]
+    {
         guard parsed.has("--all-groups") else { return parsed.values("--group") }
-        return try await admin.groups().filter { ["", "consumer", "share", "streams"].contains($0.protocolType) }.map(
-            \.id)
+        let protocols = ["", "consumer"] + (ofAllKinds ? ["share", "streams"] : [])
+        return try await admin.groups().filter { protocols.contains($0.protocolType) }.map(\.id)
     }
 
     /// The entries of a list option in lower case; empty if it selects all.

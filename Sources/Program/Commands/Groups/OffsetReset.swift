@@ -72,7 +72,7 @@ enum OffsetReset {
             let chosen = choices.isEmpty ? nil : try await PartitionChoice.partitions(of: choices, admin)
             var resets: [Reset] = []
             for group in try await self.groups(for: goal, parsed, admin) {
-                let isShareGroup = parsed.has("--share") ? true : try await admin.isShareGroup(group)
+                let isShareGroup = try await admin.isShareGroup(group, asked: parsed.has("--share"))
                 let committed = try await admin.offsets(of: group, isShareGroup: isShareGroup).filter { $0.value >= 0 }
                 let rows = try await self.plan(
                     group, chosen, from: committed, to: goal, mayBeEmpty: parsed.has("--all-groups"), admin)

@@ -104,11 +104,7 @@ final class OwnTopics: Sendable {
             }
             configs = [("cleanup.policy", "delete"), ("retention.ms", "3600000"), ("segment.ms", "3600000")]
         }
-        topic.configs = (configs + Self.common).map { name, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            (config.name, config.value) = (name, value)
-            return config
-        }
+        topic.configs = (configs + Self.common).map { .init($0, $1) }
         return topic
     }
 }

@@ -30,6 +30,7 @@ struct ClientMetricsRoutes {
             let search = r.search()
             let paging = r.paging()
             return r.returns(Self.listing) { call in
+                try call.require(.describe, on: .cluster)
                 let (rows, missing, hasSubscriptions) = try await self.rows(of: nil, call)
                 let search = call[search]
                 let found = rows.filter { row in
@@ -73,7 +74,6 @@ struct ClientMetricsRoutes {
     private func rows(
         of instanceID: KafkaUUID?, _ call: Call
     ) async throws -> (rows: [Row], missingBrokers: [NodeID], hasSubscriptions: Bool) {
-        try call.require(.describe, on: .cluster)
         let image = call.node.image
         guard image.configurations.contains(where: { $0.key.kind == .clientMetrics }) else { return ([], [], false) }
         let answers = await self.reports.pushingClients(instanceID: instanceID)

@@ -97,7 +97,8 @@ struct GroupRoutes: Sendable {
         async let rebalances = self.reports.rebalances(of: id, coordinator: coordinator)
         let positions =
             group.kind == .share
-            ? await self.positions(ofQueue: id, try await admin.shareOffsets(of: id), owners: owners)
+            ? await self.positions(
+                ofQueue: id, try await admin.shareOffsets(of: id, mayBePartial: true), owners: owners)
             : await self.positions(of: id, try await admin.committedOffsets(of: id), owners: owners)
         // The coordinator has described the group, so the caller may describe all topics that this text names.
         let obstacle =

@@ -197,12 +197,12 @@ extension RouteDeclaration {
 
 // Neither function creates `__consumer_offsets`, so that a read or a preview changes nothing and works without that topic.
 extension Call {
-    /// - Parameter asked: whether the caller has said so.
+    /// - Parameter asked: the result if the group does not exist.
     func isShareGroup(_ group: String, asked: Bool = false) async throws -> Bool {
-        guard !asked, self.node.image.topic(named: InternalTopic.offsets) != nil, self.node.image.hasShareGroups,
+        guard self.node.image.topic(named: InternalTopic.offsets) != nil, self.node.image.hasShareGroups,
             self.allows(.describe, on: .group, group)
         else { return asked }
-        return try await self.admin.isShareGroup(group)
+        return try await self.admin.isShareGroup(group, asked: asked)
     }
 
     func offsets(of group: String, isShareGroup: Bool) async throws -> [TopicPartition: Offset] {

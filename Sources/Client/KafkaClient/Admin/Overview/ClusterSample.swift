@@ -18,7 +18,7 @@ package struct ClusterSample: Hashable, Sendable {
         package var state: String
         /// For a share group, its start offsets.
         package var committed: [TopicPartition: Offset]
-        /// Only for a share group: the records that it has yet to finish.
+        /// Only for a share group: the records that it has yet to finish, if the broker tells them.
         package var unfinished: Int64?
 
         package init(state: String, committed: [TopicPartition: Offset]) {
@@ -140,7 +140,8 @@ extension Admin {
             for answer in response.groups where answer.errorCode == .noError {
                 let (id, offsets) = (ExactText(answer.groupId), answer.offsets)
                 var group = ClusterSample.Group(state: states[id] ?? "", committed: offsets.mapValues(\.start))
-                group.unfinished = offsets.values.reduce(Int64(0)) { $0.addingClamped($1.lag ?? 0) }
+                let lags = offsets.values.compactMap(\.lag)
+                if lags.count == offsets.count { group.unfinished = lags.reduce(Int64(0)) { $0.addingClamped($1) } }
                 groups[id] = group
             }
         }
