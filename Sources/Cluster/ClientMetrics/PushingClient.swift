@@ -115,12 +115,6 @@ extension String {
     init(inOneLine bytes: some Collection<UInt8>) {
         self.init(decoding: bytes, as: UTF8.self)
         guard !bytes.allSatisfy({ $0 >= 0x20 && $0 < 0x7f }) else { return }
-        let scalars = self.unicodeScalars.map { scalar -> Unicode.Scalar in
-            switch scalar.properties.generalCategory {
-            case .control, .lineSeparator, .paragraphSeparator: "\u{FFFD}"
-            default: scalar
-            }
-        }
-        self = String(UnicodeScalarView(scalars))
+        self = self.inOneLine
     }
 }

@@ -44,8 +44,13 @@ package struct ClientUsage: Sendable {
         let isFirst = self.hasFetchedNothing(client, now)
         let waitForBytes = self.use(Double(size), of: .consumerByteRate, client, now)
         let wait = max(isFirst ? .zero : waitForBytes, self.waitForTime(of: client, now: now))
-        if wait > .zero { _ = self.use(-Double(size), of: .consumerByteRate, client, now) }
+        if wait > .zero { self.withheld(size, from: client, now: now) }
         return wait
+    }
+
+    /// Takes back bytes that `fetched` has counted.
+    package mutating func withheld(_ size: Int, from client: QuotaClient, now: Instant) {
+        _ = self.use(-Double(size), of: .consumerByteRate, client, now)
     }
 
     /// The maximum size of a Fetch response that the client can receive without being throttled; nil if there is no

@@ -35,17 +35,11 @@ extension TransactionRecord {
         }
         var key = TransactionLogKey()
         key.transactionalId = self.transactionalID
-        var keyWriter = ByteWriter(capacity: 64)
-        keyWriter.writeInt16(TransactionLogKey.recordType)
-        key.encode(into: &keyWriter, version: 0)
-        guard let transaction = self.transaction else { return EncodedRecord(key: keyWriter.finish(), value: nil) }
-        guard transaction.partitions.allSatisfy({ $0.topic.utf8.count <= Self.textBytesMax }) else {
+        guard self.transaction?.partitions.allSatisfy({ $0.topic.utf8.count <= Self.textBytesMax }) != false else {
             throw UnstorableValue(field: "topic")
         }
-        var writer = ByteWriter(capacity: 128)
-        writer.writeInt16(self.valueVersion)
-        Self.value(of: transaction).encode(into: &writer, version: self.valueVersion)
-        return EncodedRecord(key: keyWriter.finish(), value: writer.finish())
+        return EncodedRecord(
+            type: TransactionLogKey.recordType, key, self.transaction.map(Self.value), version: self.valueVersion)
     }
 
     private static func value(of transaction: Transaction) -> TransactionLogValue {

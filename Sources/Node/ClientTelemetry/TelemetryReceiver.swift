@@ -61,10 +61,10 @@ package final class TelemetryReceiver: NodeComponent {
         return [
             ServedAPI(
                 .getTelemetrySubscriptions, GetTelemetrySubscriptionsRequest.validVersions,
-                largeRequests: self.threads.always, isAdvertised: isSubscribed
+                isAdvertised: isSubscribed
             ) { try self.getSubscriptions($0) },
             ServedAPI(
-                .pushTelemetry, PushTelemetryRequest.validVersions, largeRequests: self.threads.always,
+                .pushTelemetry, PushTelemetryRequest.validVersions,
                 isAdvertised: isSubscribed
             ) { try self.push($0) },
         ]
@@ -100,14 +100,17 @@ package final class TelemetryReceiver: NodeComponent {
     private func getSubscriptions(_ request: Request) throws {
         var instanceID = try request.decode(GetTelemetrySubscriptionsRequest.self).clientInstanceId
         if instanceID == .zero { instanceID = self.state.withLock { KafkaUUID.random(using: &$0.random) } }
-        let (client, subscription) = self.sender(of: request, instanceID: instanceID)
+        self.serve(request, of: instanceID) { self.sendSubscription($1, of: $0, request) }
+    }
+
+    private func sendSubscription(_ subscription: ClientSubscription, of client: TelemetryClient, _ request: Request) {
         let action = self.change { $0.getSubscription(subscription, of: client, now: request.receivedAt) }
         var response = GetTelemetrySubscriptionsResponse()
         if case .refuse(let error) = action {
             response.errorCode = error
             return request.respond(response)
         }
-        response.clientInstanceId = instanceID
+        response.clientInstanceId = client.instanceID
         response.subscriptionId = subscription.id
         response.acceptedCompressionTypes = Self.codecs.map(\.rawValue)
         response.pushIntervalMs = subscription.intervalMilliseconds
@@ -120,7 +123,13 @@ package final class TelemetryReceiver: NodeComponent {
 
     private func push(_ request: Request) throws {
         let message = try request.decode(PushTelemetryRequest.self)
-        let (client, subscription) = self.sender(of: request, instanceID: message.clientInstanceId)
+        self.serve(request, of: message.clientInstanceId) { self.take(message, of: $0, $1, request) }
+    }
+
+    private func take(
+        _ message: PushTelemetryRequest, of client: TelemetryClient, _ subscription: ClientSubscription,
+        _ request: Request
+    ) {
         let action = self.change {
             $0.admitPush(
                 subscriptionID: message.subscriptionId, isTerminating: message.terminating, subscription, of: client,
@@ -140,19 +149,25 @@ package final class TelemetryReceiver: NodeComponent {
         request.respond(response)
     }
 
-    private func sender(of request: Request, instanceID: KafkaUUID) -> (TelemetryClient, ClientSubscription) {
+    /// Matching and decompressing would delay the loop. The connection's next request, which may be a Produce, waits for
+    /// this one, so it must not queue behind the disk either.
+    private func serve(
+        _ request: Request, of instanceID: KafkaUUID,
+        _ work: @escaping @Sendable (TelemetryClient, ClientSubscription) -> Void
+    ) {
         let caller = request.caller
         var client = TelemetryClient(
             instanceID: instanceID, principal: caller.principal.description, account: caller.account,
             address: caller.address.description)
         client.clientID = caller.clientID
         if request.envelope == nil {
-            // Only ApiVersions changes the software, and the connection's next request waits for this one.
             client.softwareName = request.connection.software?.name
             client.softwareVersion = request.connection.software?.version
             client.port = Int(request.connection.peer.port)
         }
-        return (client, ClientSubscription(of: client, among: self.subscriptions.withLock { $0 }.values))
+        self.threads.compute { [client] in
+            work(client, ClientSubscription(of: client, among: self.subscriptions.withLock { $0 }.values))
+        }
     }
 
     /// Changes the machine, and keeps the timer of expiry running while it has clients.

@@ -17,7 +17,8 @@ import Synchronization
 import Telemetry
 
 /// Stores what `apus cloud restore` needs besides the records: one broker the metadata, and each coordinator the offsets of
-/// its groups or the state of its share partitions. A backup that would equal the last one is seldom written. Runs on the loop of the `RemoteTier`.
+/// its groups or the state of its share partitions. A backup that would equal the last one is seldom written.
+/// Runs on the loop of the `RemoteTier`.
 package final class BackupWriter: NodeComponent {
     private struct State {
         /// The checksum of the records that this process has stored last, for as long as it is responsible for them.

@@ -17,6 +17,26 @@ import Testing
         #expect(test.fetch(self.alice) == "")
     }
 
+    @Test("A huge batch is not completed, because its acknowledgements might not fit into a record")
+    func hugeBatch() {
+        #expect(PartitionHarness(sizes: [300_000]).fetch(self.alice, 500) == "0-10499x1")
+    }
+
+    @Test("A released record comes without new ones that are far ahead, or the response would have all between")
+    func farApart() {
+        let test = PartitionHarness(sizes: Array(repeating: 1, count: 1000))
+        #expect(test.fetch(self.alice, 500) == "0-499x1")
+        test.acknowledge((0...0, .release), (300...300, .release), (490...490, .release))
+        #expect((0..<3).map { _ in test.fetch(self.bob, 2) } == ["0-0x2", "300-300x2", "490-490x2 500-500x1"])
+    }
+
+    @Test("A waiting fetch whose session has ended leaves the line")
+    func endedSession() {
+        let test = PartitionHarness(sizes: [])
+        test.run { $0.detach(self.alice, now: test.now, effects: &$1) }
+        guard case .refuse = test.look(of: self.alice) else { return _ = Issue.record("the fetch goes on waiting") }
+    }
+
     @Test("The batch size cuts ranges at the ends of batches")
     func rangeLength() {
         #expect(PartitionHarness(sizes: [2, 2, 2, 2, 2]).fetch(rangeLength: 3) == "0-3x1 4-7x1 8-9x1")

@@ -149,6 +149,7 @@ private final class Harness {
         #expect(try test.send(.read, ShareState(leaderEpoch: 3)).error == .fencedLeaderEpoch)
         #expect(try test.send(.write, ShareState(leaderEpoch: 3)).error == .fencedLeaderEpoch)
         #expect(try test.send(.write, ShareState(stateEpoch: 2)).error == .fencedStateEpoch)
+        #expect(try test.send(.write, ShareState(stateEpoch: 7)).error == .fencedStateEpoch)
         #expect(try test.send(.initialize, ShareState(stateEpoch: 2)).error == .fencedStateEpoch)
         #expect(
             try test.send(.read)

@@ -30,7 +30,7 @@ struct ConfigTreatmentTests {
     @Test("Share groups have one assignor")
     func shareAssignors() throws {
         #expect(try self.report("group.share.assignors=simple").configuration?.warnings == [])
-        #expect(try self.report("group.share.assignors=com.example.Assignor").configuration == nil)
+        #expect(try self.report("group.share.assignors=com.example.Assignor").configuration?.warnings.count == 1)
     }
 
     @Test("Unsupported settings that operators rely on prevent the start; all are reported at once")

@@ -48,7 +48,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         self.member.assigned = { [weak self] in self?.advance() }
         self.member.ended = { [weak self] error in
             guard let self else { return }
-            self.isLeaving = true
+            self.abandonSessions()
             self.wake.cancel()
             self.handler?.ended(self.ending?.error ?? error)
         }
@@ -85,12 +85,13 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
 
     private func advance() {
         guard !self.isLeaving else { return }
-        let (now, wanted) = (self.cluster.loop.now, self.partitionsByLeader())
+        let now = self.cluster.loop.now
+        let wanted = self.partitionsByLeader()
         for node in Set(wanted.keys).union(self.links.keys).sorted() {
             self.advance(node, wanted[node] ?? [], now: now)
         }
         if let ending = self.ending, self.links.isEmpty || now >= ending.by {
-            self.isLeaving = true
+            self.abandonSessions()
             return self.member.leave()
         }
         let due = self.links.values.lazy.map(\.retryAt).filter { $0 > now } + [self.ending?.by].compactMap(\.self)
@@ -137,15 +138,16 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
 
     private func send<Message: KafkaRequest>(
         _ message: Message, _ channel: RequestChannel, _ take: @escaping (ShareConsumer, Message.Response) -> Void
-    ) where Message.Response: WholeErrorResponse {
-        let (node, timeout) = (channel.peer, self.configuration.waitMax + self.cluster.configuration.requestTimeout)
+    ) where Message.Response: ShareResponse {
+        let node = channel.peer
+        let timeout = self.configuration.waitMax + self.cluster.configuration.requestTimeout
         channel.send(message, timeout: timeout) { [weak self] result in
             guard let self, !self.isLeaving else { return }
             switch result {
             case .success(let response) where response.errorCode == .noError: return take(self, response)
             case .success(let response):
-                if !response.errorCode.isRetriable {
-                    self.end(.refused(response.errorCode, nil, "reading as a share group"))
+                if !response.errorCode.isRetriable || response.errorCode == .shareSessionLimitReached {
+                    self.end(.refused(response.errorCode, response.errorMessage, "reading as a share group"))
                 }
                 // Only the end of the connection releases the records of a session that is out of step.
                 channel.reset("the share session has ended")
@@ -162,6 +164,15 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
 
     // MARK: - Responses
 
+    /// Tells the handler of all acknowledgements that will have no answer.
+    private func abandonSessions() {
+        self.isLeaving = true
+        for node in self.links.keys.sorted() {
+            self.report([], of: node)
+            self.drop(node)
+        }
+    }
+
     /// Forgets a session.
     private func drop(_ node: NodeID) {
         for (id, acknowledgements) in self.links.removeValue(forKey: node)?.unsent ?? [] {
@@ -172,7 +183,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     /// Tells the handler the results for the acknowledgements of the last request.
     private func report(_ results: [(partition: TopicIDPartition, value: ErrorCode)], of node: NodeID) {
         let errors = Dictionary(results.lazy.map { ($0, $1) }) { first, _ in first }
-        for (id, acknowledgements) in self.links[node]?.sent ?? [] {
+        for (id, acknowledgements) in self.links[node]?.takeSent() ?? [] {
             if let name = self.name(of: id) { self.handler?.answered(acknowledgements, of: name, error: errors[id]) }
         }
     }
@@ -220,3 +231,10 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         self.links[node]?.retryAt = self.cluster.loop.now + Self.retryPause
     }
 }
+
+private protocol ShareResponse: WholeErrorResponse {
+    var errorMessage: String? { get }
+}
+
+extension ShareFetchResponse: ShareResponse {}
+extension ShareAcknowledgeResponse: ShareResponse {}

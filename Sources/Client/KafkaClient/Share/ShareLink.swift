@@ -19,7 +19,7 @@ struct ShareLink {
     var isBusy = false
     var retryAt = Instant(nanoseconds: 0)
     /// Those of the request in flight.
-    private(set) var sent: Acknowledgements = []
+    private var sent: Acknowledgements = []
     private var queued: [TopicIDPartition: [ShareAcknowledgement]] = [:]
     private var epoch = ShareSessions.openingEpoch
     private var partitions: Set<TopicIDPartition> = []
@@ -35,6 +35,12 @@ struct ShareLink {
         self.queued.sorted { $0.key < $1.key }.map { ($0.key, $0.value.sorted { $0.firstOffset < $1.firstOffset }) }
     }
 
+    /// Those of the request that has ended.
+    mutating func takeSent() -> Acknowledgements {
+        defer { self.sent = [] }
+        return self.sent
+    }
+
     mutating func add(_ acknowledgements: [ShareAcknowledgement], of partition: TopicIDPartition) {
         if !acknowledgements.isEmpty { self.queued[partition, default: []] += acknowledgements }
     }
@@ -46,22 +52,29 @@ struct ShareLink {
         -> Step?
     {
         guard !wanted.isEmpty || self.epoch != ShareSessions.openingEpoch else { return nil }
-        (self.sent, self.queued) = (self.unsent, [:])
+        self.sent = self.unsent
+        self.queued = [:]
         let epoch = wanted.isEmpty ? ShareSessions.closingEpoch : self.epoch
         self.epoch = wanted.isEmpty ? epoch : epoch == .max ? 1 : epoch + 1
         let renews = self.sent.contains { $0.value.contains { $0.kind == .renew } }
         guard !wanted.isEmpty, !renews else {
             var request = ShareAcknowledgeRequest()
-            (request.groupId, request.memberId, request.shareSessionEpoch) = (configuration.group, member, epoch)
+            request.groupId = configuration.group
+            request.memberId = member
+            request.shareSessionEpoch = epoch
             request.isRenewAck = renews
             request.topics = Array(self.sent) { $0.acknowledgementBatches = $1.map { .init($0) } }
             return .acknowledge(request)
         }
         var request = ShareFetchRequest()
-        (request.groupId, request.memberId, request.shareSessionEpoch) = (configuration.group, member, epoch)
+        request.groupId = configuration.group
+        request.memberId = member
+        request.shareSessionEpoch = epoch
         request.maxWaitMs = Int32(clamping: configuration.waitMax.milliseconds)
-        (request.minBytes, request.maxBytes) = (1, configuration.bytesMax)
-        (request.maxRecords, request.batchSize) = (configuration.recordCountMax, configuration.recordCountMax)
+        request.minBytes = 1
+        request.maxBytes = configuration.bytesMax
+        request.maxRecords = configuration.recordCountMax
+        request.batchSize = configuration.recordCountMax
         request.shareAcquireMode = configuration.isExact ? 1 : 0
         // A partition with acknowledgements joins the session, unless the request also forgets it.
         let present = self.partitions.union(self.sent.lazy.map(\.partition))

@@ -97,7 +97,7 @@ extension Notification {
             let state = finding.resolvedAt == nil ? finding.severity.rawValue.uppercased() : "RESOLVED"
             let title = "[\(state)] \(seen.subject): \(seen.value)" + (seen.rule.map { " (rule \($0))" } ?? "")
             guard index < Self.detailedMax else {
-                lines.append(Wording.clipped(Wording.oneLine(title), to: lineBytesMax))
+                lines.append(Wording.clipped(title.inOneLine, to: lineBytesMax))
                 continue
             }
             let details =
@@ -106,7 +106,7 @@ extension Notification {
                     "Since \(Wording.time(finding.since)). \(Self.explanation(seen))", "What to do: \(seen.remedy)",
                 ]
             lines +=
-                [""] + ([title] + details).map { Wording.clipped(Wording.oneLine($0.trimmed), to: 3 * lineBytesMax) }
+                [""] + ([title] + details).map { Wording.clipped($0.trimmed.inOneLine, to: 3 * lineBytesMax) }
         }
         return lines.joined(separator: "\n")
     }

@@ -29,12 +29,10 @@ package struct ShareStateChange: Equatable, Sendable {
     /// those of earlier coordinators.
     package var id: Offset
     package var action: Action
-
-    package init(group: GroupID, id: Offset, action: Action) {
-        self.group = group
-        self.id = id
-        self.action = action
-    }
+    /// The last offset of the metadata from which the partitions were taken.
+    package var metadataOffset: Offset
+    /// After this time another change may replace it, so no further request may be sent for it.
+    package var deadline: Instant
 
     var topics: Set<TopicID> {
         switch self.action {

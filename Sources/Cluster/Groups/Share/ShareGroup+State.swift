@@ -14,7 +14,7 @@ extension ShareGroup {
         var topics = self.topics
         topics.begin(action)
         turn.records.append(self.topicsRecord(topics.value(image)))
-        operations.begin(action, of: self.id, for: waiter, &turn)
+        operations.begin(action, of: self.id, for: waiter, image, &turn)
     }
 
     /// Stores an operation as complete, and responds to its request.
@@ -137,7 +137,7 @@ extension ShareGroup {
     private static func deletion(of topics: Set<TopicID>, _ image: MetadataImage) -> ShareStateChange.Action {
         .delete(
             topics.sorted().compactMap { image.topic(id: $0) }.flatMap { topic in
-                (0..<topic.partitions.count).partitionIndexes.map { TopicIDPartition(topicID: topic.id, partition: $0) }
+                topic.partitionIndexes.map { TopicIDPartition(topicID: topic.id, partition: $0) }
             })
     }
 

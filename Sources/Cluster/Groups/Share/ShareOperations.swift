@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaProtocol
 import StateMachine
 
@@ -47,8 +48,6 @@ struct ShareOperations: Sendable {
     struct Operation: Sendable {
         let change: ShareStateChange
         let topics: Set<TopicID>
-        /// After this time another operation may replace it.
-        let deadline: Instant
         /// Nil if a heartbeat started it.
         let waiter: Waiter?
     }
@@ -58,20 +57,23 @@ struct ShareOperations: Sendable {
 
     /// The topics of a group for which no operation may begin.
     func busyTopics(of group: GroupID, _ now: Instant) -> Set<TopicID> {
-        Set(self.running[group, default: []].filter { now < $0.deadline }.flatMap(\.topics))
+        Set(self.running[group, default: []].filter { now < $0.change.deadline }.flatMap(\.topics))
     }
 
     /// Requests a change of topics that are not busy. The turn must have a record, whose offset identifies the change.
-    mutating func begin(_ action: ShareStateChange.Action, of group: GroupID, for waiter: Waiter?, _ turn: inout Turn) {
+    mutating func begin(
+        _ action: ShareStateChange.Action, of group: GroupID, for waiter: Waiter?, _ image: MetadataImage,
+        _ turn: inout Turn
+    ) {
         precondition(!turn.records.isEmpty, "a change of share state is in the log before it is requested")
-        let change = ShareStateChange(group: group, id: turn.context.appendOffset, action: action)
+        let change = ShareStateChange(
+            group: group, id: turn.context.appendOffset, action: action, metadataOffset: image.lastOffset,
+            deadline: turn.context.now + turn.configuration.shareRetryInterval)
         let topics = change.topics
         for overdue in self.running[group, default: []] where !overdue.topics.isDisjoint(with: topics) {
             self.end(overdue.change.id, of: group)?.waiter?.fail(.shareStateFailed(.requestTimedOut), &turn)
         }
-        let deadline = turn.context.now + turn.configuration.shareRetryInterval
-        self.running[group, default: []].append(
-            Operation(change: change, topics: topics, deadline: deadline, waiter: waiter))
+        self.running[group, default: []].append(Operation(change: change, topics: topics, waiter: waiter))
         turn.effects.append(.changeShareState(change))
     }
 

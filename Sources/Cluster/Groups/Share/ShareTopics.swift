@@ -61,7 +61,7 @@ struct ShareTopics: Equatable, Sendable {
         let initialized = self.initialized[topic.id]
         guard initialized.count < topic.partitions.count else { return [] }
         let known = Set(initialized)
-        return (0..<topic.partitions.count).partitionIndexes.filter { !known.contains($0) }.map { partition in
+        return topic.partitionIndexes.filter { !known.contains($0) }.map { partition in
             let isAdded = initialized.last.map { $0 < partition } ?? false
             return ShareStateChange.Start(
                 TopicIDPartition(topicID: topic.id, partition: partition), offset: isAdded ? 0 : -1)

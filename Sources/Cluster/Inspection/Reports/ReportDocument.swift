@@ -52,7 +52,7 @@ package struct ReportDocument {
             """
     }
 
-    private static func text(_ text: String) -> String { Wording.withoutMarkup(Wording.oneLine(text)) }
+    private static func text(_ text: String) -> String { Wording.withoutMarkup(text.inOneLine) }
 
     private static func section(_ title: String, _ note: String?, _ content: String) -> String {
         content.isEmpty

@@ -95,15 +95,4 @@ package enum Wording {
         }
         return escaped
     }
-
-    /// Replaces line breaks and other characters that control the display, so that a name cannot pose as a line of ours.
-    package static func oneLine(_ text: String) -> String {
-        let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
-            switch scalar.properties.generalCategory {
-            case .control, .format, .lineSeparator, .paragraphSeparator: "\u{FFFD}"
-            default: scalar
-            }
-        }
-        return String(String.UnicodeScalarView(scalars))
-    }
 }

@@ -12,11 +12,17 @@ struct Acquisition {
     /// The last offset that may be acquired, once that is known.
     private var stop: Offset?
 
+    /// How far a batch is completed beyond the limits. Each offset can become a range, and all must fit into one record.
+    private static let overshootMax: Int64 = 10_000
+
     init(
         _ offer: ShareOffer, from window: inout DeliveryWindow, by holder: ShareHolder, _ demand: ShareDemand,
         _ policy: SharePolicy, now: Instant
     ) {
-        (self.batches, self.holder, self.demand, self.policy) = (offer.batches, holder, demand, policy)
+        self.batches = offer.batches
+        self.holder = holder
+        self.demand = demand
+        self.policy = policy
         self.lockEnd = now + policy.lockDuration
         self.missingCount = demand.recordCount
         // The window may have been replaced by an earlier one since the offer.
@@ -54,14 +60,19 @@ struct Acquisition {
             guard first <= min(last, self.stop ?? last) else { return }
             if let countMax = self.policy.redeliveryMax(after: run.deliveryCount, width: run.width) {
                 // Suspect records come alone.
-                guard self.ranges.isEmpty else { return self.stop = first - 1 }
+                guard self.ranges.isEmpty else {
+                    self.stop = first - 1
+                    return
+                }
                 self.stop = min(run.last, first + (min(countMax, self.missingCount) - 1))
             }
             let end = self.take(from: first, through: min(run.last, last), countMax: self.missingCount)
             let deliveryCount = run.deliveryCount.addingClamped(1)
             window.change(first, end, in: .available) { run in
-                (run.state, run.deliveryCount) = (.acquired, deliveryCount)
-                (run.holder, run.lockEnd) = (self.holder, self.lockEnd)
+                run.state = .acquired
+                run.deliveryCount = deliveryCount
+                run.holder = self.holder
+                run.lockEnd = self.lockEnd
             }
             if let previous = self.ranges.last, previous.lastOffset + 1 == first,
                 previous.deliveryCount == deliveryCount
@@ -78,10 +89,15 @@ struct Acquisition {
         var first = window.endOffset
         guard first <= min(last, self.stop ?? last) else { return }
         let room = self.policy.lockCountMax - window.span
-        guard room > 0 else { return self.stop = first - 1 }
+        guard room > 0 else {
+            self.stop = first - 1
+            return
+        }
         let end = self.take(from: first, through: last, countMax: min(self.missingCount, room))
         window.append(through: end, .acquired) { run in
-            (run.deliveryCount, run.holder, run.lockEnd) = (1, self.holder, self.lockEnd)
+            run.deliveryCount = 1
+            run.holder = self.holder
+            run.lockEnd = self.lockEnd
         }
         while first <= end {
             let cut =
@@ -95,7 +111,7 @@ struct Acquisition {
     private mutating func take(from first: Offset, through last: Offset, countMax: Int64) -> Offset {
         if self.stop == nil, last - first >= countMax - 1 {
             let enough = first + (countMax - 1)
-            self.stop = self.demand.isExact ? enough : self.endOfBatch(with: enough, atMost: Offset(.max))
+            self.stop = self.demand.isExact ? enough : self.endOfBatch(with: enough, atMost: enough + Self.overshootMax)
         }
         let end = min(last, self.stop ?? last)
         self.missingCount -= end - first + 1

@@ -50,7 +50,8 @@ struct DeliveryWindow: Sendable {
 
     /// - Parameter ranges: as the coordinator has returned them.
     init(startOffset: Offset, ranges: [DeliveryRange] = []) {
-        (self.startOffset, self.endOffset) = (startOffset, startOffset)
+        self.startOffset = startOffset
+        self.endOffset = startOffset
         var stored: [DeliveryRange] = []
         stored.merge(ranges, from: startOffset)
         for range in stored {
@@ -165,10 +166,16 @@ struct DeliveryWindow: Sendable {
         for acknowledgement in current {
             self.change(acknowledgement.firstOffset, acknowledgement.lastOffset, in: .acquired) { run in
                 switch acknowledgement.kind {
-                case .renew: return run.lockEnd = now + policy.lockDuration
+                case .renew:
+                    run.lockEnd = now + policy.lockDuration
+                    return
                 case .gap: run.state = .archived
-                case .accept: (run.state, tally.accepted) = (.acknowledged, tally.accepted + run.length)
-                case .reject: (run.state, tally.rejected) = (.archived, tally.rejected + run.length)
+                case .accept:
+                    run.state = .acknowledged
+                    tally.accepted += run.length
+                case .reject:
+                    run.state = .archived
+                    tally.rejected += run.length
                 case .release:
                     tally.released += run.length
                     run.giveBack(policy, &tally)

@@ -43,7 +43,8 @@ package struct ShareAcknowledgement: Hashable, Sendable {
 extension AcknowledgementMessage {
     package init(_ acknowledgement: ShareAcknowledgement) {
         self.init()
-        (self.firstOffset, self.lastOffset) = (acknowledgement.firstOffset, acknowledgement.lastOffset)
+        self.firstOffset = acknowledgement.firstOffset
+        self.lastOffset = acknowledgement.lastOffset
         self.acknowledgeTypes = [acknowledgement.kind.rawValue]
     }
 }

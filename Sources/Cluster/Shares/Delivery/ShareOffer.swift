@@ -58,21 +58,34 @@ package struct ShareOffer: Sendable {
 
     /// Limits the time for a log with many aborted batches.
     private static let batchCountMax = 10_000
+    /// The offsets that a response may have between two of its records, however few records it wants.
+    private static let gapMin: Int64 = 64
 
     init?(_ window: DeliveryWindow, recordCount: Int64, visibleEnd: Offset, _ policy: SharePolicy) {
-        var (first, last, count) = (window.endOffset, Offset.unknown, Int64(0))
+        var first = window.endOffset
+        var last = Offset.unknown
+        var count: Int64 = 0
         var next = window.availableFrom.flatMap { window.availableRun(from: window.index(of: $0)) }
-        while let index = next, count < recordCount {
+        // A response has all batches between its records, so records that are far apart go into separate ones.
+        func isNear(_ offset: Offset) -> Bool { count == 0 || offset - last <= max(recordCount, Self.gapMin) }
+        while let index = next, count < recordCount, isNear(window.runs[index].first) {
             let run = window.runs[index]
             let length = min(run.length, recordCount - count)
-            (first, last, count) = (min(first, run.first), run.first + (length - 1), count + length)
+            first = min(first, run.first)
+            last = run.first + (length - 1)
+            count += length
             next = window.availableRun(from: index + 1)
         }
-        let room = max(0, min(recordCount - count, policy.lockCountMax - window.span))
+        let room = isNear(window.endOffset) ? max(0, min(recordCount - count, policy.lockCountMax - window.span)) : 0
         guard first < visibleEnd, count > 0 || room > 0 else { return nil }
         self.firstOffset = first
         self.redelivery = (last, count)
         self.fresh = (window.endOffset, room)
+    }
+
+    /// The number of offsets from the first one that the fetch wants to the last.
+    package var span: Int64 {
+        (self.fresh.countMax > 0 ? self.fresh.first + self.fresh.countMax : self.redelivery.last + 1) - self.firstOffset
     }
 
     /// The number of records that the batches should yield.

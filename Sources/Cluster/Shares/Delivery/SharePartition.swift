@@ -56,10 +56,11 @@ package struct SharePartition: Sendable {
     private var redeliveredCount: Int64 = 0
 
     private static let retryPause = Interval.milliseconds(50)
-    private static let notLeader = ShareRefusal(.notLeaderOrFollower)
 
     package init(leaderEpoch: LeaderEpoch, policy: SharePolicy) {
-        (self.leaderEpoch, self.latestEpoch, self.policy) = (leaderEpoch, leaderEpoch, policy)
+        self.leaderEpoch = leaderEpoch
+        self.latestEpoch = leaderEpoch
+        self.policy = policy
     }
 
     /// Nil unless records are being delivered.
@@ -89,7 +90,7 @@ package struct SharePartition: Sendable {
         if let epoch, epoch <= self.latestEpoch + 1 {
             self.latestEpoch = max(self.latestEpoch, epoch)
         } else {
-            self.end(Self.notLeader, &effects)
+            self.end(.notLeader, &effects)
         }
         return self.refusal == nil
     }
@@ -141,8 +142,10 @@ package struct SharePartition: Sendable {
         effects: inout ShareEffects
     ) -> OnLook {
         guard self.continues(in: log?.leaderEpoch, effects: &effects), let log else {
-            return .refuse(self.refusal ?? Self.notLeader)
+            return .refuse(self.refusal ?? .notLeader)
         }
+        // It must not stay at the head of the line.
+        guard self.holders[holder] != nil else { return .refuse(.notLeader) }
         guard self.isOpen(to: holder) else { return .wait(watching: nil) }
         if log.startOffset > self.window.startOffset {
             effects.notice = .skipped(from: self.window.startOffset, to: log.startOffset)
@@ -193,7 +196,7 @@ package struct SharePartition: Sendable {
         guard self.refusal == nil else { return }
         if let retryAt = self.retryAt, retryAt <= now { self.retryAt = nil }
         if self.call == nil {
-            guard !self.holders.isEmpty || self.mustWrite else { return self.end(Self.notLeader, &effects) }
+            guard !self.holders.isEmpty || self.mustWrite else { return self.end(.notLeader, &effects) }
             if self.retryAt == nil, let call = self.nextCall() { (self.call, effects.call) = (call, call) }
         }
         let deadline = min(self.window.nextExpiry, self.retryAt ?? .distantFuture)
@@ -243,7 +246,8 @@ extension SharePartition {
         }
         guard self.mustWrite else { return nil }
         var state = self.window.beginWrite()
-        (state.stateEpoch, state.leaderEpoch) = (self.stateEpoch, self.leaderEpoch)
+        state.stateEpoch = self.stateEpoch
+        state.leaderEpoch = self.leaderEpoch
         return .coordinator(.write, state)
     }
 
@@ -256,10 +260,10 @@ extension SharePartition {
         case .noError where operation == .read: self.load(answer.state, logEnd: logEnd, &effects)
         case .noError where operation == .write: self.confirm(argument, &effects)
         case .noError, .fencedStateEpoch: self.unload(&effects)
-        case .fencedLeaderEpoch: self.end(Self.notLeader, &effects)
+        case .fencedLeaderEpoch: self.end(.notLeader, &effects)
         case .invalidRequest:
             let message =
-                "the share group has no state for the partition; it gets one when a member subscribes to the topic"
+                "the share group has no state for the partition; subscribe to the topic, or reset the group's offsets"
             self.end(ShareRefusal(.unknownTopicOrPartition, message), &effects)
         default:
             if !self.isFailing { effects.notice = .coordinatorFailed(answer.error, answer.message) }
@@ -290,16 +294,22 @@ extension SharePartition {
             && stored.startOffset <= self.window.endOffset
         guard self.phase != .active || !isKnown else { return }
         self.unload(&effects)
-        (self.stateEpoch, self.storedStart) = (stored.stateEpoch, stored.startOffset)
-        guard stored.startOffset >= 0 else { return self.phase = .choosing }
+        self.stateEpoch = stored.stateEpoch
+        self.storedStart = stored.startOffset
+        guard stored.startOffset >= 0 else {
+            self.phase = .choosing
+            return
+        }
         let window = DeliveryWindow(startOffset: stored.startOffset, ranges: stored.ranges)
         guard window.endOffset <= logEnd else {
             // New records will get these offsets, and must not count as finished.
             let start = min(window.startOffset, logEnd)
             effects.notice = .rewinding(from: window.endOffset, to: start)
-            return self.phase = .rewinding(to: start)
+            self.phase = .rewinding(to: start)
+            return
         }
-        (self.window, self.phase) = (window, .active)
+        self.window = window
+        self.phase = .active
     }
 
     private mutating func confirm(_ written: ShareState, _ effects: inout ShareEffects) {
@@ -314,6 +324,8 @@ extension SharePartition {
 }
 
 extension ShareRefusal {
+    package static let notLeader = ShareRefusal(.notLeaderOrFollower)
+
     /// The leader has no locks of the member.
     package static let notAcquired = ShareRefusal(
         .invalidRecordState,

@@ -18,7 +18,8 @@ package struct SharePolicy: Hashable, Sendable {
     ///
     /// - Parameter width: the number of records in their first delivery.
     func redeliveryMax(after deliveryCount: Int16, width: Int32) -> Int64? {
-        let (count, limit) = (Int(deliveryCount), Int(self.deliveryCountMax))
+        let count = Int(deliveryCount)
+        let limit = Int(self.deliveryCountMax)
         let threshold = max(2, (limit + 1) / 2)
         guard count >= threshold else { return nil }
         return count >= limit - 1 ? 1 : max(1, Int64(width) >> (count - threshold + 1))

@@ -25,13 +25,11 @@ struct WaitingLine: Sendable {
         return self.entries.compactMap { $0.isDemanding || $0.waiter == first ? $0.waiter : nil }
     }
 
-    func isFirst(_ waiter: UInt64) -> Bool { self.first == waiter }
-
     mutating func add(_ entry: Entry) { self.entries.append(entry) }
 
     /// - Returns: the fetch that has become the first.
     mutating func remove(_ waiter: UInt64) -> UInt64? {
-        let wasFirst = self.isFirst(waiter)
+        let wasFirst = self.first == waiter
         if let index = self.entries.firstIndex(where: { $0.waiter == waiter }) { self.entries.remove(at: index) }
         return wasFirst ? self.first : nil
     }

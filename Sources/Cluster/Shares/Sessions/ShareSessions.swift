@@ -19,6 +19,8 @@ package struct ShareSessions: Sendable {
         package var key: Key
         package var epoch: Int32
         package var connection: UInt64
+        /// Whether it may acquire records.
+        package var isFetch = false
         package var added: [TopicIDPartition] = []
         package var forgotten: [TopicIDPartition] = []
 
@@ -32,7 +34,7 @@ package struct ShareSessions: Sendable {
     /// A session, as a request has left it.
     package struct Turn: Hashable, Sendable {
         package let holder: ShareHolder
-        /// In the order in which they were added.
+        /// They take turns at being first, one for each fetch.
         package let partitions: [TopicIDPartition]
     }
 
@@ -71,7 +73,8 @@ package struct ShareSessions: Sendable {
         guard let index = self.sessions.index(forKey: request.key) else {
             throw ShareRefusal(.shareSessionNotFound, "the member has no share session; open one with epoch 0")
         }
-        let (holder, expected) = (self.sessions.values[index].holder, self.sessions.values[index].nextEpoch)
+        let holder = self.sessions.values[index].holder
+        let expected = self.sessions.values[index].nextEpoch
         guard request.epoch != Self.closingEpoch else {
             self.remove(request.key)
             return Turn(holder: holder, partitions: [])
@@ -80,6 +83,10 @@ package struct ShareSessions: Sendable {
             throw ShareRefusal(.invalidShareSessionEpoch, "the share session expects epoch \(expected)")
         }
         try Self.update(&self.sessions.values[index], by: request)
+        if request.isFetch, self.sessions.values[index].partitions.count > 1 {
+            let first = self.sessions.values[index].partitions.removeFirst()
+            self.sessions.values[index].partitions.append(first)
+        }
         self.sessions.values[index].nextEpoch = expected == .max ? 1 : expected + 1
         return Turn(holder: holder, partitions: self.sessions.values[index].partitions)
     }

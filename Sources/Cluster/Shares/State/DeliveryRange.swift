@@ -45,9 +45,8 @@ extension [DeliveryRange] {
         self.removeFirst(self.partitioningIndex { $0.lastOffset >= startOffset })
         if let first = self.first, first.firstOffset < startOffset { self[0].firstOffset = startOffset }
         let valid = ranges.compactMap { range -> DeliveryRange? in
-            let (first, last) = (
-                Swift.max(range.firstOffset, startOffset, 0), Swift.min(range.lastOffset, Offset(.max - 1))
-            )
+            let first = Swift.max(range.firstOffset, startOffset, 0)
+            let last = Swift.min(range.lastOffset, Offset(.max - 1))
             return first <= last ? range.part(first, last) : nil
         }
         let added = Self.flattened(valid[...])
@@ -67,7 +66,8 @@ extension [DeliveryRange] {
 
     /// Both arguments and the result are ascending without overlaps.
     private static func overlay(_ left: [DeliveryRange], _ right: [DeliveryRange]) -> [DeliveryRange] {
-        var (left, right) = (left[...], right[...])
+        var left = left[...]
+        var right = right[...]
         var result: [DeliveryRange] = []
         result.reserveCapacity(left.count + right.count)
         while var one = left.first, var other = right.first {

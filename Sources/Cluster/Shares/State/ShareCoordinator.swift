@@ -76,8 +76,12 @@ package struct ShareCoordinator: CoordinatorMachine {
         if isOfLeader, argument.leaderEpoch != .unknown, argument.leaderEpoch < stored.leaderEpoch {
             return ShareAnswer(.fencedLeaderEpoch, "the partition has a leader in epoch \(stored.leaderEpoch)")
         }
-        let hasStateEpoch = operation == .initialize || operation == .write
-        if hasStateEpoch, argument.stateEpoch != -1, argument.stateEpoch < stored.stateEpoch {
+        // A write with a higher epoch is from a deleted group of the same name.
+        let isFenced =
+            operation == .write
+            ? argument.stateEpoch != stored.stateEpoch
+            : operation == .initialize && argument.stateEpoch < stored.stateEpoch
+        if isFenced, argument.stateEpoch != -1 {
             return ShareAnswer(.fencedStateEpoch, "the share partition was initialized in epoch \(stored.stateEpoch)")
         }
         return nil
@@ -119,17 +123,17 @@ package struct ShareCoordinator: CoordinatorMachine {
     private func record(
         of write: ShareState, _ key: SharePartitionKey, _ entry: Entry, _ context: MachineContext
     ) -> ShareRecord {
-        var (state, write) = (entry.current.state, write)
+        var state = entry.current.state
+        var write = write
         // A write that was delayed must not bring back records whose ranges are already dropped.
         if write.startOffset >= 0, write.startOffset < state.startOffset { write.finishedCount = state.finishedCount }
         write.startOffset = max(write.startOffset, state.startOffset)
         write.leaderEpoch = max(write.leaderEpoch, state.leaderEpoch)
-        guard entry.updateCount >= self.policy.updatesPerSnapshot || write.stateEpoch > state.stateEpoch else {
+        guard entry.updateCount >= self.policy.updatesPerSnapshot else {
             write.stateEpoch = -1
             return .update(key, snapshotEpoch: entry.current.epoch, write)
         }
         state.add(write)
-        state.stateEpoch = max(state.stateEpoch, write.stateEpoch)
         return Self.snapshot(key, state, after: entry, context)
     }
 

@@ -114,7 +114,6 @@ struct BrokerConfigurationCheck {
     func unsupported() throws(ConfigurationError) {
         let known: [String: Set<String>] = [
             "authorizer.class.name": ["", AuthorizerConfiguration.className],
-            "group.share.assignors": ["simple", "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"],
             "replica.selector.class": [
                 "", ReplicationConfiguration.rackAwareSelector,
                 "org.apache.kafka.common.replica.LeaderSelector",

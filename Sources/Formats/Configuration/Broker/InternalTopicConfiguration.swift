@@ -32,11 +32,14 @@ package struct InternalTopicConfiguration: Hashable, Sendable {
         let name = "share.coordinator.state.topic.replication.factor"
         let limit = layers.properties[name] == nil ? settings.integer("offsets.topic.replication.factor") : .max
         let replicas = min(settings.integer(name), limit)
+        // Unless one of the two is set, a broker can be restarted without stopping acknowledgements.
+        let minimum = "share.coordinator.state.topic.min.isr"
+        let isChosen = layers.properties[name] != nil || layers.properties[minimum] != nil
         return InternalTopicConfiguration(
             partitionCount: Int32(clamping: settings.integer("share.coordinator.state.topic.num.partitions")),
             replicationFactor: Int16(clamping: replicas),
             segmentBytes: settings.int("share.coordinator.state.topic.segment.bytes"),
-            minInsyncReplicas: min(settings.int("share.coordinator.state.topic.min.isr"), Int(replicas)),
+            minInsyncReplicas: min(settings.int(minimum), Int(isChosen ? replicas : max(1, replicas - 1))),
             compressionCodec: Int8(clamping: settings.integer("share.coordinator.state.topic.compression.codec")))
     }
 }

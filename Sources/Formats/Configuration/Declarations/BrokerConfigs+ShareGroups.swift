@@ -89,8 +89,8 @@ extension BrokerConfigs {
             "share.coordinator.snapshot.update.records.per.snapshot", .int, "500", valid: .between(0, 500), .medium,
             "The number of update records between two snapshots of share state."),
         ConfigKey(
-            "share.coordinator.state.topic.compression.codec", .int, "0", valid: .between(0, 4), .high,
-            "The id of the compression codec of the share state topic."),
+            "share.coordinator.state.topic.compression.codec", .int, "0", .high,
+            "The id of the compression codec of the share state topic, from 1 to 4. Other values mean none."),
         ConfigKey(
             "share.coordinator.state.topic.min.isr", .short, "2", valid: .atLeast(1), .high,
             "min.insync.replicas of the share state topic."),

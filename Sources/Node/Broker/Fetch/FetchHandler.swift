@@ -113,7 +113,7 @@ struct FetchReader {
     let version: Int16
 
     /// A paused connection notices only by a response that its client has gone.
-    private static let waitMax = Interval.seconds(120)
+    static let waitMax = Interval.seconds(120)
 
     init(message: FetchRequest, version: Int16, replicaID: NodeID) {
         self.replicaID = replicaID

@@ -96,7 +96,7 @@ struct FetchReads {
     /// consumer would fetch without a pause. A follower must learn it at once, because the topic may be new.
     private func isUnknownToConsumer(_ index: Int) -> Bool {
         guard !self.reader.isFollower, case .missing(let error) = self.replicas[index] else { return false }
-        return error == .unknownTopicOrPartition || error == .unknownTopicID || error == .topicAuthorizationFailed
+        return error.hidesPartition
     }
 
     /// Whether a partition was refused only because its takeover has not ended. The fetch waits for it as for records.
@@ -203,5 +203,12 @@ extension BrokerServices {
         -> FetchReply
     {
         self.coldReads?.fetch(fetch, from: replica, budget: budget, pass: &pass) ?? replica.fetch(fetch, budget: budget)
+    }
+}
+
+extension ErrorCode {
+    /// Whether the partition does not exist for its reader.
+    var hidesPartition: Bool {
+        self == .unknownTopicOrPartition || self == .unknownTopicID || self == .topicAuthorizationFailed
     }
 }

@@ -26,13 +26,13 @@ struct ShareCall {
     /// Why the request is invalid as a whole.
     private(set) var refusal: ShareRefusal?
 
-    /// A paused connection notices only by a response that its client has gone.
-    private static let waitMax = Interval.seconds(120)
     /// The length of a UUID with hyphens.
     private static let memberLengthMax = 36
 
     init(_ message: ShareAcknowledgeRequest) {
-        (self.group, self.member, self.epoch) = (message.groupId, message.memberId, message.shareSessionEpoch)
+        self.group = message.groupId
+        self.member = message.memberId
+        self.epoch = message.shareSessionEpoch
         self.add(message.topics.entries(\.acknowledgementBatches), mayRenew: message.isRenewAck)
         if self.epoch == ShareSessions.openingEpoch {
             self.refusal =
@@ -41,14 +41,16 @@ struct ShareCall {
     }
 
     init(_ message: ShareFetchRequest) {
-        (self.group, self.member, self.epoch) = (message.groupId, message.memberId, message.shareSessionEpoch)
+        self.group = message.groupId
+        self.member = message.memberId
+        self.epoch = message.shareSessionEpoch
         let entries = message.topics.entries(\.acknowledgementBatches)
         self.add(entries, mayRenew: message.isRenewAck)
         self.forgotten = message.forgottenTopicsData.flatMap { topic in
             topic.partitions.map { TopicIDPartition(topicID: topic.topicId, partition: $0) }
         }
         self.limits = Limits(
-            maxWait: min(.milliseconds(Int64(max(0, message.maxWaitMs))), Self.waitMax),
+            maxWait: min(.milliseconds(Int64(max(0, message.maxWaitMs))), FetchReader.waitMax),
             minBytes: Int(max(0, message.minBytes)),
             maxBytes: Int(max(0, message.maxBytes)),
             demand: ShareDemand(

@@ -25,22 +25,22 @@ struct ShareFetch {
     private let waiter: UInt64
     /// Nil if the request acquires nothing.
     private var limits: ShareCall.Limits?
-    /// The indexes of the parts that are fetched. They take turns at being first.
+    /// The indexes of the parts that are fetched, in the order of the session.
     private var order: [Int] = []
     /// What the current pass has yet to read, and its budget.
     private var unread: ArraySlice<Int> = []
     private var left: (records: Int64, bytes: Int) = (0, 0)
     private var throttleTime = Interval.zero
 
-    private static let notLeader = ShareRefusal(.notLeaderOrFollower)
-
     init(
         _ request: Request, _ call: ShareCall, session: ShareSessions.Key, _ turn: ShareSessions.Turn, waiter: UInt64,
         leader: ShareLeader
     ) {
-        (self.request, self.session, self.holder, self.waiter, self.leader) = (
-            request, session, turn.holder, waiter, leader
-        )
+        self.request = request
+        self.session = session
+        self.holder = turn.holder
+        self.waiter = waiter
+        self.leader = leader
         self.settings = leader.settings(of: session.group)
         self.cold = ColdPass(account: request.caller.account)
         self.deadline = request.loop.now + (call.limits?.maxWait ?? .zero)
@@ -53,8 +53,7 @@ struct ShareFetch {
         limits.minBytes = min(limits.minBytes, max(limits.maxBytes, 1))
         self.limits = limits
         let named = Dictionary(uniqueKeysWithValues: zip(self.parts.lazy.map(\.id), self.parts.indices))
-        let first = Int(call.epoch) % turn.partitions.count
-        for id in turn.partitions[first...] + turn.partitions[..<first] {
+        for id in turn.partitions {
             if named[id] == nil { self.parts.append(SharePart(id: id)) }
             self.order.append(named[id] ?? self.parts.count - 1)
         }
@@ -80,7 +79,7 @@ struct ShareFetch {
             let epoch = replica.leaderBounds(.logEnd)?.epoch
             guard let queue = self.leader.queue(SharePartitionKey(group: self.session.group, partition: replica.id))
             else {
-                return .failure(epoch == nil ? Self.notLeader : .notAcquired)
+                return .failure(epoch == nil ? .notLeader : .notAcquired)
             }
             let now = self.request.loop.now
             return queue.change { machine, effects in
@@ -101,7 +100,10 @@ struct ShareFetch {
         guard let limits = self.limits else { return false }
         for index in self.order {
             switch self.replica(of: self.parts[index].id).flatMap(self.queue) {
-            case .failure(let refusal): self.parts[index].fetchError = refusal
+            case .failure(let refusal):
+                self.parts[index].fetchError = refusal
+                self.leader.queue(SharePartitionKey(group: self.session.group, partition: self.parts[index].id))?
+                    .checkLeadership()
             case .success(let queue):
                 self.parts[index].queue = queue
                 queue.withMachine { machine in
@@ -117,11 +119,11 @@ struct ShareFetch {
         if self.request.largeRequestLoop == nil,
             self.services.steering.whereNeeded?.refusesFetch(of: replica, on: self.request.connection) == true
         {
-            return .failure(Self.notLeader)
+            return .failure(.notLeader)
         }
         let queue = self.leader.attach(
             self.holder, of: self.session, account: self.cold.account, to: replica, now: self.request.loop.now)
-        return queue.map { .success($0) } ?? .failure(Self.notLeader)
+        return queue.map { .success($0) } ?? .failure(.notLeader)
     }
 
     /// Forgets what was read.
@@ -153,7 +155,10 @@ struct ShareFetch {
         let log = queue.replica.leaderBounds(self.settings.isolation).map {
             ShareLog(leaderEpoch: $0.epoch, startOffset: $0.log.startOffset, visibleEnd: $0.log.endOffset)
         }
-        let (waiter, holder, count, now) = (self.waiter, self.holder, self.left.records, self.request.loop.now)
+        let waiter = self.waiter
+        let holder = self.holder
+        let count = self.left.records
+        let now = self.request.loop.now
         switch queue.change({ $0.look(waiter, of: holder, recordCount: count, in: log, now: now, effects: &$1) }) {
         case .refuse(let refusal): self.parts[index].fetchError = refusal
         case .wait(let offset): self.parts[index].watched = offset
@@ -162,7 +167,8 @@ struct ShareFetch {
             let fetch = ConsumerFetch(
                 fetchOffset: offer.firstOffset, currentLeaderEpoch: nil, lastFetchedEpoch: nil,
                 isolation: self.settings.isolation, mayReadFollower: false)
-            let budget = FetchBudget(bytesMax: self.left.bytes, minOneBatch: self.isEmpty)
+            let bytesMax = min(self.left.bytes, queue.bytesToRead(for: offer))
+            let budget = FetchBudget(bytesMax: bytesMax, minOneBatch: self.isEmpty)
             return ShareRead(offer, self.services.fetch(fetch, from: queue.replica, budget: budget, pass: &self.cold))
         }
         return nil
@@ -174,7 +180,9 @@ struct ShareFetch {
         switch read.reply.error {
         case .noError:
             self.parts[index].read = read.offer.batches.isEmpty ? nil : read
-            self.left = (self.left.records - read.offer.recordCount, self.left.bytes - read.byteCount)
+            self.parts[index].queue?.learn(from: read)
+            self.left.records -= read.offer.recordCount
+            self.left.bytes -= read.byteCount
         // The log start offset has just passed the offer, which the next pass sees.
         case .offsetOutOfRange: self.parts[index].watched = .unknown
         case let error: self.parts[index].fetchError = ShareRefusal(error)
@@ -186,9 +194,7 @@ struct ShareFetch {
     var mustAnswer: Bool {
         let errors = self.order.compactMap { self.parts[$0].fetchError?.code }
         return self.limits?.minBytes == 0 || errors.count == self.order.count
-            || errors.contains {
-                $0 != .unknownTopicOrPartition && $0 != .unknownTopicID && $0 != .topicAuthorizationFailed
-            }
+            || !errors.allSatisfy(\.hidesPartition)
     }
 
     /// Whether the pass has found enough, or waiting would not bring more.
@@ -209,16 +215,21 @@ struct ShareFetch {
     /// due.
     mutating func acquire() -> Bool {
         guard var demand = self.limits?.demand, !self.isEmpty else { return false }
-        self.throttleTime = self.request.fetched((self.limits?.maxBytes ?? 0) - self.left.bytes)
+        var unsentBytes = (self.limits?.maxBytes ?? 0) - self.left.bytes
+        self.throttleTime = self.request.fetched(unsentBytes)
         guard self.throttleTime == .zero else { return true }
-        let (holder, now, wanted) = (self.holder, self.request.loop.now, demand.recordCount)
+        let holder = self.holder
+        let now = self.request.loop.now
+        let wanted = demand.recordCount
         for index in self.order where demand.recordCount > 0 {
             guard let offer = self.parts[index].read?.offer, let queue = self.parts[index].queue else { continue }
             let ranges = queue.change { $0.acquire(offer, by: holder, demand, now: now, effects: &$1) }
             self.parts[index].acquired = ranges
             self.parts[index].read?.keep(ranges)
+            unsentBytes -= self.parts[index].read?.reply.byteCount ?? 0
             demand.recordCount -= ranges.reduce(0) { $0 + ($1.lastOffset - $1.firstOffset + 1) }
         }
+        if unsentBytes > 0 { self.request.withheld(unsentBytes) }
         return demand.recordCount < wanted
     }
 

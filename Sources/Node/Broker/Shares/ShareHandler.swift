@@ -25,25 +25,40 @@ struct ShareHandler: Sendable {
         guard let delay = self.leader.services.throughput.whereNeeded?.delay(of: request, .fetch) else {
             return self.serve(call, request)
         }
-        _ = request.loop.schedule(after: delay) { [request = request.withoutBytes()] in self.serve(call, request) }
+        _ = request.loop.schedule(after: delay) { [request = request.withoutBytes()] in
+            guard request.largeRequestLoop != nil || !request.connection.isClosed else { return }
+            self.serve(call, request)
+        }
     }
 
     private func serve(_ call: ShareCall, _ request: Request) {
         do throws(ShareRefusal) {
             let key = try self.admit(call, request)
             var change = ShareSessions.Request(key: key, epoch: call.epoch, connection: request.connection.id)
-            if call.limits != nil { (change.added, change.forgotten) = (call.partitions.map(\.id), call.forgotten) }
+            if let limits = call.limits {
+                change.isFetch = limits.demand.recordCount > 0
+                change.added = call.partitions.map(\.id)
+                change.forgotten = call.forgotten
+            }
             let turn = try self.leader.begin(change, on: request.connection)
             WaitingShareCall(request, call, session: key, turn, leader: self.leader).begin(call)
         } catch {
-            request.respond(refusing: error)
+            guard error.code == .shareSessionLimitReached, let wait = call.limits?.maxWait else {
+                return request.respond(refusing: error)
+            }
+            // Clients ask again without a pause.
+            _ = request.loop.schedule(after: wait) { [request = request.withoutBytes()] in
+                request.respond(refusing: error)
+            }
         }
     }
 
     private func admit(_ call: ShareCall, _ request: Request) throws(ShareRefusal) -> ShareSessions.Key {
         guard self.leader.services.metadata.current.image.hasShareGroups else {
             throw ShareRefusal(
-                .unsupportedVersion, "share groups are off in this cluster; turn them on with `apus features upgrade`")
+                .unsupportedVersion,
+                "share groups are off in this cluster; turn them on with `apus features upgrade --feature share.version=1`"
+            )
         }
         guard request.envelope == nil else {
             throw ShareRefusal(.invalidRequest, "a share session needs a connection of its own")

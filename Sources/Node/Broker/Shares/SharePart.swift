@@ -35,11 +35,13 @@ extension Request {
     func respond(refusing refusal: ShareRefusal) {
         if self.apiKey == .shareFetch {
             var response = ShareFetchResponse()
-            (response.errorCode, response.errorMessage) = (refusal.code, refusal.message)
+            response.errorCode = refusal.code
+            response.errorMessage = refusal.message
             self.respond(response)
         } else {
             var response = ShareAcknowledgeResponse()
-            (response.errorCode, response.errorMessage) = (refusal.code, refusal.message)
+            response.errorCode = refusal.code
+            response.errorMessage = refusal.message
             self.respond(response)
         }
     }
@@ -63,9 +65,8 @@ extension Request {
             var response = ShareAcknowledgeResponse()
             response.acquisitionLockTimeoutMs = Int32(clamping: lockDuration.milliseconds)
             response.responses = Array(listed) { data, part in
-                (data.errorCode, data.errorMessage) = (
-                    part.acknowledgeError?.code ?? .noError, part.acknowledgeError?.message
-                )
+                data.errorCode = part.acknowledgeError?.code ?? .noError
+                data.errorMessage = part.acknowledgeError?.message
                 (data.currentLeader.leaderId, data.currentLeader.leaderEpoch) = leader(of: part)
             }
             response.nodeEndpoints = addresses.map { .init($0) }
@@ -85,14 +86,16 @@ extension Request {
 
 extension ShareFetchResponse.PartitionData {
     fileprivate mutating func fill(_ part: SharePart) {
-        (self.errorCode, self.errorMessage) = (part.fetchError?.code ?? .noError, part.fetchError?.message)
+        self.errorCode = part.fetchError?.code ?? .noError
+        self.errorMessage = part.fetchError?.message
         self.acknowledgeErrorCode = part.acknowledgeError?.code ?? .noError
         self.acknowledgeErrorMessage = part.acknowledgeError?.message
         self.records = .bytes(.empty)
         if !part.acquired.isEmpty, case .file(let region) = part.read?.reply.records { self.records = .file(region) }
         self.acquiredRecords = part.acquired.map { range in
             var acquired = ShareFetchResponse.AcquiredRecords()
-            (acquired.firstOffset, acquired.lastOffset) = (range.firstOffset, range.lastOffset)
+            acquired.firstOffset = range.firstOffset
+            acquired.lastOffset = range.lastOffset
             acquired.deliveryCount = range.deliveryCount
             return acquired
         }

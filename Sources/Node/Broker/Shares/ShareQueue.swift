@@ -20,6 +20,8 @@ final class ShareQueue: Sendable {
     private let leader: ShareLeader
     /// The owner of the first session, whose share of the memory a search in the object store takes.
     private let account: Account
+    /// The stored bytes for each offset in the last read, and of its largest batch.
+    private let density = Mutex<(offsetBytes: Int, batchBytes: Int)?>(nil)
 
     /// How long one call looks for the coordinator. The leadership is checked between calls.
     private static let patience = Interval.milliseconds(500)
@@ -72,9 +74,23 @@ final class ShareQueue: Sendable {
         }
     }
 
+    /// About twice the bytes that an offer needs. Reads of cold and compacted logs cost as much as their budget.
+    func bytesToRead(for offer: ShareOffer) -> Int {
+        guard let density = self.density.withLock({ $0 }) else { return .max }
+        return 2 * (Int(min(offer.span, Int64(Int32.max))) * density.offsetBytes + density.batchBytes)
+    }
+
+    func learn(from read: ShareRead) {
+        if let density = read.density { self.density.withLock { $0 = density } }
+    }
+
+    /// Ends the share partition if this broker has lost the leadership.
+    func checkLeadership() { self.resume { _, _, _, _ in } }
+
     /// Passes an event that no request brings, unless this broker has lost the leadership.
     private func resume(_ body: (inout SharePartition, _ logEnd: Offset, Instant, inout ShareEffects) -> Void) {
-        let (bounds, now) = (self.replica.leaderBounds(.logEnd), self.services.clock.monotonic)
+        let bounds = self.replica.leaderBounds(.logEnd)
+        let now = self.services.clock.monotonic
         self.change { machine, effects in
             guard machine.continues(in: bounds?.epoch, effects: &effects), let bounds else { return }
             body(&machine, bounds.log.endOffset, now, &effects)
@@ -123,9 +139,9 @@ final class ShareQueue: Sendable {
     }
 
     private func log(_ notice: ShareEffects.Notice) {
-        let (log, group, partition) = (
-            self.leader.log, LogValue(self.key.group.text), LogValue(self.replica.topicPartition)
-        )
+        let log = self.leader.log
+        let group = LogValue(self.key.group.text)
+        let partition = LogValue(self.replica.topicPartition)
         switch notice {
         case .rewinding(let from, let to):
             log.warn(

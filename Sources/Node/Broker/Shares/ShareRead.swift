@@ -19,6 +19,14 @@ struct ShareRead: Sendable {
 
     var byteCount: Int { self.positions[self.positions.count - 1] }
 
+    /// The stored bytes for each offset, rounded up, and of the largest batch; nil without batches.
+    var density: (offsetBytes: Int, batchBytes: Int)? {
+        guard let first = self.offer.batches.first, let last = self.offer.batches.last else { return nil }
+        let offsetCount = Int(last.lastOffset - first.firstOffset) + 1
+        let largest = zip(self.positions, self.positions.dropFirst()).lazy.map { $1 - $0 }.max() ?? 0
+        return (self.byteCount / offsetCount + 1, largest)
+    }
+
     /// Reads the headers of the batches. A failure becomes the error of the reply.
     ///
     /// - Returns: false, and changes nothing, if `mayBlock` is false and it would have to wait for the disk.
@@ -29,24 +37,29 @@ struct ShareRead: Sendable {
         }
         guard case .file(let region) = self.reply.records else { return true }
         let aborted = Dictionary(grouping: self.reply.abortedTransactions ?? [], by: \.producerID)
-        var (offer, positions) = (self.offer, self.positions)
+        var offer = self.offer
+        var positions = self.positions
+        var isDamaged = false
         do throws(LogError) {
-            let isComplete = try region.forEachBatch(mayBlock: mayBlock) { batch in
+            let isComplete = try region.forEachBatch(mayBlock: mayBlock) { [endOffset = self.reply.endOffset] batch in
                 let next = offer.batches.last.map { $0.lastOffset + 1 } ?? offer.firstOffset
-                // Only a damaged header goes back.
-                guard batch.lastOffset >= next else { return false }
+                // No checksum covers the base offset. One that is too high would make the group skip records.
+                isDamaged = batch.lastOffset < next || batch.lastOffset >= endOffset
+                guard !isDamaged else { return false }
                 positions.append(batch.positions.upperBound)
                 let isDeliverable = batch.header.map { Self.isDeliverable($0, aborted) } ?? true
                 let first = max(batch.header?.baseOffset ?? next, next)
                 return offer.add(ShareBatch(first, batch.lastOffset, isDeliverable: isDeliverable))
             }
             guard isComplete else { return false }
+            if isDamaged, offer.batches.isEmpty { self.reply.error = .corruptMessage }
         } catch {
             if offer.batches.isEmpty {
                 self.reply.error = error.code == .corruptBatch ? .corruptMessage : .kafkaStorageError
             }
         }
-        (self.offer, self.positions) = (offer, positions)
+        self.offer = offer
+        self.positions = positions
         return true
     }
 

@@ -34,6 +34,9 @@ struct DescribeShareOffsetsHandler: Sendable {
         }
     }
 
+    /// Each group takes requests of its own to the share coordinators.
+    private static let groupsMax = 1000
+
     func handle(_ request: Request) throws {
         var seen: Set<ExactText> = []
         let groups = try request.decode(DescribeShareGroupOffsetsRequest.self).groups.filter {
@@ -42,6 +45,11 @@ struct DescribeShareOffsetsHandler: Sendable {
         let waiting = request.withoutBytes()
         let drafts = CollectedParts<Draft>(count: groups.count) { self.respond(to: waiting, with: $0) }
         for (place, group) in groups.enumerated() {
+            guard place < Self.groupsMax else {
+                let message = "A request can describe \(Self.groupsMax) groups. Send the others in another one."
+                drafts.add(Draft(group.groupId, .invalidRequest, message), at: place)
+                continue
+            }
             self.describe(group, for: waiting) { drafts.add($0, at: place) }
         }
     }
@@ -53,11 +61,14 @@ struct DescribeShareOffsetsHandler: Sendable {
         }
         let image = self.calls.services.metadata.current.image
         if let topics = wanted.topics {
+            var seen: [ExactText: Set<PartitionIndex>] = [:]
             let results = topics.map { topic in
+                let partitions = topic.partitions.filter {
+                    seen[ExactText(topic.topicName), default: []].insert($0).inserted
+                }
                 let denial = request.denial(.topic, topic.topicName)
                 let id = denial == nil ? image.topicIDs[topic.topicName] : nil
-                return Self.result(
-                    topic.topicName, id ?? .zero, topic.partitions.withoutRepetitions, denial ?? .noError)
+                return Self.result(topic.topicName, id ?? .zero, partitions, denial ?? .noError)
             }
             return self.read(results, of: group, image, completion: completion)
         }

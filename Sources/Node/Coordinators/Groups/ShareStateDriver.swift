@@ -3,6 +3,7 @@ import ClusterMetadata
 import EventLoop
 import Groups
 import Networking
+import Replicas
 import Serving
 import Shares
 import StateMachine
@@ -17,7 +18,29 @@ struct ShareStateDriver: Sendable {
     /// Long enough to create `__share_group_state` or to elect a leader, and shorter than the timeouts of clients.
     static let patience = Interval.seconds(10)
 
+    private static let publicationPause = Interval.milliseconds(5)
+
+    /// Called on the loop of the shard.
     func perform(_ change: ShareStateChange, for shard: CoordinatorShard<GroupCoordinator>) {
+        // A request that comes after those of a later change would delete or reset a state that is in use.
+        let epoch = shard.leaderEpoch
+        self.perform(change, for: shard) {
+            shard.partition.leads(since: epoch) && shard.home.loop.clock.monotonic < change.deadline
+        }
+    }
+
+    private func perform(
+        _ change: ShareStateChange, for shard: CoordinatorShard<GroupCoordinator>,
+        while isWanted: @escaping @Sendable () -> Bool
+    ) {
+        // Coordinators get an image before it is published. Until then, a new topic would seem deleted.
+        guard self.metadata.current.image.lastOffset >= change.metadataOffset else {
+            guard isWanted() else { return self.report(ShareAnswer(.requestTimedOut), of: change, to: shard) }
+            _ = shard.home.loop.schedule(after: Self.publicationPause) {
+                self.perform(change, for: shard, while: isWanted)
+            }
+            return
+        }
         let steps: [(operation: ShareOperation, partition: TopicIDPartition, argument: ShareState)] =
             switch change.action {
             case .initialize(let starts, let epoch):
@@ -29,7 +52,7 @@ struct ShareStateDriver: Sendable {
         }
         for (place, step) in steps.enumerated() {
             let key = SharePartitionKey(group: ExactText(change.group.text), partition: step.partition)
-            self.client.send(step.operation, key, step.argument, patience: Self.patience) { answer in
+            self.client.send(step.operation, key, step.argument, patience: Self.patience, while: isWanted) { answer in
                 // A topic that was deleted meanwhile needs no state, and must not fail the other topics.
                 let exists = self.metadata.current.image.topics[key.partition.topicID] != nil
                 answers.add(exists ? answer : ShareAnswer(), at: place)

@@ -61,6 +61,9 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
 
     // MARK: - Leadership
 
+    /// The epoch in which the active state machine was loaded.
+    var leaderEpoch: LeaderEpoch { self.journal.leaderEpoch }
+
     /// This broker is leader of the partition in `epoch`. Unless it keeps its state machine, it loads the log into `machine`
     /// on a thread that may block on the disk.
     func lead(in epoch: LeaderEpoch, machine: @escaping @Sendable () -> Machine) {

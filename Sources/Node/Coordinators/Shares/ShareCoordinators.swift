@@ -3,6 +3,7 @@ import ClusterMetadata
 import Configuration
 import KafkaPrimitives
 import KafkaProtocol
+import LogStorage
 import Networking
 import Replicas
 import Serving
@@ -47,8 +48,14 @@ package struct ShareCoordinators: Sendable {
         case .forgot(let count):
             log.info("deleted the share state of deleted topics", ["partition": name, "count": LogValue(count)])
         case .prune(let offset):
-            // If the new log start offset is lost in a crash, the next load only reads more.
+            // The later snapshots must survive a power loss first. If the new log start offset does not, the next load
+            // only reads more.
             services.storageWork.perform {
+                do throws(LogError) {
+                    try services.storageWork.flushNow(partition)
+                } catch {
+                    return log.warn("cannot flush share state", ["partition": name, "error": LogValue("\(error)")])
+                }
                 let error = partition.deleteRecords(before: offset).error
                 log.info(
                     "deleting share state that later snapshots replace",
@@ -68,7 +75,8 @@ package struct ShareCoordinators: Sendable {
     private func api<Message: ShareStateRequest>(_: Message.Type) -> ServedAPI {
         ServedAPI(Message.apiKey, Message.validVersions) { request in
             let message = try request.decode(Message.self)
-            let (group, arguments) = (ExactText(message.groupId), message.arguments)
+            let group = ExactText(message.groupId)
+            let arguments = message.arguments
             let answers = CollectedParts<ShareAnswer>(count: arguments.count) { [request = request.withoutBytes()] in
                 request.respond(Message.response(with: zip(arguments, $0).map { ($0.partition, $1) }))
             }

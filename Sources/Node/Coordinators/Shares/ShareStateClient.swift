@@ -16,8 +16,8 @@ package final class ShareStateClient: Sendable {
     private let topicCreation: AutoTopicCreation
     private let lanes: [ShareOperation: [any ShareStateLane]]
 
-    /// A request carries one group and waits for a commit, so the writes of groups are spread over several connections.
-    private static let writeLaneCount = 8
+    /// A request carries one group and waits for a commit, so reads and writes are spread over several connections.
+    private static let laneCount = 8
     private static let firstPause = Interval.milliseconds(10)
     private static let pauseMax = Interval.milliseconds(100)
 
@@ -37,8 +37,9 @@ package final class ShareStateClient: Sendable {
         self.services = services
         self.topicCreation = topicCreation
         self.lanes = Dictionary(uniqueKeysWithValues: [
-            lanes(InitializeShareGroupStateRequest.self), lanes(ReadShareGroupStateRequest.self),
-            lanes(WriteShareGroupStateRequest.self, count: Self.writeLaneCount),
+            lanes(InitializeShareGroupStateRequest.self),
+            lanes(ReadShareGroupStateRequest.self, count: Self.laneCount),
+            lanes(WriteShareGroupStateRequest.self, count: Self.laneCount),
             lanes(DeleteShareGroupStateRequest.self), lanes(ReadShareGroupStateSummaryRequest.self),
         ])
     }
@@ -47,16 +48,22 @@ package final class ShareStateClient: Sendable {
     ///
     /// - Parameters:
     ///   - patience: how long further attempts begin while the answer `isRetriable` and the partition exists.
+    ///   - isWanted: asked before each attempt.
     ///   - completion: called once, on any thread, and possibly before this method returns.
     package func send(
         _ operation: ShareOperation, _ key: SharePartitionKey, _ argument: ShareState = ShareState(),
-        patience: Interval, completion: @escaping Completion
+        patience: Interval, while isWanted: @escaping @Sendable () -> Bool = { true }, completion: @escaping Completion
     ) {
         let item = ShareStateItem(key: key, argument: argument, completion: completion)
-        self.send(operation, item, until: self.services.clock.monotonic + patience, pause: Self.firstPause)
+        let deadline = self.services.clock.monotonic + patience
+        self.send(operation, item, until: deadline, pause: Self.firstPause, while: isWanted)
     }
 
-    private func send(_ operation: ShareOperation, _ item: ShareStateItem, until deadline: Instant, pause: Interval) {
+    private func send(
+        _ operation: ShareOperation, _ item: ShareStateItem, until deadline: Instant, pause: Interval,
+        while isWanted: @escaping @Sendable () -> Bool
+    ) {
+        guard isWanted() else { return item.completion(ShareAnswer(.requestTimedOut, "the request is overdue")) }
         let image = self.services.metadata.current.image
         guard image.partition(item.key.partition) != nil else {
             return item.completion(ShareAnswer(.unknownTopicOrPartition, "the partition does not exist"))
@@ -68,7 +75,8 @@ package final class ShareStateClient: Sendable {
             let loop = self.services.loops.largeRequests.loop
             loop.execute {
                 _ = loop.schedule(after: pause) {
-                    self.send(operation, item, until: deadline, pause: min(pause + pause, Self.pauseMax))
+                    self.send(
+                        operation, item, until: deadline, pause: min(pause + pause, Self.pauseMax), while: isWanted)
                 }
             }
         }
@@ -114,15 +122,21 @@ extension PeerQueues: ShareStateLane where Batch.Item == ShareStateItem {}
 /// One of the keys 83 to 87, to another broker.
 private enum ShareStateBatch<Message: ShareStateRequest>: PeerBatch {
     static var itemsMax: Int { 1000 }
+    /// No further partition is added beyond it, so that the request stays within the limit of elements.
+    private static var rangesMax: Int { 50_000 }
 
     /// Distinct partitions of the group that has waited longest.
     static func next(from waiting: inout [ShareStateItem]) -> [ShareStateItem] {
         let group = waiting.first?.key.group
-        var (items, partitions) = ([ShareStateItem](), Set<TopicIDPartition>())
+        var items: [ShareStateItem] = []
+        var partitions: Set<TopicIDPartition> = []
+        var rangeCount = 0
         waiting.removeAll { item in
-            guard items.count < Self.itemsMax, item.key.group == group, partitions.insert(item.key.partition).inserted
+            guard items.count < Self.itemsMax, rangeCount < Self.rangesMax, item.key.group == group,
+                partitions.insert(item.key.partition).inserted
             else { return false }
             items.append(item)
+            rangeCount += item.argument.ranges.count
             return true
         }
         return items

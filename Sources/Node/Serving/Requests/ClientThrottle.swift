@@ -97,6 +97,12 @@ extension Request {
         return wait
     }
 
+    /// Takes back bytes that `fetched` has counted, and that the response will not have.
+    package func withheld(_ size: Int) {
+        let now = self.connection.loop.clock.monotonic
+        self.throttle?.withUsage { $0.withheld(size, from: self.quotaClient, now: now) }
+    }
+
     /// Sets the throttle time of a response if the client exceeds its request quota.
     func throttled<Message: KafkaMessage>(_ response: Message) -> Message {
         guard let wait = self.waitForTime(), var message = response as? any ThrottledResponse else { return response }

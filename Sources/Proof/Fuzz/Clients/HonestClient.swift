@@ -30,12 +30,7 @@ final class HonestClient {
         assignment.partitionIndex = 0
         assignment.brokerIds = [NodeID(Int32(self.node))]
         topic.assignments = [assignment]
-        topic.configs = [("min.insync.replicas", "1"), ("retention.ms", "-1")].map { name, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            config.name = name
-            config.value = value
-            return config
-        }
+        topic.configs = [("min.insync.replicas", "1"), ("retention.ms", "-1")].map { .init($0, $1) }
         var request = CreateTopicsRequest()
         request.topics = [topic]
         request.timeoutMs = 10_000

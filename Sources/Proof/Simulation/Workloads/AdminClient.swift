@@ -16,12 +16,7 @@ struct AdminClient {
         draft.name = topic.name
         draft.numPartitions = topic.partitionCount
         draft.replicationFactor = topic.replicationFactor
-        draft.configs = topic.settings.sorted { $0.key < $1.key }.map { key, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            config.name = key
-            config.value = value
-            return config
-        }
+        draft.configs = topic.settings.sorted { $0.key < $1.key }.map { .init($0, $1) }
         var request = CreateTopicsRequest()
         request.topics = [draft]
         request.timeoutMs = Int32(clamping: self.timeout.milliseconds)

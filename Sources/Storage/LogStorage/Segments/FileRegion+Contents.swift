@@ -40,9 +40,11 @@ extension FileRegion {
         while position + StoredBatch.frameSize <= self.count {
             if min(position + RecordBatchHeader.size, self.count) > buffered.upperBound {
                 let at = self.offset + Int64(position)
-                guard mayBlock || file.isResident(at: at) else { return false }
                 let wanted = previousSize > Self.smallBatchBytesMax ? RecordBatchHeader.size : buffer.capacity
                 let room = min(position == 0 ? Self.smallBatchBytesMax : wanted, self.count - position)
+                guard mayBlock || file.isResident(at: at) && file.isResident(at: at + Int64(room - 1)) else {
+                    return false
+                }
                 let count = file.readRegion(
                     into: UnsafeMutableRawBufferPointer(start: buffer.base, count: room), at: at)
                 guard count == room else { throw LogError(.storage, "cannot read the batch at position \(at)") }

@@ -105,6 +105,21 @@ import Testing
         #expect(try member.fetch { ($0.maxRecords, $0.topics) = (1, []) } == "error 100; 0-0x1 [0]")
     }
 
+    @Test("Partitions take turns also if each fetch is followed by a ShareAcknowledge")
+    func turns() throws {
+        let test = try TestNode.sharing(seed: 12)
+        let ids = [try test.queue("one", records: 9), try test.queue("two", records: 9)].sorted()
+        let member = ShareTestMember("a", test, reading: ids[0], ids[1])
+        _ = try member.fetch { ($0.maxRecords, $0.minBytes) = (1, 0) }
+        _ = test.machine.run(for: .seconds(1)) { false }
+        var seen: [String?] = []
+        for _ in 0..<2 {
+            seen.append(try member.fetch { $0.maxRecords = 1 })
+            #expect(try member.acknowledge() == .noError)
+        }
+        #expect(seen == ["; 0-0x1 [0]", "0-0x1 [0]; "])
+    }
+
     @Test("Closing a session releases the records of a partition that it had forgotten")
     func forgotten() throws {
         let test = try TestNode.sharing(seed: 8)

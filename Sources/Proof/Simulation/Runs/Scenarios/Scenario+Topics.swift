@@ -65,11 +65,7 @@ extension Scenario {
         assignment.brokerIds = replicas
         var draft = CreateTopicsRequest.CreatableTopic()
         (draft.name, draft.numPartitions, draft.replicationFactor, draft.assignments) = (name, -1, -1, [assignment])
-        draft.configs = settings.sorted { $0.key < $1.key }.map { key, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            (config.name, config.value) = (key, value)
-            return config
-        }
+        draft.configs = settings.sorted { $0.key < $1.key }.map { .init($0, $1) }
         var request = CreateTopicsRequest()
         request.topics = [draft]
         try self.askController(request) { $0.topics.first?.errorCode }

@@ -33,7 +33,8 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     func start() {
         if self.life > 0 { self.client.restart() }
         self.life += 1
-        (self.consumer, self.clusters) = (nil, [])
+        self.consumer = nil
+        self.clusters = []
         self.client.run { self.join() }
     }
 

@@ -45,6 +45,7 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
         ]
         client.change(changes, of: .group(self.group.id)) { error in
             guard error != .noError else { return client.cluster.close() }
+            precondition(error != .invalidConfig, "the configs of the share group are valid")
             _ = self.admin.loop.schedule(after: .milliseconds(50)) { self.configure(client) }
         }
     }
@@ -63,6 +64,14 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
             self.hasBegun = true
             for worker in self.workers { worker.start() }
             self.scheduleRestart()
+            self.watchLeaders()
+        }
+    }
+
+    private func watchLeaders() {
+        self.group.watchLeaders()
+        self.context.world.schedule(after: .milliseconds(10), .client, label: "shares") { [weak self] in
+            if self?.isWinding == false { self?.watchLeaders() }
         }
     }
 

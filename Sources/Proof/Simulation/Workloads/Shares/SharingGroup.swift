@@ -33,9 +33,11 @@ final class SharingGroup {
 
     /// Whether nothing can be expected of a partition, because a log that it depends on may have lost records.
     private func isExcused(_ partition: TopicPartition) -> Bool {
-        self.context.doomed.contains(partition.topic)
-            || [partition.topic, InternalTopic.shares, InternalTopic.offsets].contains(
-                where: self.context.mayHaveForgotten)
+        [partition.topic, InternalTopic.shares, InternalTopic.offsets].contains(where: self.mayHaveLost)
+    }
+
+    private func mayHaveLost(_ topic: String) -> Bool {
+        self.context.doomed.contains(topic) || self.context.mayHaveForgotten(topic)
     }
 
     /// Updates the ledger of a partition, and reports a violation.
@@ -51,7 +53,8 @@ final class SharingGroup {
 
     /// Checks a delivery, and returns a lock for each of its offsets.
     func locks(of delivery: ShareDelivery, requestedAt: Instant) -> [ShareLedger.Lock] {
-        let (epoch, now) = (self.epoch(of: delivery, since: requestedAt), self.context.world.now)
+        let epoch = self.epoch(of: delivery, since: requestedAt)
+        let now = self.context.world.now
         guard let id = self.id(of: delivery.partition) else { return [] }
         for batch in delivery.batches where !self.memory.mayCompact(id) {
             self.context.watch.tell(
@@ -65,32 +68,44 @@ final class SharingGroup {
                     receivedAt: now)
             }
         }
-        self.note(delivery.partition) { ledger throws(Violation) in
-            for lock in locks {
-                let isSent = delivery.batches.contains {
-                    ($0.header.baseOffset...$0.header.lastOffset).contains(lock.offset)
-                }
-                let batch = self.memory.committed[id]?.batch(at: lock.offset)
-                guard isSent, batch.map({ self.isDue($0, of: id) == true }) ?? true else {
-                    throw Violation(
-                        .servedCommitted,
-                        "\(delivery.partition) delivers \(lock.offset), which has no record to deliver")
-                }
-                try ledger.received(lock)
+        let undue = locks.first { lock in
+            let isSent = delivery.batches.contains {
+                ($0.header.baseOffset...$0.header.lastOffset).contains(lock.offset)
             }
+            return !isSent
+                || self.memory.committed[id]?.batch(at: lock.offset).map { self.isDue($0, of: id) != true } == true
+        }
+        if let undue, !self.mayHaveLost(delivery.partition.topic) {
+            self.context.watch.report(
+                Violation(
+                    .servedCommitted, "\(delivery.partition) delivers \(undue.offset), which has no record to deliver"))
+        }
+        self.note(delivery.partition) { ledger throws(Violation) in
+            for lock in locks { try ledger.received(lock) }
         }
         return locks
     }
 
+    /// Notes since when the leaders lead. The first fetches of a new leader are those that show what it has forgotten.
+    func watchLeaders() {
+        for partition in self.topics.flatMap(\.partitions) { self.watchLeader(of: partition) }
+    }
+
+    /// Returns the leader, if it knows that it leads in the committed epoch.
+    @discardableResult
+    private func watchLeader(of partition: TopicPartition) -> NodeID? {
+        guard let state = self.memory.metadata.partition(partition), let id = self.id(of: partition),
+            self.memory.replicas[state.leader]?[id]?.leaderEpoch == state.leaderEpoch
+        else { return nil }
+        if self.epochs[partition]?.epoch != state.leaderEpoch {
+            self.epochs[partition] = (state.leaderEpoch, self.context.world.now)
+        }
+        return state.leader
+    }
+
     /// The committed leader epoch, if the broker of a delivery has been its leader since before the fetch.
     private func epoch(of delivery: ShareDelivery, since requestedAt: Instant) -> LeaderEpoch? {
-        guard let state = self.memory.metadata.partition(delivery.partition), state.leader == delivery.node,
-            let id = self.id(of: delivery.partition),
-            self.memory.replicas[delivery.node]?[id]?.leaderEpoch == state.leaderEpoch
-        else { return nil }
-        if self.epochs[delivery.partition]?.epoch != state.leaderEpoch {
-            self.epochs[delivery.partition] = (state.leaderEpoch, self.context.world.now)
-        }
+        guard self.watchLeader(of: delivery.partition) == delivery.node else { return nil }
         return self.epochs[delivery.partition].flatMap { $0.since <= requestedAt ? $0.epoch : nil }
     }
 
