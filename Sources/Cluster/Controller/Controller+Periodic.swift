@@ -32,8 +32,12 @@ extension Controller {
         var verdict: Verdict?
         for (broker, end) in self.awaited where end <= now {
             let deadline = self.sessions.deadline(of: broker)
-            if deadline > now { self.awaited[broker] = deadline } else { self.endWait(for: broker) }
-            if deadline > now, self.lingering.insert(broker).inserted { self.schedule.electUncleanly() }
+            guard deadline > now else {
+                self.endWait(for: broker)
+                continue
+            }
+            self.awaited[broker] = deadline
+            if self.lingering.insert(broker).inserted { self.schedule.electUncleanly() }
         }
         if let gone = self.brokerToFence(now: now) {
             verdict = self.sessions.verdict(on: gone, now: now)

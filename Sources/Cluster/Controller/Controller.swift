@@ -153,7 +153,7 @@ package struct Controller: ReplicatedStateMachine {
         PartitionPolicy(
             nodeID: self.configuration.nodeID, minInsyncReplicas: self.configuration.minInsyncReplicas,
             isUncleanLeaderElectionEnabled: self.configuration.isUncleanLeaderElectionEnabled,
-            awaited: Set(self.awaited.keys).subtracting(self.lingering), lingering: self.lingering,
+            newlyFenced: Set(self.awaited.keys).subtracting(self.lingering), lingering: self.lingering,
             suspected: self.suspected)
     }
 

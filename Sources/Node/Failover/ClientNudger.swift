@@ -3,6 +3,7 @@ package import Broker
 package import ClusterMetadata
 import Configuration
 package import EventLoop
+import Liveness
 import Serving
 
 /// Nudges the clients of this broker when another one was fenced early.
@@ -23,8 +24,10 @@ package final class ClientNudger: NodeComponent {
 
     package func replicasUpdated(_ publication: MetadataPublication) {
         let (image, before) = (publication.image, self.services.metadata.current.image)
-        let silent = publication.delta.changedBrokers.intersection(image.fencedSuspects).filter {
-            before.brokers[$0]?.isActive == true && $0 != self.services.configuration.nodeID
+        let silent = publication.delta.changedBrokers.intersection(image.fencedSuspects).filter { id in
+            // The clients of a suspect that was killed have seen their connections close.
+            SuspicionCauses(image).byBroker[id]?.action == .fence && before.brokers[id]?.isActive == true
+                && id != self.services.configuration.nodeID
         }
         guard !silent.isEmpty else { return }
         let configuration = FailoverConfiguration(

@@ -8,7 +8,7 @@ struct PartitionPolicy: Sendable {
     let minInsyncReplicas: Int
     let isUncleanLeaderElectionEnabled: Bool
     /// Brokers that were fenced early, less than a session ago.
-    var awaited: Set<NodeID> = []
+    var newlyFenced: Set<NodeID> = []
     /// Brokers that were fenced early before that, and still send heartbeats.
     var lingering: Set<NodeID> = []
     /// Brokers that are the last choice as leaders.
@@ -25,7 +25,7 @@ struct PartitionPolicy: Sendable {
 
     /// Whether an unclean election would give up records that only an early fence has put out of reach.
     func awaitsReplica(of partition: PartitionState) -> Bool {
-        !self.awaited.isDisjoint(with: partition.replicas) || !self.lingering.isDisjoint(with: partition.isr)
+        !self.newlyFenced.isDisjoint(with: partition.replicas) || !self.lingering.isDisjoint(with: partition.isr)
             || !self.lingering.isDisjoint(with: partition.eligibleLeaders)
     }
 
