@@ -22,13 +22,13 @@ package import Telemetry
 package final class TelemetryReceiver: NodeComponent {
     private struct State {
         var instances: ClientInstances
-        var random: SeededRandom
         var isExpiryScheduled = false
     }
 
     private let state: Mutex<State>
     /// By name. ApiVersions reads them on the event loops, which must not wait for `state`.
     private let subscriptions = Mutex<[ExactText: MetricsSubscription]>([:])
+    private let random: Mutex<SeededRandom>
     private let pushBytesMax: Int32
     private let threads: RequestThreads
     private let loop: EventLoop
@@ -43,7 +43,8 @@ package final class TelemetryReceiver: NodeComponent {
         metrics: MetricRegistry, log: Logger, seed: UInt64
     ) {
         let instances = ClientInstances(instancesMax: configuration.instancesMax, seriesMax: configuration.seriesMax)
-        self.state = Mutex(State(instances: instances, random: SeededRandom(seed: seed)))
+        self.state = Mutex(State(instances: instances))
+        self.random = Mutex(SeededRandom(seed: seed))
         self.pushBytesMax = configuration.pushBytesMax
         self.threads = threads
         self.loop = platform.largeRequests
@@ -99,7 +100,7 @@ package final class TelemetryReceiver: NodeComponent {
 
     private func getSubscriptions(_ request: Request) throws {
         var instanceID = try request.decode(GetTelemetrySubscriptionsRequest.self).clientInstanceId
-        if instanceID == .zero { instanceID = self.state.withLock { KafkaUUID.random(using: &$0.random) } }
+        if instanceID == .zero { instanceID = self.random.withLock { KafkaUUID.random(using: &$0) } }
         self.serve(request, of: instanceID) { self.sendSubscription($1, of: $0, request) }
     }
 
@@ -166,7 +167,10 @@ package final class TelemetryReceiver: NodeComponent {
             client.port = Int(request.connection.peer.port)
         }
         self.threads.compute { [client] in
+            let start = self.loop.clock.monotonic
             work(client, ClientSubscription(of: client, among: self.subscriptions.withLock { $0 }.values))
+            let end = self.loop.clock.monotonic
+            request.worked(for: end - start, until: end)
         }
     }
 

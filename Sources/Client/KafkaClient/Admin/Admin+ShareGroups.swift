@@ -3,7 +3,7 @@ import KafkaProtocol
 
 /// How far a share group has come in a partition.
 package struct ShareOffset: Hashable, Sendable {
-    /// All earlier records are finished.
+    /// All earlier records are finished. Unknown if the share coordinator is unavailable.
     package var start: Offset
     /// The records that the group has yet to finish; nil if the broker does not tell.
     package var lag: Int64?
@@ -58,17 +58,25 @@ extension Admin {
 
     /// The partitions in which a share group has a start offset.
     ///
-    /// - Parameter mayBePartial: whether partitions whose share coordinator is unavailable are left out.
+    /// - Parameter mayBePartial: whether partitions whose share coordinator is unavailable are listed without an offset.
     package func shareOffsets(of group: String, mayBePartial: Bool = false) async throws(ClientError)
         -> [TopicPartition: ShareOffset]
     {
         let (response, _) = try await self.ask(coordinatorOf: group, DescribeShareGroupOffsetsRequest([group])) {
-            $0.groups.first?.failure(ofPartitions: !mayBePartial)?.code ?? .noError
+            $0.groups.first?.failure(mayBePartial: mayBePartial)?.code ?? .noError
         }
-        if let failure = response.groups.first?.failure(ofPartitions: !mayBePartial) {
+        if let failure = response.groups.first?.failure(mayBePartial: mayBePartial) {
             throw .refused(failure.code, failure.message, "reading the offsets of group '\(group)'")
         }
-        return response.groups.first?.offsets ?? [:]
+        guard let answer = response.groups.first else { return [:] }
+        var offsets = answer.offsets
+        for topic in answer.topics {
+            for partition in topic.partitions where partition.errorCode != .noError {
+                offsets[TopicPartition(topic: topic.topicName, partition: partition.partitionIndex)] = ShareOffset(
+                    start: .unknown, lag: nil)
+            }
+        }
+        return offsets
     }
 
     /// The start offsets of a share group, or the committed offsets of another group.
@@ -147,10 +155,10 @@ extension DescribeShareGroupOffsetsRequest {
 
 extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup {
     /// The error of the group, or else of its first partition that has one.
-    func failure(ofPartitions: Bool) -> (code: ErrorCode, message: String?)? {
+    func failure(mayBePartial: Bool) -> (code: ErrorCode, message: String?)? {
         guard self.errorCode == .noError else { return (self.errorCode, self.errorMessage) }
-        guard ofPartitions else { return nil }
-        return self.topics.flatMap(\.partitions).first { $0.errorCode != .noError }
+        return self.topics.flatMap(\.partitions)
+            .first { $0.errorCode != .noError && !(mayBePartial && $0.errorCode.isRetriable) }
             .map { ($0.errorCode, $0.errorMessage) }
     }
 

@@ -55,6 +55,9 @@ struct ShareOperations: Sendable {
     /// Contains no empty arrays.
     private var running: [GroupID: [Operation]] = [:]
 
+    /// Nothing is sent after the deadline, so it must allow for a commit.
+    private static let retryIntervalMin = Interval.seconds(1)
+
     /// The topics of a group for which no operation may begin.
     func busyTopics(of group: GroupID, _ now: Instant) -> Set<TopicID> {
         Set(self.running[group, default: []].filter { now < $0.change.deadline }.flatMap(\.topics))
@@ -68,7 +71,7 @@ struct ShareOperations: Sendable {
         precondition(!turn.records.isEmpty, "a change of share state is in the log before it is requested")
         let change = ShareStateChange(
             group: group, id: turn.context.appendOffset, action: action, metadataOffset: image.lastOffset,
-            deadline: turn.context.now + turn.configuration.shareRetryInterval)
+            deadline: turn.context.now + max(turn.configuration.shareRetryInterval, Self.retryIntervalMin))
         let topics = change.topics
         for overdue in self.running[group, default: []] where !overdue.topics.isDisjoint(with: topics) {
             self.end(overdue.change.id, of: group)?.waiter?.fail(.shareStateFailed(.requestTimedOut), &turn)

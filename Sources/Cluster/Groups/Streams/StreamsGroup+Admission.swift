@@ -75,7 +75,7 @@ extension StreamsGroup {
         guard !sent.isSame(as: own) else { return nil }
         guard !self.isEmpty else { return sent }
         // The member's rights were checked for the topics that it has named.
-        guard sent.epoch < own.epoch, Set(sent.requiredTopics).isSuperset(of: own.requiredTopics) else {
+        guard sent.epoch < own.epoch, sent.requiredTopics.isSuperset(of: own.requiredTopics) else {
             throw GroupRefusal(
                 .invalidRequest,
                 "Group \(self.id) has members with another topology. Stop all of them, and wait until the group "

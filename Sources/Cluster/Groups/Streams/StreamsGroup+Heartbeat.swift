@@ -27,7 +27,8 @@ extension StreamsGroup {
         guard let topology = newTopology ?? self.topology else {
             throw GroupRefusal(.fencedMemberEpoch, "Group \(self.id) has no topology. Give up all tasks and rejoin.")
         }
-        let (hash, layout) = self.layout(of: topology, isStored: newTopology == nil, &environment.topics)
+        let (hash, layout) = self.layout(
+            of: topology, isStored: newTopology == nil, standbyCount: standbyCount, &environment.topics)
         try Self.checkTasks(of: change, in: layout)
         self.recordMetadata(of: change, &turn)
         if let newTopology { turn.records.append(self.topologyRecord(newTopology)) }
@@ -57,12 +58,14 @@ extension StreamsGroup {
 
     /// The layout is computed again only if the topics have changed.
     private mutating func layout(
-        of topology: StreamsTopology, isStored: Bool, _ topics: inout TopicCatalog
+        of topology: StreamsTopology, isStored: Bool, standbyCount: Int, _ topics: inout TopicCatalog
     ) -> (hash: Int64, layout: TopologyLayout) {
-        let known = isStored ? self.checked : nil
+        let known = isStored && self.checked?.layout.standbyCount == standbyCount ? self.checked : nil
         if let known, known.revision == topics.revision { return (known.hash, known.layout) }
         let hash = topics.hash(of: topology.requiredTopics)
-        let layout = known.flatMap { $0.hash == hash ? $0.layout : nil } ?? TopologyLayout(topology, topics.image)
+        let layout =
+            known.flatMap { $0.hash == hash ? $0.layout : nil }
+            ?? TopologyLayout(topology, topics.image, standbyCount: standbyCount)
         if isStored { self.checked = (topics.revision, hash, layout) }
         if known?.hash != hash { self.memberEndpoints = [:] }
         return (hash, layout)
@@ -179,6 +182,7 @@ extension StreamsGroup {
             }
         }
         self.noteShutdown(of: request)
+        guard layout.obstacle == nil else { return }
         // Only the tasks of the group are worth their memory.
         func known(_ offsets: [StreamsGroupHeartbeatRequest.TaskOffset]) -> [StreamsGroupHeartbeatRequest.TaskOffset] {
             var seen: Set<StreamsTask> = []

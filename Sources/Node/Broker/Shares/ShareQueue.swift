@@ -81,7 +81,8 @@ final class ShareQueue: Sendable {
     }
 
     func learn(from read: ShareRead) {
-        if let density = read.density { self.density.withLock { $0 = density } }
+        // If the budget was too small for one batch, the next read has none.
+        self.density.withLock { $0 = read.density }
     }
 
     /// Ends the share partition if this broker has lost the leadership.

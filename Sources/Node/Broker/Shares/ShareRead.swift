@@ -43,7 +43,7 @@ struct ShareRead: Sendable {
         do throws(LogError) {
             let isComplete = try region.forEachBatch(mayBlock: mayBlock) { [endOffset = self.reply.endOffset] batch in
                 let next = offer.batches.last.map { $0.lastOffset + 1 } ?? offer.firstOffset
-                // No checksum covers the base offset. One that is too high would make the group skip records.
+                // No checksum covers the base offset. One beyond the end would move the group past all records.
                 isDamaged = batch.lastOffset < next || batch.lastOffset >= endOffset
                 guard !isDamaged else { return false }
                 positions.append(batch.positions.upperBound)

@@ -15,6 +15,8 @@ import Telemetry
 struct ShareStateItem: Sendable {
     let key: SharePartitionKey
     let argument: ShareState
+    /// Asked before each attempt, and again when it leaves the queue of a connection.
+    var isWanted: @Sendable () -> Bool = { true }
     let completion: @Sendable (ShareAnswer) -> Void
 }
 
@@ -87,7 +89,7 @@ package struct ShareCoordinators: Sendable {
                     answers.add(ShareAnswer(denial ?? .notCoordinator), at: place)
                     continue
                 }
-                let item = ShareStateItem(key: key, argument: argument) { answers.add($0, at: place) }
+                let item = ShareStateItem(key: key, argument: argument, completion: { answers.add($0, at: place) })
                 self.run(Message.operation, item, in: index)
             }
         }

@@ -48,27 +48,23 @@ package final class ShareStateClient: Sendable {
     ///
     /// - Parameters:
     ///   - patience: how long further attempts begin while the answer `isRetriable` and the partition exists.
-    ///   - isWanted: asked before each attempt.
+    ///   - isWanted: false ends the attempts.
     ///   - completion: called once, on any thread, and possibly before this method returns.
     package func send(
         _ operation: ShareOperation, _ key: SharePartitionKey, _ argument: ShareState = ShareState(),
         patience: Interval, while isWanted: @escaping @Sendable () -> Bool = { true }, completion: @escaping Completion
     ) {
-        let item = ShareStateItem(key: key, argument: argument, completion: completion)
-        let deadline = self.services.clock.monotonic + patience
-        self.send(operation, item, until: deadline, pause: Self.firstPause, while: isWanted)
+        let item = ShareStateItem(key: key, argument: argument, isWanted: isWanted, completion: completion)
+        self.send(operation, item, until: self.services.clock.monotonic + patience, pause: Self.firstPause)
     }
 
-    private func send(
-        _ operation: ShareOperation, _ item: ShareStateItem, until deadline: Instant, pause: Interval,
-        while isWanted: @escaping @Sendable () -> Bool
-    ) {
-        guard isWanted() else { return item.completion(ShareAnswer(.requestTimedOut, "the request is overdue")) }
+    private func send(_ operation: ShareOperation, _ item: ShareStateItem, until deadline: Instant, pause: Interval) {
+        guard item.isWanted() else { return item.completion(ShareAnswer(.requestTimedOut, "the request is overdue")) }
         let image = self.services.metadata.current.image
         guard image.partition(item.key.partition) != nil else {
             return item.completion(ShareAnswer(.unknownTopicOrPartition, "the partition does not exist"))
         }
-        let attempt = ShareStateItem(key: item.key, argument: item.argument) { answer in
+        let attempt = ShareStateItem(key: item.key, argument: item.argument, isWanted: item.isWanted) { answer in
             guard answer.isRetriable, self.services.clock.monotonic + pause <= deadline else {
                 return item.completion(answer)
             }
@@ -76,7 +72,7 @@ package final class ShareStateClient: Sendable {
             loop.execute {
                 _ = loop.schedule(after: pause) {
                     self.send(
-                        operation, item, until: deadline, pause: min(pause + pause, Self.pauseMax), while: isWanted)
+                        operation, item, until: deadline, pause: min(pause + pause, Self.pauseMax))
                 }
             }
         }
@@ -145,7 +141,9 @@ private enum ShareStateBatch<Message: ShareStateRequest>: PeerBatch {
     static func request(for items: [ShareStateItem]) -> Message {
         var request = Message()
         request.groupId = items.first?.key.group.text ?? ""
-        request.arguments = items.map { ($0.key.partition, $0.argument) }.sorted { $0.0 < $1.0 }
+        request.arguments = items.filter { $0.isWanted() }.map { ($0.key.partition, $0.argument) }.sorted {
+            $0.0 < $1.0
+        }
         return request
     }
 

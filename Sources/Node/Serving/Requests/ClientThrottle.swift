@@ -121,7 +121,7 @@ extension Request {
     }
 
     /// Records the processing time of the request.
-    func worked(for time: Interval, until now: Instant) {
+    package func worked(for time: Interval, until now: Instant) {
         guard let throttle = self.throttle, ClientThrottle.counts(self.apiKey) else { return }
         throttle.withUsage { $0.worked(for: time, on: self.quotaClient, now: now) }
     }

@@ -78,25 +78,33 @@ package struct GroupReport: Hashable, Sendable {
     /// Members without partitions.
     var idleMembers: [DescribedGroup.Member] { self.group.members.filter(\.partitions.isEmpty) }
 
+    /// A complaint for each partition whose share state is unknown.
+    private var gaps: [String] {
+        self.rows.filter { $0.share?.start == .unknown }.map {
+            "the lag of group '\(self.group.id)' leaves out \($0.partition): its share coordinator is unavailable"
+        }
+    }
+
     static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         try GroupsCommand.checkSelection(parsed)
-        let (reports, missing) = try ClientSession.administer(parsed) { admin in
+        let (reports, problems) = try ClientSession.administer(parsed) { admin in
             var reports: [GroupReport] = []
-            var missing: [String] = []
+            var problems: [String] = []
             for id in try await GroupsCommand.selectedGroups(parsed, admin, ofAllKinds: true) {
                 do {
                     if let report = try await self.make(id, admin) {
                         reports.append(report)
+                        problems += report.gaps
                     } else if !parsed.has("--all-groups") {
-                        missing.append(id)
+                        problems.append("group '\(id)' does not exist")
                     }
                 } catch let error as ClientError
                     where parsed.has("--all-groups") && error.code == .refused(.topicAuthorizationFailed)
                 {
-                    // Like the groups that the user may not describe, it is left out.
+                    problems.append("group '\(id)' is left out: it has a topic that you may not describe")
                 }
             }
-            return (reports, missing)
+            return (reports, problems)
         }
         if !parsed.has("--json") {
             let texts = reports.map {
@@ -108,8 +116,8 @@ package struct GroupReport: Hashable, Sendable {
         {
             terminal.write(json.indentedText + "\n")
         }
-        for id in missing { terminal.complain("group '\(id)' does not exist") }
-        return missing.isEmpty ? 0 : reports.isEmpty ? 1 : AdminOutput.partialStatus
+        for problem in problems { terminal.complain(problem) }
+        return problems.isEmpty ? 0 : reports.isEmpty ? 1 : AdminOutput.partialStatus
     }
 
     /// The timeout for samples. Values that are unknown by then are not shown.

@@ -10,6 +10,8 @@ struct TopologyLayout: Sendable {
         let detail: String
     }
 
+    /// The standbys of each stateful task, which count towards the size of an assignment.
+    let standbyCount: Int
     /// Nil if tasks can be assigned.
     private(set) var obstacle: Obstacle?
     /// In ascending order of their ids. Empty if there is an obstacle.
@@ -22,7 +24,8 @@ struct TopologyLayout: Sendable {
     private(set) var internalCounts: [String: Int32] = [:]
     private var taskCounts: [String: Int32] = [:]
 
-    init(_ topology: StreamsTopology, _ image: MetadataImage) {
+    init(_ topology: StreamsTopology, _ image: MetadataImage, standbyCount: Int = 0) {
+        self.standbyCount = standbyCount
         do throws(Obstacle) {
             try self.resolve(topology) { image.topic(named: $0).map { Int32(clamping: $0.partitions.count) } }
         } catch {
@@ -95,8 +98,9 @@ struct TopologyLayout: Sendable {
                 StickyAssignor.Subtopology(
                     id: id, taskCount: taskCount, isStateful: !subtopology.stateChangelogTopics.isEmpty))
             taskTotal += Int(taskCount)
-            // At worst, each of up to three replicas is in a list of its own.
-            targetBytes += Int(taskCount) * (subtopology.stateChangelogTopics.isEmpty ? 1 : 3) * (id.utf8.count + 7)
+            // At worst, each replica is in a list of its own.
+            let replicaCount = subtopology.stateChangelogTopics.isEmpty ? 1 : 1 + min(self.standbyCount, 1000)
+            targetBytes += Int(taskCount) * replicaCount * (id.utf8.count + 7)
             partitionTotal += inputs.reduce(0) { $0 + Int($1.partitionCount) }
         }
         guard taskTotal <= StreamsTopology.tasksMax, partitionTotal <= StreamsTopology.inputPartitionsMax else {
@@ -107,7 +111,7 @@ struct TopologyLayout: Sendable {
         guard targetBytes <= StreamsTopology.targetBytesMax else {
             throw Self.misfit(
                 "An assignment of the \(taskTotal) tasks may take \(targetBytes) bytes, and the limit is "
-                    + "\(StreamsTopology.targetBytesMax). Split the application.")
+                    + "\(StreamsTopology.targetBytesMax). Use fewer standbys, or split the application.")
         }
     }
 
