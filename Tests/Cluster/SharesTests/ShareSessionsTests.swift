@@ -25,6 +25,21 @@ import Testing
         }
     }
 
+    @Test("On a full broker, an account takes sessions from a greedy one until both have the same")
+    func accounts() throws {
+        var sessions = ShareSessions(countMax: 4)
+        func open(_ user: String, _ number: UInt64) throws -> UInt64? {
+            var request = ShareSessions.Request(
+                key: .init(group: user, member: "\(number)"), epoch: 0, connection: number)
+            request.account = Account(of: user)
+            return try sessions.handle(request).evicted?.holder.rawValue
+        }
+        #expect(try (1...4).map { try open("greedy", $0) } == [nil, nil, nil, nil])
+        #expect(try (5...6).map { try open("bob", $0) } == [4, 3])
+        for user in ["greedy", "bob"] { #expect(throws: ShareRefusal.self) { try open(user, 7) } }
+        #expect(sessions.count == 4)
+    }
+
     @Test("A session counts its requests and remembers its partitions")
     func epochs() {
         var sessions = ShareSessions(countMax: 9)

@@ -217,7 +217,8 @@ extension Admin {
         let (response, _) = try await self.ask(coordinatorOf: group, request) { $0.errorCode }
         let errors = [response.errorCode] + response.topics.flatMap(\.partitions).map(\.errorCode)
         if let error = errors.first(where: { $0 != .noError }) {
-            throw .refused(error, nil, "deleting offsets of group '\(group)'")
+            let cause = error == .groupSubscribedToTopic ? "its members read the topic; stop them first" : nil
+            throw .refused(error, cause, "deleting offsets of group '\(group)'")
         }
     }
 

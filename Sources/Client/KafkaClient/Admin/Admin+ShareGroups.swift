@@ -3,10 +3,12 @@ import KafkaProtocol
 
 /// How far a share group has come in a partition.
 package struct ShareOffset: Hashable, Sendable {
-    /// All earlier records are finished. Unknown if the share coordinator is unavailable.
+    /// All earlier records are finished. Unknown if there is a problem.
     package var start: Offset
     /// The records that the group has yet to finish; nil if the broker does not tell.
     package var lag: Int64?
+    /// Why the broker cannot tell the offset.
+    package var problem: String?
 
     package init(start: Offset, lag: Int64?) {
         self.start = start
@@ -58,7 +60,7 @@ extension Admin {
 
     /// The partitions in which a share group has a start offset.
     ///
-    /// - Parameter mayBePartial: whether partitions whose share coordinator is unavailable are listed without an offset.
+    /// - Parameter mayBePartial: whether partitions whose state is unavailable or lost are listed, with their problem.
     package func shareOffsets(of group: String, mayBePartial: Bool = false) async throws(ClientError)
         -> [TopicPartition: ShareOffset]
     {
@@ -70,10 +72,12 @@ extension Admin {
         }
         guard let answer = response.groups.first else { return [:] }
         var offsets = answer.offsets
+        guard mayBePartial else { return offsets }
         for topic in answer.topics {
-            for partition in topic.partitions where partition.errorCode != .noError {
-                offsets[TopicPartition(topic: topic.topicName, partition: partition.partitionIndex)] = ShareOffset(
-                    start: .unknown, lag: nil)
+            for partition in topic.partitions where partition.errorCode != .noError || partition.errorMessage != nil {
+                var offset = ShareOffset(start: .unknown, lag: nil)
+                offset.problem = partition.errorMessage ?? "\(partition.errorCode)"
+                offsets[TopicPartition(topic: topic.topicName, partition: partition.partitionIndex)] = offset
             }
         }
         return offsets

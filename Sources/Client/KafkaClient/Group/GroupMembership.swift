@@ -289,7 +289,9 @@ package struct GroupMembership: Equatable, Sendable {
         case .rejoinAsNew:
             self.memberID = ""
             self.rejoin()
-        case .fail: self.fail(.refused(code, nil, "\(what) the group"))
+        case .fail:
+            let cause = code == .inconsistentGroupProtocol ? "it is of another kind, or uses other assignors" : nil
+            self.fail(.refused(code, cause, "\(what) the group"))
         }
         return false
     }

@@ -22,9 +22,12 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     /// Set when the consumer ends: why, and when it stops waiting for its sessions to close.
     private var ending: (error: ClientError?, by: Instant)?
     private var isLeaving = false
+    /// When the leaders first and last said that the group has no state for a partition.
+    private var stateless: [TopicPartition: (first: Instant, last: Instant)] = [:]
 
     private static let retryPause = Interval.milliseconds(50)
     private static let closeMax = Interval.seconds(5)
+    private static let statelessMax = Interval.seconds(10)
 
     /// - Parameters:
     ///   - coordination: must not be shared with other clients.
@@ -216,8 +219,18 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         handler.received(deliveries, from: node)
     }
 
+    /// Only the refusal of a partition without state has a message. An assigned partition gets none by waiting.
+    private func hasLostState(_ data: ShareFetchResponse.PartitionData, of name: TopicPartition) -> Bool {
+        guard data.errorCode == .unknownTopicOrPartition, data.errorMessage != nil else { return false }
+        let now = self.cluster.loop.now
+        let first = self.stateless[name].flatMap { now - $0.last < Self.statelessMax ? $0.first : nil } ?? now
+        self.stateless[name] = (first, now)
+        return now - first >= Self.statelessMax
+    }
+
     private func note(_ data: ShareFetchResponse.PartitionData, of name: TopicPartition, at node: NodeID) {
-        guard data.errorCode.isRetriable && data.errorCode != .corruptMessage || data.errorCode == .unknownServerError
+        guard data.errorCode.isRetriable && data.errorCode != .corruptMessage || data.errorCode == .unknownServerError,
+            !self.hasLostState(data, of: name)
         else {
             return self.end(.refused(data.errorCode, data.errorMessage, "reading \(name)"))
         }

@@ -11,6 +11,6 @@ extension GroupCoordinator {
             return "The topics are ready now. The next heartbeat of a member assigns the tasks."
         }
         guard obstacle.code == .missingInternalTopics else { return obstacle.detail }
-        return obstacle.detail + " The broker creates them if the application may; otherwise its log has the reason."
+        return obstacle.detail + " The broker creates them; if it cannot, the application's log has the reason."
     }
 }

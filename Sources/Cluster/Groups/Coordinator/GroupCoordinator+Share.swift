@@ -8,6 +8,9 @@ extension GroupCoordinator {
     /// Clients use a UUID, and the leaders of partitions accept no longer id.
     private static let shareMemberIDLengthMax = 36
 
+    /// Records, reports and metrics repeat the id for each partition.
+    private static let shareGroupIDBytesMax = 255
+
     /// ShareGroupHeartbeat, version 1.
     mutating func shareHeartbeat(
         _ request: ShareGroupHeartbeatRequest, _ caller: GroupCaller, _ call: CallID, _ turn: inout Turn
@@ -36,7 +39,7 @@ extension GroupCoordinator {
         if let response { return response }
         guard request.memberEpoch == 0, self.groups[id] == nil else { throw self.noGroup(id, of: .share) }
         // The group is added to the table when its records are applied.
-        var group = ShareGroup(id)
+        var group = try Self.newShareGroup(id)
         return try group.heartbeat(request, caller, &self.environment, &self.shareOperations, &turn)
     }
 
@@ -59,6 +62,14 @@ extension GroupCoordinator {
     private func shareGroup(_ id: GroupID) throws(GroupRefusal) -> ShareGroup {
         guard let group = self.groups[id]?.group.share else { throw self.noGroup(id, of: .share) }
         return group
+    }
+
+    private static func newShareGroup(_ id: GroupID) throws(GroupRefusal) -> ShareGroup {
+        guard id.text.utf8.count <= Self.shareGroupIDBytesMax else {
+            throw GroupRefusal(
+                .invalidRequest, "The id of a share group may have \(Self.shareGroupIDBytesMax) bytes at most.")
+        }
+        return ShareGroup(id)
     }
 
     private static func checkIsNamed(_ id: GroupID) throws(GroupRefusal) {
@@ -99,7 +110,7 @@ extension GroupCoordinator {
         do throws(GroupRefusal) {
             try Self.checkIsNamed(id)
             let isNew = self.groups[id] == nil
-            let group = isNew ? ShareGroup(id) : try self.shareGroup(id)
+            let group = try isNew ? Self.newShareGroup(id) : self.shareGroup(id)
             try group.alterOffsets(
                 request, call, isNew: isNew, self.environment.topics.image, &self.shareOperations, &turn)
         } catch {

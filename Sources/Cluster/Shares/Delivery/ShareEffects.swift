@@ -27,6 +27,8 @@ package struct ShareEffects: Equatable, Sendable {
         case rewinding(from: Offset, to: Offset)
         /// Retention or DeleteRecords has removed records that the group had not finished.
         case skipped(from: Offset, to: Offset)
+        /// The share coordinator has no state: the group has not subscribed, or the state was lost.
+        case stateless
         /// The first call in a row has failed.
         case coordinatorFailed(ErrorCode, String?)
     }

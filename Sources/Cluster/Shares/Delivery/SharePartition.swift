@@ -264,6 +264,7 @@ extension SharePartition {
         case .invalidRequest:
             let message =
                 "the share group has no state for the partition; subscribe to the topic, or reset the group's offsets"
+            effects.notice = .stateless
             self.end(ShareRefusal(.unknownTopicOrPartition, message), &effects)
         default:
             if !self.isFailing { effects.notice = .coordinatorFailed(answer.error, answer.message) }

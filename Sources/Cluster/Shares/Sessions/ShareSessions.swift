@@ -3,6 +3,7 @@ package import ApusCore
 /// The share sessions of a broker: one for each group and member, with the partitions that it reads (KIP-932).
 ///
 /// ShareFetch and ShareAcknowledge count one epoch. A session ends with epoch -1, or with the connection that opened it.
+/// On a full broker, an account can take the newest session of the account that has the most.
 package struct ShareSessions: Sendable {
     package struct Key: Hashable, Sendable {
         package let group: ExactText
@@ -19,6 +20,7 @@ package struct ShareSessions: Sendable {
         package var key: Key
         package var epoch: Int32
         package var connection: UInt64
+        package var account = Account(of: "")
         /// Whether it may acquire records.
         package var isFetch = false
         package var added: [TopicIDPartition] = []
@@ -36,11 +38,20 @@ package struct ShareSessions: Sendable {
         package let holder: ShareHolder
         /// They take turns at being first, one for each fetch.
         package let partitions: [TopicIDPartition]
+        /// The session of another account that has ended to make room for this one.
+        package var evicted: Ended?
+    }
+
+    /// A session whose records must be released.
+    package struct Ended: Hashable, Sendable {
+        package let group: ExactText
+        package let holder: ShareHolder
     }
 
     private struct Session: Sendable {
         let holder: ShareHolder
         let connection: UInt64
+        let account: Account
         var nextEpoch: Int32 = 1
         var partitions: [TopicIDPartition] = []
         var members: Set<TopicIDPartition> = []
@@ -57,6 +68,7 @@ package struct ShareSessions: Sendable {
     private let countMax: Int
     private var sessions: [Key: Session] = [:]
     private var keys: [UInt64: [Key]] = [:]
+    private var counts: [Account: Int] = [:]
     private var lastHolder: UInt64 = 0
 
     package init(countMax: Int) {
@@ -92,16 +104,16 @@ package struct ShareSessions: Sendable {
     }
 
     /// Returns the sessions that have ended with the connection.
-    package mutating func connectionClosed(_ connection: UInt64) -> [(group: ExactText, holder: ShareHolder)] {
-        (self.keys.removeValue(forKey: connection) ?? []).compactMap { key in
-            self.sessions.removeValue(forKey: key).map { (key.group, $0.holder) }
-        }
+    package mutating func connectionClosed(_ connection: UInt64) -> [Ended] {
+        (self.keys[connection] ?? []).compactMap { self.remove($0) }
     }
 
     /// A session that replaces another keeps its locks.
     private mutating func open(_ request: Request) throws(ShareRefusal) -> Turn {
         let replaced = self.sessions[request.key]
-        guard replaced != nil || self.sessions.count < self.countMax else {
+        let isFull = replaced == nil && self.sessions.count >= self.countMax
+        let victim = isFull ? self.victim(for: request.account) : nil
+        guard !isFull || victim != nil else {
             throw ShareRefusal(
                 .shareSessionLimitReached,
                 "the broker has \(self.countMax) share sessions; close consumers, or raise group.share.max.share.sessions"
@@ -117,12 +129,20 @@ package struct ShareSessions: Sendable {
         }
         self.lastHolder += 1
         var session = Session(
-            holder: replaced?.holder ?? ShareHolder(rawValue: self.lastHolder), connection: request.connection)
+            holder: replaced?.holder ?? ShareHolder(rawValue: self.lastHolder), connection: request.connection,
+            account: request.account)
         try Self.update(&session, by: request)
         self.remove(request.key)
         self.sessions[request.key] = session
         self.keys[request.connection, default: []].append(request.key)
-        return Turn(holder: session.holder, partitions: session.partitions)
+        self.counts[request.account, default: 0] += 1
+        return Turn(holder: session.holder, partitions: session.partitions, evicted: victim.flatMap { self.remove($0) })
+    }
+
+    /// The newest session of the accounts with the most, if they would still have no fewer than `account`.
+    private func victim(for account: Account) -> Key? {
+        guard let most = self.counts.values.max(), most > self.counts[account, default: 0] + 1 else { return nil }
+        return self.sessions.filter { self.counts[$1.account] == most }.max { $0.value.holder < $1.value.holder }?.key
     }
 
     private static func update(_ session: inout Session, by request: Request) throws(ShareRefusal) {
@@ -138,9 +158,12 @@ package struct ShareSessions: Sendable {
         session.members = members
     }
 
-    private mutating func remove(_ key: Key) {
-        guard let connection = self.sessions.removeValue(forKey: key)?.connection else { return }
-        self.keys[connection]?.removeAll { $0 == key }
-        if self.keys[connection]?.isEmpty == true { self.keys[connection] = nil }
+    @discardableResult
+    private mutating func remove(_ key: Key) -> Ended? {
+        guard let session = self.sessions.removeValue(forKey: key) else { return nil }
+        self.keys[session.connection]?.removeAll { $0 == key }
+        if self.keys[session.connection]?.isEmpty == true { self.keys[session.connection] = nil }
+        self.counts[session.account] = self.counts[session.account].flatMap { $0 > 1 ? $0 - 1 : nil }
+        return Ended(group: key.group, holder: session.holder)
     }
 }

@@ -35,6 +35,7 @@ struct ShareHandler: Sendable {
         do throws(ShareRefusal) {
             let key = try self.admit(call, request)
             var change = ShareSessions.Request(key: key, epoch: call.epoch, connection: request.connection.id)
+            change.account = request.caller.account
             if let limits = call.limits {
                 change.isFetch = limits.demand.recordCount > 0
                 change.added = call.partitions.map(\.id)

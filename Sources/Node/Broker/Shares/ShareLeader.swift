@@ -17,6 +17,7 @@ package final class ShareLeader: NodeComponent {
     private struct State {
         var sessions: ShareSessions
         var queues: [ExactText: [TopicIDPartition: ShareQueue]] = [:]
+        var nextWarning = Instant(nanoseconds: 0)
     }
 
     let services: BrokerServices
@@ -83,12 +84,13 @@ package final class ShareLeader: NodeComponent {
         if request.epoch == ShareSessions.openingEpoch {
             connection.endSessionsWhenClosed { [weak self] in self?.connectionClosed(request.connection) }
         }
+        if let evicted = turn.evicted { self.release(evicted.holder, of: evicted.group) }
         return turn
     }
 
     private func connectionClosed(_ connection: UInt64) {
-        for (group, holder) in self.state.withLock({ $0.sessions.connectionClosed(connection) }) {
-            self.release(holder, of: group)
+        for ended in self.state.withLock({ $0.sessions.connectionClosed(connection) }) {
+            self.release(ended.holder, of: ended.group)
         }
     }
 
@@ -131,6 +133,16 @@ package final class ShareLeader: NodeComponent {
             let queue = ShareQueue(key, replica: replica, epoch: epoch, account: account, leader: self)
             state.queues[key.group, default: [:]][key.partition] = queue
             return attaches(queue) ? queue : nil
+        }
+    }
+
+    /// Limits a warning that each fetch would repeat to one in a minute.
+    func mayWarn() -> Bool {
+        let now = self.services.clock.monotonic
+        return self.state.withLock { state in
+            guard state.nextWarning <= now else { return false }
+            state.nextWarning = now + .seconds(60)
+            return true
         }
     }
 

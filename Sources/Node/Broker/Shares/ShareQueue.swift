@@ -152,6 +152,11 @@ final class ShareQueue: Sendable {
             log.info(
                 "records were deleted before a share group had finished them",
                 ["group": group, "partition": partition, "from": LogValue(from), "to": LogValue(to)])
+        case .stateless:
+            guard self.leader.mayWarn() else { return }
+            log.warn(
+                "a share group has no state for a partition that it fetches; if that lasts, reset its offsets",
+                ["group": group, "partition": partition])
         case .coordinatorFailed(let error, let message):
             log.warn(
                 "a share partition waits for its share coordinator",

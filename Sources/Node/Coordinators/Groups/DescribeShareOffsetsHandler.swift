@@ -70,7 +70,7 @@ struct DescribeShareOffsetsHandler: Sendable {
                 let id = denial == nil ? image.topicIDs[topic.topicName] : nil
                 return Self.result(topic.topicName, id ?? .zero, partitions, denial ?? .noError)
             }
-            return self.read(results, of: group, image, completion: completion)
+            return self.read(results, of: group, areInitialized: false, image, completion: completion)
         }
         self.calls.askAdmitted(request, of: group, .listSharePartitions(group)) { reply in
             switch reply {
@@ -78,7 +78,7 @@ struct DescribeShareOffsetsHandler: Sendable {
                 let results = partitions.named(in: image).filter { request.mayList(.topic, $0.topic.name) }.map {
                     Self.result($0.topic.name, $0.topic.id, $0.partitions, .noError)
                 }
-                self.read(results, of: group, image, completion: completion)
+                self.read(results, of: group, areInitialized: true, image, completion: completion)
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error): completion(Draft(group, error))
             }
@@ -105,7 +105,7 @@ struct DescribeShareOffsetsHandler: Sendable {
 
     /// Fills in what the share coordinators have for those of the partitions that exist.
     private func read(
-        _ topics: [TopicResult], of group: String, _ image: MetadataImage,
+        _ topics: [TopicResult], of group: String, areInitialized: Bool, _ image: MetadataImage,
         completion: @escaping @Sendable (Draft) -> Void
     ) {
         let places = topics.indices.flatMap { topic in
@@ -128,6 +128,9 @@ struct DescribeShareOffsetsHandler: Sendable {
                     result.leaderEpoch = answer.state.leaderEpoch
                     let name = TopicPartition(topic: topics[topic].topicName, partition: result.partitionIndex)
                     draft.states[name] = answer.state
+                } else if areInitialized, answer.state.stateEpoch == 0 {
+                    // Kafka has no error code for it, and its clients ignore the message.
+                    result.errorMessage = "Its state in \(InternalTopic.shares) is lost. Reset the group's offsets."
                 }
                 draft.result.topics[topic].partitions[partition] = result
             }

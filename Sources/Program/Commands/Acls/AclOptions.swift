@@ -7,7 +7,7 @@ package struct AclOptions {
 
     static let resources: [OptionDeclaration] = [
         OptionDeclaration("--topic", value: "NAME", repeated: true, "The topic; * means all."),
-        OptionDeclaration("--group", value: "NAME", repeated: true, "The consumer group; * means all."),
+        OptionDeclaration("--group", value: "NAME", repeated: true, "The group, of any kind; * means all."),
         .flag("--cluster", "The cluster."),
         OptionDeclaration("--transactional-id", value: "NAME", repeated: true, "The transactional id; * means all."),
         OptionDeclaration("--delegation-token", value: "ID", repeated: true, "The delegation token; * means all."),

@@ -23,7 +23,7 @@ struct ConfigEntities: Sendable {
         OptionDeclaration("--topic", short: "-t", value: "NAME", repeated: true, "A topic."),
         OptionDeclaration("--broker", value: "ID", repeated: true, "A running broker."),
         .flag("--broker-defaults", "The defaults of all brokers."),
-        OptionDeclaration("--group", short: "-g", value: "NAME", repeated: true, "A consumer group."),
+        OptionDeclaration("--group", short: "-g", value: "NAME", repeated: true, "A consumer, share or streams group."),
         OptionDeclaration("--broker-logger", value: "ID", repeated: true, "The log levels of a running broker."),
         OptionDeclaration("--client-metrics", value: "NAME", repeated: true, "A subscription to client metrics."),
         OptionDeclaration(

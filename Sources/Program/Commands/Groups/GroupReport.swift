@@ -80,8 +80,8 @@ package struct GroupReport: Hashable, Sendable {
 
     /// A complaint for each partition whose share state is unknown.
     private var gaps: [String] {
-        self.rows.filter { $0.share?.start == .unknown }.map {
-            "the lag of group '\(self.group.id)' leaves out \($0.partition): its share coordinator is unavailable"
+        self.rows.compactMap { row in
+            row.share?.problem.map { "the lag of group '\(self.group.id)' leaves out \(row.partition). \($0)" }
         }
     }
 
@@ -96,7 +96,7 @@ package struct GroupReport: Hashable, Sendable {
                         reports.append(report)
                         problems += report.gaps
                     } else if !parsed.has("--all-groups") {
-                        problems.append("group '\(id)' does not exist")
+                        problems.append(try await self.absence(of: id, admin))
                     }
                 } catch let error as ClientError
                     where parsed.has("--all-groups") && error.code == .refused(.topicAuthorizationFailed)
@@ -118,6 +118,14 @@ package struct GroupReport: Hashable, Sendable {
         }
         for problem in problems { terminal.complain(problem) }
         return problems.isEmpty ? 0 : reports.isEmpty ? 1 : AdminOutput.partialStatus
+    }
+
+    /// A group cannot be described while the feature of its kind is off.
+    private static func absence(of id: String, _ admin: Admin) async throws(ClientError) -> String {
+        let kind = try await admin.groups().first { ExactText($0.id) == ExactText(id) }?.type.lowercased()
+        guard let kind, ["share", "streams"].contains(kind) else { return "group '\(id)' does not exist" }
+        return
+            "group '\(id)' is a \(kind) group; turn these on with `apus features upgrade --feature \(kind).version=1`"
     }
 
     /// The timeout for samples. Values that are unknown by then are not shown.

@@ -40,6 +40,24 @@ import Testing
         #expect(try node.queueOffsets(of: [0]) == [[-1, -1]])
     }
 
+    @Test("A description says that the state of a group is lost, and a new group cannot have a huge id")
+    func lostState() throws {
+        let node = try self.serving()
+        defer { node.kill() }
+        try node.joinQueue(until: [0])
+        var describe = DescribeShareGroupOffsetsRequest()
+        describe.groups = [made(.init()) { ($0.groupId, $0.topics) = ("queue", nil) }]
+        func message() throws -> String? { try node.ask(describe).groups[0].topics[0].partitions[0].errorMessage }
+        #expect(try message() == nil)
+        _ = try node.ask(
+            made(DeleteTopicsRequest()) { $0.topics = [made(.init()) { $0.name = "__share_group_state" }] })
+        try node.repeating { try message()?.contains("is lost") == true }
+        let join = made(ShareGroupHeartbeatRequest()) {
+            ($0.groupId, $0.memberId, $0.subscribedTopicNames) = (String(repeating: "g", count: 256), "m", ["events"])
+        }
+        #expect(try node.ask(join).errorCode == .invalidRequest)
+    }
+
     @Test("Records that a new partition gets before any member sees it are not skipped")
     func addedPartition() throws {
         let node = try self.serving()
