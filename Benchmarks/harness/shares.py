@@ -167,7 +167,10 @@ def failover(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
 
 
 def growth(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
-    """Members grow at 1,000 records a second. Records in flight grow with members that hold each fetch for 0.2 s."""
+    """Members grow at 200 records a second, which leave the machine idle time.
+
+    Records in flight grow with members that hold each fetch for 0.2 s.
+    """
     members, in_flight = [], []
     with started(make) as cluster:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
@@ -178,8 +181,8 @@ def growth(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
                 await_count(workers, count * MEMBERS * 20)
                 in_flight.append(cpu_share(cluster, plan.latency_seconds))
         for count in (20, 200):
-            with working(cluster, f"many-{count}", count) as workers, ticking(cluster, 1000):
-                await_count(workers, 10_000)
+            with working(cluster, f"many-{count}", count) as workers, ticking(cluster, 200):
+                await_count(workers, 2000)
                 members.append(cpu_share(cluster, plan.latency_seconds))
     say(f"{kind}: cores for 20 and 200 members {members[0]:.2f}, {members[1]:.2f}; "
         f"for 400 and 4,000 records in flight {in_flight[0]:.2f}, {in_flight[1]:.2f}")
