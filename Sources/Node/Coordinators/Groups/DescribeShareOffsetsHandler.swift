@@ -128,7 +128,7 @@ struct DescribeShareOffsetsHandler: Sendable {
                     result.leaderEpoch = answer.state.leaderEpoch
                     let name = TopicPartition(topic: topics[topic].topicName, partition: result.partitionIndex)
                     draft.states[name] = answer.state
-                } else if areInitialized, answer.state.stateEpoch == 0 {
+                } else if areInitialized, answer.state.stateEpoch <= 0 {
                     // Kafka has no error code for it, and its clients ignore the message.
                     result.errorMessage = "Its state in \(InternalTopic.shares) is lost. Reset the group's offsets."
                 }
