@@ -1,8 +1,11 @@
 import ApusCore
+import ClusterMetadata
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import NodeAssembly
+import Serving
+import Shares
 import Testing
 
 /// Transactions whose records are older than any transaction may be.
@@ -15,6 +18,7 @@ import Testing
             properties: [
                 "transaction.state.log.num.partitions": "1", "transaction.state.log.replication.factor": "1",
                 "transaction.state.log.min.isr": "1", "apus.transaction.hanging.abort.ms": "1000",
+                "offsets.topic.replication.factor": "1", "share.coordinator.state.topic.num.partitions": "1",
             ])
         try self.node.start()
         try #require(self.node.runUntilServing())
@@ -75,6 +79,22 @@ import Testing
         // The record and the marker.
         #expect(try self.lastStableOffset() == 2)
         self.node.kill()
+    }
+
+    @Test("A share group with read_committed gets nothing of an open transaction, nor of it once it is aborted")
+    func shareGroup() throws {
+        defer { self.node.kill() }
+        #expect(try self.node.alterBroker("transaction.partition.verification.enable", to: "false") == .noError)
+        #expect(
+            try self.node.alter(resourceType: 32, "queue", "share.isolation.level", to: "read_committed") == .noError)
+        #expect(try self.produce(77, transactionalID: "gone") == .noError)
+        try self.node.put([("k", "plain")], to: "events")
+        let topic = try #require(self.node.node?.metadata.image.topic(named: "events"))
+        let id = TopicIDPartition(topicID: topic.id, partition: 0)
+        try self.node.initializeShare(id, ShareState(stateEpoch: 1, startOffset: 0))
+        #expect(try ShareTestMember("a", self.node, reading: id).fetch() == "")
+        self.pass(minutes: 3)
+        #expect(try ShareTestMember("a", self.node, reading: id).fetch() == "1-1x1 [1]")
     }
 
     @Test("A transaction in progress stays, however old its records are")
