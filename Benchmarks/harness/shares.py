@@ -37,11 +37,11 @@ class Worker(threading.Thread):
     def run(self) -> None:
         self.consumer.subscribe([TOPIC])
         while not self.must_end:
-            messages, now = self.consumer.poll(1), time.monotonic()
+            messages, now = [each for each in self.consumer.poll(1) if each.error() is None], time.monotonic()
             self.count += len(messages)
-            if messages and len(next(iter(messages)).value() or b"") < RECORD:
+            if messages and len(messages[0].value() or b"") < RECORD:
                 self.arrivals += [(each.partition() or 0, struct.unpack("d", each.value() or b"")[0], now)
-                                  for each in messages if each.error() is None]
+                                  for each in messages]
             if messages and self.pause:
                 time.sleep(self.pause)
         self.consumer.close()

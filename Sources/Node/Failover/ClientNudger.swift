@@ -25,7 +25,7 @@ package final class ClientNudger: NodeComponent {
     package func replicasUpdated(_ publication: MetadataPublication) {
         let (image, before) = (publication.image, self.services.metadata.current.image)
         let silent = publication.delta.changedBrokers.intersection(image.fencedSuspects).filter { id in
-            // The clients of a suspect that was killed have seen their connections close.
+            // A suspect that was never silent is fenced when it is killed, and its clients see their connections close.
             SuspicionCauses(image).byBroker[id]?.action == .fence && before.brokers[id]?.isActive == true
                 && id != self.services.configuration.nodeID
         }

@@ -15,7 +15,7 @@ import Testing
         forget: [Int32] = []
     ) -> String {
         var request = ShareSessions.Request(
-            key: .init(group: "g", member: member), epoch: epoch, connection: connection)
+            key: .init(group: "g", member: member), epoch: epoch, connection: connection, account: Account(of: "u"))
         (request.added, request.forgotten) = (add.map(self.partition), forget.map(self.partition))
         do {
             let turn = try sessions.handle(request)
@@ -29,9 +29,8 @@ import Testing
     func accounts() throws {
         var sessions = ShareSessions(countMax: 4)
         func open(_ user: String, _ number: UInt64) throws -> UInt64? {
-            var request = ShareSessions.Request(
-                key: .init(group: user, member: "\(number)"), epoch: 0, connection: number)
-            request.account = Account(of: user)
+            let request = ShareSessions.Request(
+                key: .init(group: user, member: "\(number)"), epoch: 0, connection: number, account: Account(of: user))
             return try sessions.handle(request).evicted?.holder.rawValue
         }
         #expect(try (1...4).map { try open("greedy", $0) } == [nil, nil, nil, nil])

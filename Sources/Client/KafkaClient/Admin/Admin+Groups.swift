@@ -80,6 +80,11 @@ extension Admin {
         return found.sorted { $0.id < $1.id }
     }
 
+    /// The group as its coordinator lists it; nil if it does not.
+    package func listedGroup(_ id: String) async throws(ClientError) -> ListedGroup? {
+        try await self.groups(on: try await self.coordinator(of: id)).first { ExactText($0.id) == ExactText(id) }
+    }
+
     private func groups(on broker: NodeID) async throws(ClientError) -> [ListedGroup] {
         let response = try await self.repeatingWhileMoving { () async throws(ClientError) in
             try await self.cluster.request(ListGroupsRequest(), to: .broker(broker), timeout: self.timeout)

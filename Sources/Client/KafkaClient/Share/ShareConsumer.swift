@@ -201,6 +201,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
             guard let name = self.name(of: id), let session = self.links[node]?.number else { continue }
             if data.errorCode != .noError { self.note(data, of: name, at: node) }
             guard case .bytes(let bytes) = data.records, !data.acquiredRecords.isEmpty else { continue }
+            self.stateless[name] = nil
             let sequence = RecordBatchSequence(bytes)
             guard sequence.completeByteCount == bytes.count, sequence.allSatisfy(\.hasValidChecksum) else {
                 self.end(ClientError(.malformed, "\(name) has a batch that is damaged, or has a format before 2"))

@@ -5,9 +5,7 @@ extension GroupCoordinator {
     package func obstacle(ofStreamsGroup id: GroupID) -> String? {
         guard let group = self.groups[id]?.group.streams, !group.isEmpty, !group.isReady, let topology = group.topology
         else { return nil }
-        let layout = TopologyLayout(
-            topology, self.environment.topics.image, standbyCount: group.basis.standbyCount ?? 0)
-        guard let obstacle = layout.obstacle else {
+        guard let obstacle = TopologyLayout(topology, self.environment.topics.image).obstacle else {
             return "The topics are ready now. The next heartbeat of a member assigns the tasks."
         }
         guard obstacle.code == .missingInternalTopics else { return obstacle.detail }

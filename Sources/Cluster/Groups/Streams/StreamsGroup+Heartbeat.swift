@@ -27,8 +27,7 @@ extension StreamsGroup {
         guard let topology = newTopology ?? self.topology else {
             throw GroupRefusal(.fencedMemberEpoch, "Group \(self.id) has no topology. Give up all tasks and rejoin.")
         }
-        let (hash, layout) = self.layout(
-            of: topology, isStored: newTopology == nil, standbyCount: standbyCount, &environment.topics)
+        let (hash, layout) = self.layout(of: topology, isStored: newTopology == nil, &environment.topics)
         try Self.checkTasks(of: change, in: layout)
         self.recordMetadata(of: change, &turn)
         if let newTopology { turn.records.append(self.topologyRecord(newTopology)) }
@@ -58,14 +57,14 @@ extension StreamsGroup {
 
     /// The layout is computed again only if the topics have changed.
     private mutating func layout(
-        of topology: StreamsTopology, isStored: Bool, standbyCount: Int, _ topics: inout TopicCatalog
+        of topology: StreamsTopology, isStored: Bool, _ topics: inout TopicCatalog
     ) -> (hash: Int64, layout: TopologyLayout) {
-        let known = isStored && self.checked?.layout.standbyCount == standbyCount ? self.checked : nil
+        let known = isStored ? self.checked : nil
         if let known, known.revision == topics.revision { return (known.hash, known.layout) }
         let hash = topics.hash(of: topology.requiredTopics)
         let layout =
             known.flatMap { $0.hash == hash ? $0.layout : nil }
-            ?? TopologyLayout(topology, topics.image, standbyCount: standbyCount)
+            ?? TopologyLayout(topology, topics.image)
         if isStored { self.checked = (topics.revision, hash, layout) }
         if known?.hash != hash { self.memberEndpoints = [:] }
         return (hash, layout)
@@ -122,7 +121,8 @@ extension StreamsGroup {
                 stored: (self.progress[member.id]?.offsets ?? []).map { StreamsTask($0.subtopologyId, $0.partition) })
         }
         var own: Set<TaskReplica> = []
-        let targets = StickyAssignor.assign(layout.subtopologies, to: assignees, standbyCount: standbyCount)
+        let targets = StickyAssignor.assign(
+            layout.subtopologies, to: assignees, standbyCount: min(standbyCount, layout.standbysMax))
         for (member, target) in zip(members, targets) {
             let isOwn = member.id == change.member.id
             if isOwn { own = target }

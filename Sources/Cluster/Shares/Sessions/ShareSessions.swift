@@ -20,13 +20,14 @@ package struct ShareSessions: Sendable {
         package var key: Key
         package var epoch: Int32
         package var connection: UInt64
-        package var account = Account(of: "")
+        package var account: Account
         /// Whether it may acquire records.
         package var isFetch = false
         package var added: [TopicIDPartition] = []
         package var forgotten: [TopicIDPartition] = []
 
-        package init(key: Key, epoch: Int32, connection: UInt64) {
+        package init(key: Key, epoch: Int32, connection: UInt64, account: Account) {
+            self.account = account
             self.key = key
             self.epoch = epoch
             self.connection = connection

@@ -180,7 +180,8 @@ struct ShareFetch {
         switch read.reply.error {
         case .noError:
             self.parts[index].read = read.offer.batches.isEmpty ? nil : read
-            self.parts[index].queue?.learn(from: read)
+            // A read that waits for the object store says nothing about the size of the batches.
+            if read.byteCount > 0 || self.cold.signals.isEmpty { self.parts[index].queue?.learn(from: read) }
             self.left.records -= read.offer.recordCount
             self.left.bytes -= read.byteCount
         // The log start offset has just passed the offer, which the next pass sees.

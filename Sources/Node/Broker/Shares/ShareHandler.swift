@@ -34,8 +34,8 @@ struct ShareHandler: Sendable {
     private func serve(_ call: ShareCall, _ request: Request) {
         do throws(ShareRefusal) {
             let key = try self.admit(call, request)
-            var change = ShareSessions.Request(key: key, epoch: call.epoch, connection: request.connection.id)
-            change.account = request.caller.account
+            var change = ShareSessions.Request(
+                key: key, epoch: call.epoch, connection: request.connection.id, account: request.caller.account)
             if let limits = call.limits {
                 change.isFetch = limits.demand.recordCount > 0
                 change.added = call.partitions.map(\.id)

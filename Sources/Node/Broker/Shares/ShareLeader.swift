@@ -17,7 +17,9 @@ package final class ShareLeader: NodeComponent {
     private struct State {
         var sessions: ShareSessions
         var queues: [ExactText: [TopicIDPartition: ShareQueue]] = [:]
-        var nextWarning = Instant(nanoseconds: 0)
+        /// The groups that the log has warned of, until `warningsEnd`.
+        var warned: Set<ExactText> = []
+        var warningsEnd = Instant(nanoseconds: 0)
     }
 
     let services: BrokerServices
@@ -136,13 +138,17 @@ package final class ShareLeader: NodeComponent {
         }
     }
 
-    /// Limits a warning that each fetch would repeat to one in a minute.
-    func mayWarn() -> Bool {
+    private static let warnedGroupsMax = 100
+
+    /// Limits a warning that each fetch would repeat to one in a minute for each group.
+    func mayWarn(of group: ExactText) -> Bool {
         let now = self.services.clock.monotonic
         return self.state.withLock { state in
-            guard state.nextWarning <= now else { return false }
-            state.nextWarning = now + .seconds(60)
-            return true
+            if state.warningsEnd <= now {
+                state.warned = []
+                state.warningsEnd = now + .seconds(60)
+            }
+            return state.warned.count < Self.warnedGroupsMax && state.warned.insert(group).inserted
         }
     }
 

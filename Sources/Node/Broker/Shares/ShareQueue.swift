@@ -153,7 +153,7 @@ final class ShareQueue: Sendable {
                 "records were deleted before a share group had finished them",
                 ["group": group, "partition": partition, "from": LogValue(from), "to": LogValue(to)])
         case .stateless:
-            guard self.leader.mayWarn() else { return }
+            guard self.leader.mayWarn(of: self.key.group) else { return }
             log.warn(
                 "a share group has no state for a partition that it fetches; if that lasts, reset its offsets",
                 ["group": group, "partition": partition])

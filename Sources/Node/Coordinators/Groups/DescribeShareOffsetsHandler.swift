@@ -130,7 +130,9 @@ struct DescribeShareOffsetsHandler: Sendable {
                     draft.states[name] = answer.state
                 } else if areInitialized, answer.state.stateEpoch <= 0 {
                     // Kafka has no error code for it, and its clients ignore the message.
-                    result.errorMessage = "Its state in \(InternalTopic.shares) is lost. Reset the group's offsets."
+                    result.errorMessage =
+                        "Its state in \(InternalTopic.shares) is lost or just deleted. "
+                        + "If this lasts, reset the group's offsets with --topic."
                 }
                 draft.result.topics[topic].partitions[partition] = result
             }

@@ -152,7 +152,7 @@ private enum ShareStateBatch<Message: ShareStateRequest>: PeerBatch {
         for item in items {
             item.completion(
                 answers[item.key.partition]
-                    ?? ShareAnswer(.coordinatorNotAvailable, "the share coordinator does not respond"))
+                    ?? ShareAnswer(.coordinatorNotAvailable, "the share coordinator has not responded in time"))
         }
     }
 }

@@ -78,11 +78,13 @@ package struct GroupReport: Hashable, Sendable {
     /// Members without partitions.
     var idleMembers: [DescribedGroup.Member] { self.group.members.filter(\.partitions.isEmpty) }
 
-    /// A complaint for each partition whose share state is unknown.
-    private var gaps: [String] {
-        self.rows.compactMap { row in
-            row.share?.problem.map { "the lag of group '\(self.group.id)' leaves out \(row.partition). \($0)" }
-        }
+    /// A complaint for each reason why the share state of some partitions is unknown.
+    package var gaps: [String] {
+        Dictionary(grouping: self.rows, by: \.share?.problem).compactMap { problem, rows in
+            guard let problem, let first = rows.first?.partition else { return nil }
+            let others = rows.count > 1 ? " and \(rows.count - 1) more" : ""
+            return "the lag of group '\(self.group.id)' leaves out \(first)\(others). \(problem)"
+        }.sorted()
     }
 
     static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -94,9 +96,9 @@ package struct GroupReport: Hashable, Sendable {
                 do {
                     if let report = try await self.make(id, admin) {
                         reports.append(report)
-                        problems += report.gaps
+                        if !parsed.has("--state"), !parsed.has("--members") { problems += report.gaps }
                     } else if !parsed.has("--all-groups") {
-                        problems.append(try await self.absence(of: id, admin))
+                        problems.append(await self.absence(of: id, admin))
                     }
                 } catch let error as ClientError
                     where parsed.has("--all-groups") && error.code == .refused(.topicAuthorizationFailed)
@@ -121,11 +123,17 @@ package struct GroupReport: Hashable, Sendable {
     }
 
     /// A group cannot be described while the feature of its kind is off.
-    private static func absence(of id: String, _ admin: Admin) async throws(ClientError) -> String {
-        let kind = try await admin.groups().first { ExactText($0.id) == ExactText(id) }?.type.lowercased()
-        guard let kind, ["share", "streams"].contains(kind) else { return "group '\(id)' does not exist" }
-        return
-            "group '\(id)' is a \(kind) group; turn these on with `apus features upgrade --feature \(kind).version=1`"
+    private static func absence(of id: String, _ admin: Admin) async -> String {
+        do throws(ClientError) {
+            if let kind = try await admin.listedGroup(id)?.type.lowercased(), ["share", "streams"].contains(kind) {
+                return "group '\(id)' is a \(kind) group, and these are off; turn them on with `apus features upgrade "
+                    + "--feature \(kind).version=1`"
+                    + (kind == "streams" ? " and group.coordinator.rebalance.protocols" : "")
+            }
+        } catch {
+            // The coordinator has just said that it cannot describe the group, which is all that is known then.
+        }
+        return "group '\(id)' does not exist"
     }
 
     /// The timeout for samples. Values that are unknown by then are not shown.

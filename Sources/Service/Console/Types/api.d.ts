@@ -496,6 +496,8 @@ declare namespace API {
     redelivered: Int64 | null;
     /** For how long new records have waited for the first unfinished one. */
     stalled_seconds: number | null;
+    /** Why the state of a share group is unknown here. */
+    problem: string | null;
   }
 
   interface GroupPartition {

@@ -39,6 +39,7 @@ struct GroupRoutes: Sendable {
         var measured: MeasuredLag?
         var member: String?
         var delivery: QueueDelivery?
+        var problem: String?
     }
 
     private var list: Route {
@@ -129,7 +130,7 @@ struct GroupRoutes: Sendable {
             measured?.lag = (position.measured?.lag ?? .unknown).ofQueue(unfinished: stored[position.partition]?.lag)
             return Position(
                 partition: position.partition, committed: position.committed, measured: measured, member: nil,
-                delivery: deliveries[position.partition])
+                delivery: deliveries[position.partition], problem: stored[position.partition]?.problem)
         }
     }
 }
@@ -220,6 +221,7 @@ extension GroupRoutes {
         {
             $0.delivery?.stalledFor.map { Double($0) / 1000 }
         }
+        o.field("problem", .string.orNull, "Why the state of a share group is unknown here.") { $0.problem }
     }
 
     private static let rebalance = Output<Rebalance>.object("GroupRebalance") { o in
@@ -238,7 +240,8 @@ extension GroupRoutes {
         o.field("assignor", .string) { $0.group.protocolName }
         o.field("coordinator", .node) { $0.group.coordinator }
         o.field("lag", Self.lag, "Of the partitions with a committed offset.") {
-            PartitionLag(total: $0.offsets.filter { $0.committed != nil }.map { $0.measured?.lag ?? .unknown })
+            let counted = $0.offsets.filter { $0.committed != nil || $0.problem != nil }
+            return PartitionLag(total: counted.map { $0.measured?.lag ?? .unknown })
         }
         o.field("members", Self.member.list) { $0.group.members }
         o.field("offsets", Self.position.list) { $0.offsets }

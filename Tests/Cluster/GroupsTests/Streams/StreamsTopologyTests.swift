@@ -139,6 +139,19 @@ import Testing
         #expect(response.codes == [.incorrectlyPartitionedTopics] && missing.isEmpty)
     }
 
+    @Test("A topology that leaves no room for standbys runs without them")
+    func noRoomForStandbys() throws {
+        let id = String(repeating: "i", count: 250)
+        let topology: [StreamsRequest.Subtopology] = [.init(id, sources: ["wide"], changelogs: ["wide-log"])]
+        let harness = try GroupHarness.streams(standbyCount: 1)
+        try harness.createTopics(["wide": 2000, "wide-log": 2000])
+        #expect(try harness.stream(.join("a", topology)).codes == [])
+        #expect(try harness.stream(.join("b", topology)).codes == [])
+        let targets = try harness.describeStreams().members.map(\.targetAssignment)
+        #expect(targets.map { $0.activeTasks.flatMap(\.partitions).count } == [1000, 1000])
+        #expect(targets.flatMap(\.standbyTasks).isEmpty)
+    }
+
     @Test("A group with members keeps its topology, and an empty one takes another")
     func changedTopology() throws {
         let harness = try GroupHarness.streams()

@@ -38,6 +38,20 @@ struct GroupCommandTests {
                 """)
     }
 
+    @Test("Partitions whose share state is unknown for one reason make one complaint")
+    func gaps() {
+        let group = DescribedGroup(
+            id: "q", kind: .share, state: "Empty", protocolType: "share", protocolName: "", coordinator: 2, members: [])
+        var lost = ShareOffset(start: .unknown, lag: nil)
+        lost.problem = "It is lost."
+        let shares = [
+            Self.partition(0): ShareOffset(start: 7, lag: 2), Self.partition(1): lost, Self.partition(2): lost,
+        ]
+        let report = GroupReport(
+            group, committed: shares.mapValues(\.start), ends: [:], unread: [:], newest: [:], shares: shares, now: 0)
+        #expect(report.gaps == ["the lag of group 'q' leaves out orders-1 and 1 more. It is lost."])
+    }
+
     @Test("A share group shows its start offsets, the lag without finished records, and its deliveries")
     func queue() throws {
         let group = DescribedGroup(

@@ -10,8 +10,8 @@ struct TopologyLayout: Sendable {
         let detail: String
     }
 
-    /// The standbys of each stateful task, which count towards the size of an assignment.
-    let standbyCount: Int
+    /// The most standbys of each stateful task that an assignment has room for.
+    private(set) var standbysMax = Int.max
     /// Nil if tasks can be assigned.
     private(set) var obstacle: Obstacle?
     /// In ascending order of their ids. Empty if there is an obstacle.
@@ -24,8 +24,7 @@ struct TopologyLayout: Sendable {
     private(set) var internalCounts: [String: Int32] = [:]
     private var taskCounts: [String: Int32] = [:]
 
-    init(_ topology: StreamsTopology, _ image: MetadataImage, standbyCount: Int = 0) {
-        self.standbyCount = standbyCount
+    init(_ topology: StreamsTopology, _ image: MetadataImage) {
         do throws(Obstacle) {
             try self.resolve(topology) { image.topic(named: $0).map { Int32(clamping: $0.partitions.count) } }
         } catch {
@@ -84,7 +83,8 @@ struct TopologyLayout: Sendable {
     private mutating func countTasks(_ topology: StreamsTopology, _ existing: (String) -> Int32?) throws(Obstacle) {
         var taskTotal = 0
         var partitionTotal = 0
-        var targetBytes = 0
+        var activeBytes = 0
+        var statefulBytes = 0
         for subtopology in topology.sortedSubtopologies {
             let id = subtopology.subtopologyId
             let inputs = Set(subtopology.inputs).sorted().map {
@@ -99,8 +99,9 @@ struct TopologyLayout: Sendable {
                     id: id, taskCount: taskCount, isStateful: !subtopology.stateChangelogTopics.isEmpty))
             taskTotal += Int(taskCount)
             // At worst, each replica is in a list of its own.
-            let replicaCount = subtopology.stateChangelogTopics.isEmpty ? 1 : 1 + min(self.standbyCount, 1000)
-            targetBytes += Int(taskCount) * replicaCount * (id.utf8.count + 7)
+            let byteCount = Int(taskCount) * (id.utf8.count + 7)
+            activeBytes += byteCount
+            if !subtopology.stateChangelogTopics.isEmpty { statefulBytes += byteCount }
             partitionTotal += inputs.reduce(0) { $0 + Int($1.partitionCount) }
         }
         guard taskTotal <= StreamsTopology.tasksMax, partitionTotal <= StreamsTopology.inputPartitionsMax else {
@@ -108,11 +109,12 @@ struct TopologyLayout: Sendable {
                 "The topology has \(taskTotal) tasks that read \(partitionTotal) partitions. The limits are "
                     + "\(StreamsTopology.tasksMax) and \(StreamsTopology.inputPartitionsMax). Split the application.")
         }
-        guard targetBytes <= StreamsTopology.targetBytesMax else {
+        guard activeBytes <= StreamsTopology.targetBytesMax else {
             throw Self.misfit(
-                "An assignment of the \(taskTotal) tasks may take \(targetBytes) bytes, and the limit is "
-                    + "\(StreamsTopology.targetBytesMax). Use fewer standbys, or split the application.")
+                "An assignment of the \(taskTotal) tasks may take \(activeBytes) bytes, and the limit is "
+                    + "\(StreamsTopology.targetBytesMax). Split the application.")
         }
+        if statefulBytes > 0 { self.standbysMax = (StreamsTopology.targetBytesMax - activeBytes) / statefulBytes }
     }
 
     private mutating func findMissingTopics(

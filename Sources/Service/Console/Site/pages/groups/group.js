@@ -27,7 +27,7 @@ import { addRule, checkRules, ruleColumns } from "../alerts/rules.js";
 import { configsTab } from "../configs.js";
 import { findingList } from "../findings.js";
 import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
-import { deliveryColumns, notReady, stalledPartitions, taskColumns, topology } from "./kinds.js";
+import { deliveryColumns, notReady, stalledPartitions, taskColumns, topology, unknownState } from "./kinds.js";
 import { lagColumns } from "./lag.js";
 import { groupState } from "./list.js";
 import { lagCharts, observe, stuckPartitions } from "./progress.js";
@@ -135,7 +135,9 @@ function content(view, group, allows) {
     ]),
     h(
       "div.slot",
-      group.type === "share" ? stalledPartitions(group) : notReady(group) || stuckPartitions(group, allows("READ")),
+      group.type === "share"
+        ? unknownState(group) || stalledPartitions(group)
+        : notReady(group) || stuckPartitions(group, allows("READ")),
     ),
     tabs(view, "group", { id }, sections.filter(([tab]) => tab !== "topology" || group.type === "streams")),
   ];

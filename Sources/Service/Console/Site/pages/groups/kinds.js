@@ -40,6 +40,14 @@ export function stalledPartitions({ offsets }) {
   );
 }
 
+/** Says why the state of some partitions of a share group is unknown. @param {API.GroupDetails} group */
+export function unknownState({ offsets }) {
+  const [first, ...others] = offsets.filter(({ problem }) => problem !== null);
+  if (!first) return false;
+  const names = `${first.topic}-${first.partition}${others.length > 0 ? ` and ${count(others.length)} more` : ""}`;
+  return notice("warn", h("p", h("strong", `The lag of ${names} is unknown. `), first.problem));
+}
+
 /** @param {API.GroupDetails} group */
 export function notReady({ state, not_ready }) {
   const cause = not_ready ?? "Its topics are missing or do not fit. The log of the application names them.";
