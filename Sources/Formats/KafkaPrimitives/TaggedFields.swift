@@ -69,7 +69,8 @@ extension ByteWriter {
     public mutating func endTaggedField(from start: Int) {
         let size = self.count - start
         let width = Self.unsignedVarlongSize(UInt64(size))
-        self.reserve(width)
+        // The writer must not grow while the contents are beyond its count, and any varint reserves this much.
+        self.reserve(Self.unsignedVarlongSize(.max))
         let content = self.storage.base + start
         (content + width).copyMemory(from: content, byteCount: size)
         self.count = start

@@ -58,4 +58,21 @@ struct TaggedFieldsTests {
         writer.endTaggedField(from: start)
         #expect(Self.read(writer.finish().array) == [300: content])
     }
+
+    @Test("keep their content wherever the writer has to grow")
+    func growing() {
+        for capacity in 1...40 {
+            for size in 0...12 {
+                let content = (0..<size).map { UInt8(truncatingIfNeeded: 100 + capacity + $0) }
+                var writer = ByteWriter(capacity: capacity)
+                writer.writeUnsignedVarint(2)
+                for tag: UInt32 in [1, 2] {
+                    let start = writer.beginTaggedField(tag)
+                    writer.writeRaw(ByteSlice(content))
+                    writer.endTaggedField(from: start)
+                }
+                #expect(Self.read(writer.finish().array) == [1: content, 2: content], "capacity \(capacity)")
+            }
+        }
+    }
 }
