@@ -126,7 +126,7 @@ struct StoreRestoreTests {
             ([1], replaceIdentity, "lacks the identity that its backup of the metadata names"),
             ([1], { $0.delete(metadata) }, "has no backup of the metadata"),
             ([1], { $0.damage(metadata) }, "no backup of the metadata can be read"),
-            ([1], { $0.damage(offsets) }, "delete backups/offsets/0000000000/ to give up the offsets"),
+            ([1], { $0.damage(offsets) }, "delete backups/offsets/0000000000/ to give up"),
             ([1], { $0.damage(manifest) }, manifest),
             ([1], { $0.delete(manifest) }, "it has segments, but no manifest"),
         ]
