@@ -10,7 +10,10 @@ extension SeedPlan {
         self.inspects = true
         self.turnOnInspection()
         self.hasCeilings = Bool.random(using: &random)
-        if self.hasCeilings { self.shape = self.shape.withCeilings }
+        guard self.hasCeilings else { return }
+        self.shape = self.shape.withCeilings
+        // These ceilings hold a connection back for longer than the workload's locks last, so no acknowledgement would count.
+        self.shareMembers = 0
     }
 
     /// One in twelve of the other seeds that could inspect themselves has a greedy tenant.

@@ -63,6 +63,11 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         let held = deliveries.map {
             ($0, self.group.locks(of: $0, requestedAt: self.client.host.clock.world(at: $0.requestedAt)))
         }
+        for (delivery, locks) in held {
+            let offsets = locks.prefix(10).map { "\($0.offset)#\($0.deliveryCount)" }.joined(separator: " ")
+            self.group.context.world.note(
+                .client, host: self.client.host.number, "\(delivery.partition) delivers \(offsets)")
+        }
         let pauses: [Int64] = self.isWinding ? [0] : [0, 0, 0, 0, 0, 0, 5, 50, 300, 1500]
         let pause = Interval.milliseconds(pauses[Int.random(in: pauses.indices, using: &self.random)])
         _ = self.client.loop.schedule(after: pause) { [weak self, weak consumer = self.consumer] in
