@@ -153,7 +153,8 @@ package struct Admin: Sendable {
                 case .proceed:
                     found[partition] = ListedOffset(offset: answer.offset, timestamp: answer.timestamp)
                     left[partition] = nil
-                case .retry, .findLeader, .awaitTakeover: break
+                case .findLeader: self.cluster.loop.execute { self.cluster.requestRefresh() }
+                case .retry, .awaitTakeover: break
                 case .reset, .fail: throw .refused(answer.errorCode, nil, "listing offsets of \(partition)")
                 }
             }
