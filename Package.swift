@@ -118,7 +118,8 @@ let targets: [Target] =
             target("JavaPatterns", ["CPCRE2"]),
             target("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem"]),
             target("WebClient", ["ApusCore", "ByteSlices", "CCurl", "EventLoop"]),
-            target("S3Store", ["ApusCore", "ByteSlices", "COpenSSL", "EventLoop", "ObjectStore", "WebClient"]),
+            target("Digests", ["ByteSlices", "COpenSSL", "ApusCore"]),
+            target("S3Store", ["ApusCore", "ByteSlices", "Digests", "EventLoop", "ObjectStore", "WebClient"]),
         ])
     + room(
         "Formats",
@@ -127,6 +128,13 @@ let targets: [Target] =
             program("generate-messages", ["MessageSchema"]),
             target("KafkaPrimitives", ["ApusCore", "ByteSlices"]),
             target("Protobuf", ["KafkaPrimitives"]),
+            target("SchemaLanguage", ["ApusCore", "KafkaPrimitives", "RegularExpressions"]),
+            target("AvroFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage"]),
+            target("ProtobufFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage", "Protobuf"]),
+            target("JSONSchemaFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage", "RegularExpressions"]),
+            target(
+                "SchemaFormats",
+                ["ApusCore", "AvroFormat", "JSONSchemaFormat", "KafkaPrimitives", "ProtobufFormat", "SchemaLanguage"]),
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
@@ -194,6 +202,9 @@ let targets: [Target] =
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
             target("PageCaching", ["ApusCore"]),
+            target(
+                "SchemaRegistry",
+                ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "LossReports", "SchemaLanguage", "StateMachine"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness", "LossReports"]),
             target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
@@ -266,12 +277,18 @@ let targets: [Target] =
                     "Liveness", "BrokerReports", "LossReports",
                 ]),
             target(
+                "SchemaCatalog",
+                [
+                    "ApusCore", "AvroFormat", "Digests", "KafkaPrimitives", "KafkaRecords", "ProtobufFormat",
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
+                ]),
+            target(
                 "Coordinators",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller",
-                    "CoordinatorRuntime", "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol",
-                    "KafkaRecords", "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag", "Shares",
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
+                    "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
+                    "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
+                    "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag", "Shares", "SchemaRegistry",
                 ]),
             target(
                 "Broker",
@@ -280,7 +297,8 @@ let targets: [Target] =
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
                     "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
-                    "WriteAheadLog", "PageCaching", "Shares",
+                    "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage",
+                    "SchemaRegistry",
                 ]),
             target(
                 "Balancer",
@@ -315,6 +333,7 @@ let targets: [Target] =
                     "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Coordinators", "EventLoop",
                     "Groups", "KafkaPrimitives", "KafkaStoredMessages", "LogStorage", "ObjectStore", "Replicas",
                     "Serving", "StateMachine", "StoredObjects", "Telemetry", "ColdReads", "RemoteTier", "Shares",
+                    "SchemaRegistry",
                 ]),
             target(
                 "NodeAssembly",
@@ -349,7 +368,7 @@ let targets: [Target] =
                 "ManagementAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaClient", "KafkaPrimitives", "Networking",
-                    "Serving",
+                    "Serving", "EventLoop", "KafkaProtocol", "RequestChannels",
                 ]),
             target(
                 "ServiceContext",
@@ -377,11 +396,19 @@ let targets: [Target] =
                 "ManagementServer",
                 ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),
             target(
+                "SchemaAPI",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Coordinators", "KafkaClient", "KafkaPrimitives",
+                    "KafkaRecords", "ManagementAPI", "ProtobufFormat", "SchemaCatalog", "SchemaFormats",
+                    "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Serving",
+                ]),
+            target(
                 "RecordsAPI",
                 [
                     "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "EventLoop", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "ManagementAPI", "Networking",
-                    "RegularExpressions", "Reporting", "RequestChannels", "SASL", "Serving", "ClientMetrics",
+                    "RegularExpressions", "Reporting", "Serving", "ClientMetrics", "ProtobufFormat", "SchemaAPI",
+                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Telemetry",
                 ]),
             target(
                 "AdministrationAPI",
@@ -408,7 +435,7 @@ let targets: [Target] =
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
                     "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI", "Coordinators", "Inspection",
-                    "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore",
+                    "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore", "SchemaAPI",
                 ]),
             target(
                 "StoreAdministration",
@@ -443,12 +470,12 @@ let targets: [Target] =
                 "Simulation",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration", "EventLoop",
-                    "BrokerReports", "FaultTruth", "Lag",
-                    "FileSystem", "SimulatedStorage", "Telemetry", "History", "KafkaRecords", "Raft", "ClusterMetadata",
-                    "LogStorage", "Networking", "StorageFormat", "Replicas", "KafkaClient", "Authorization",
-                    "ControllerRole", "NodeAssembly", "RequestChannels", "Serving", "ServiceAssembly", "ObjectStore",
-                    "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones", "Metering", "Throughput",
-                    "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports", "Shares",
+                    "BrokerReports", "FaultTruth", "Lag", "FileSystem", "SimulatedStorage", "Telemetry", "History",
+                    "KafkaRecords", "Raft", "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas",
+                    "KafkaClient", "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving",
+                    "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
+                    "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
+                    "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -462,7 +489,8 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
                     "Networking", "SASL", "SimulatedStorage", "StateMachine", "StorageFormat", "Transactions",
-                    "StoredObjects", "BrokerReports", "ClientMetrics", "Protobuf",
+                    "StoredObjects", "BrokerReports", "ClientMetrics", "Protobuf", "AvroFormat", "ProtobufFormat",
+                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
                 ]),
             program("apus-fuzz-inputs", ["InputReaders", "KafkaPrimitives"]),
             target(
@@ -481,6 +509,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "CommandLineArguments", "EventLoop", "FileSystem", "Groups", "KafkaClient",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "StateMachine", "Shares",
+                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage",
                 ]),
             target(
                 "Commands",
@@ -491,7 +520,8 @@ let targets: [Target] =
                     "KafkaStoredMessages", "Lag", "LocalCluster", "Logins", "ManagementAPI", "Metering", "Monitoring",
                     "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
                     "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
-                    "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
+                    "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports", "KafkaProtocol",
+                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -520,6 +550,10 @@ let targets: [Target] =
         [
             tests("KafkaPrimitives", ["ApusCore"]),
             tests("Protobuf", ["KafkaPrimitives"]),
+            tests("SchemaLanguage", ["ApusCore"]),
+            tests("AvroFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage"]),
+            tests("ProtobufFormat", ["ApusCore", "KafkaPrimitives", "Protobuf", "SchemaLanguage"]),
+            tests("JSONSchemaFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage"]),
             tests("MessageSchema", ["generate-messages"]),
             tests(
                 "KafkaProtocol", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
@@ -586,6 +620,12 @@ let targets: [Target] =
             tests("Shares", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
             tests("ClientMetrics", ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
+            tests(
+                "SchemaRegistry",
+                [
+                    "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "LossReports", "SchemaLanguage",
+                    "StateMachine", "KafkaPrimitives",
+                ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
             tests("PageCaching", ["ApusCore"]),
@@ -606,6 +646,9 @@ let targets: [Target] =
                 ]),
             tests("CoordinatorRuntime", ["ApusCore", "EventLoop", "StateMachine"]),
             tests("SASL", ["ApusCore"]),
+            tests(
+                "SchemaCatalog",
+                ["ApusCore", "ProtobufFormat", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "KafkaPrimitives"]),
             tests(
                 "Networking",
                 ["ApusCore", "CSystem", "EventLoop", "KafkaPrimitives", "Quotas", "Serving", "TestSupport"]),
@@ -704,7 +747,7 @@ let targets: [Target] =
                     "TestSupport", "QuorumRecovery", "StorageFormat", "LossReports",
                 ]),
             tests("LocalCluster"),
-            tests("InputReaders", ["KafkaPrimitives"], resources: [.copy("Corpus")]),
+            tests("InputReaders", ["KafkaPrimitives", "ApusCore"], resources: [.copy("Corpus")]),
             tests("Chaos", ["ApusCore", "FaultTruth", "Inspection", "TestSupport"]),
         ])
     + room(

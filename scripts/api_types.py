@@ -13,8 +13,8 @@ from typing import Any
 
 TYPES = Path(__file__).resolve().parent.parent / "Sources/Service/Console/Types/api.d.ts"
 PREFIX = "/apus/v1/"
-# The operations of REST v3 that the console calls.
-V3_OPERATIONS = {"produceRecord"}
+# The operations of Confluent's APIs that the console calls.
+CONFLUENTS_OPERATIONS = {"produceRecord", "checkSchema"}
 SCALARS = {"string": "string", "number": "number", "integer": "number", "boolean": "boolean", "null": "null"}
 HEAD = """\
 // Written by scripts/api_types.py from /apus/v1/openapi.json. Do not edit.
@@ -88,7 +88,7 @@ def generate(description: Json) -> str:
     resources = ""
     for path, operations in sorted(description["paths"].items()):
         for method, operation in operations.items():
-            if not path.startswith(PREFIX) and operation["operationId"] not in V3_OPERATIONS:
+            if not path.startswith(PREFIX) and operation["operationId"] not in CONFLUENTS_OPERATIONS:
                 continue
             result = declarations.result_of(operation)
             if result and method == "get":

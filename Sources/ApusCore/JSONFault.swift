@@ -12,9 +12,17 @@ package enum JSONDialect: Sendable {
     /// For a whole text that becomes a `JSONValue`. Numbers such as `01` and `1.` are accepted. Names are compared as the
     /// subscript of `JSONValue` does, and a simple value counts as a level.
     case document
+    /// Like `strict`, with the levels that a schema of 100 nested types needs.
+    case deep
 
     /// Limits the stack.
-    @usableFromInline var depthMax: Int { self == .strict ? 64 : 16 }
+    @usableFromInline var depthMax: Int {
+        switch self {
+        case .strict: 64
+        case .document: 16
+        case .deep: 320
+        }
+    }
 }
 
 /// Why a `JSONReader` has stopped, and where.

@@ -162,7 +162,7 @@ package struct JSONReader<Failure: JSONFailure> {
             var names: Set<String> = []
             try self.members { name, reader throws(Failure) in
                 let isNew =
-                    reader.dialect == .strict
+                    reader.dialect != .document
                     ? exactNames.insert(ExactText(name)).inserted : names.insert(name).inserted
                 guard isNew else { throw reader.failure(.repeatedName) }
                 members.append(JSONValue.Member(name: name, value: try reader.value()))
@@ -244,7 +244,7 @@ package struct JSONReader<Failure: JSONFailure> {
 
     @inlinable
     mutating func skipNumber() throws(Failure) {
-        guard self.dialect == .strict else {
+        guard self.dialect != .document else {
             while self.current &- 0x30 < 10 || "+-.eE".utf8.contains(self.current) { self.position += 1 }
             return
         }

@@ -51,15 +51,8 @@ extension Int: ReportPart {
 
 /// Its length is not limited to that of Kafka's strings.
 extension String: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self = try reader.readBytes(compact: true).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        var text = self
-        writer.writeCount(text.utf8.count, compact: true)
-        text.withUTF8 { writer.writeBytes(UnsafeRawBufferPointer($0)) }
-    }
+    package init(from reader: inout ByteReader) throws(DecodeError) { self = try reader.readLongString() }
+    package func encode(into writer: inout ByteWriter) { writer.writeLongString(self) }
 }
 
 extension Optional: ReportPart where Wrapped: ReportPart {

@@ -49,6 +49,10 @@ package enum LossReportStore {
         func rank(_ report: LossReport?, isStored: Bool) -> (Int, Int64, Int) {
             // The report of a later release cannot be judged, so it stays.
             guard let report else { return (2, 0, 1) }
+            // The schema registry learns from its report that it must not hand out the next ids again.
+            if report.topic == InternalTopic.schemas, now - report.time < self.protectedMilliseconds {
+                return (2, 0, 1)
+            }
             let isProtected = report.isAlarming && now - report.time < self.protectedMilliseconds
             return (isProtected ? 1 : 0, report.time.rawValue / 60_000, isStored ? 1 : 0)
         }

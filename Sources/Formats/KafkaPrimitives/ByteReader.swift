@@ -257,3 +257,10 @@ extension ByteReader {
         return .bytes(bytes)
     }
 }
+
+extension ByteReader {
+    /// Reads what `ByteWriter.writeLongString` has written.
+    public mutating func readLongString() throws(DecodeError) -> String {
+        try self.readBytes(compact: true).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+    }
+}

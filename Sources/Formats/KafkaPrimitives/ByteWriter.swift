@@ -207,6 +207,13 @@ extension ByteWriter {
         }
     }
 
+    /// Writes text with a compact length that is not limited to that of Kafka's strings.
+    public mutating func writeLongString(_ value: String) {
+        var text = value
+        self.writeCount(text.utf8.count, compact: true)
+        text.withUTF8 { self.writeBytes(UnsafeRawBufferPointer($0)) }
+    }
+
     /// Writes an error message. It may contain data of clients, so it is truncated if it is too long.
     public mutating func writeText(_ value: String, compact: Bool) {
         guard value.utf8.count > Self.stringBytesMax else { return self.writeString(value, compact: compact) }

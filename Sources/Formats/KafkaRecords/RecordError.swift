@@ -17,6 +17,8 @@ package struct RecordError: Error, Sendable, CustomStringConvertible {
         case invalidCompression
         /// The decompressed records exceed the limit.
         case decompressedTooLarge
+        /// The broker cannot tell yet whether the schema of a record is registered.
+        case unverified
     }
 
     /// A rejected record (KIP-467).
@@ -63,6 +65,8 @@ extension RecordError.Code {
         case .invalidRecord, .invalidCompression: .invalidRecord
         case .invalidTimestamp: .invalidTimestamp
         case .messageTooLarge, .decompressedTooLarge: .messageTooLarge
+        // Every client retries this error, and knows that nothing was appended.
+        case .unverified: .notEnoughReplicas
         case .unsupportedCompression: .unsupportedCompressionType
         }
     }

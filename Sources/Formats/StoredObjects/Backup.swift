@@ -1,13 +1,13 @@
 package import ApusCore
 package import KafkaPrimitives
 
-/// What a new cluster needs besides the records of topics: the metadata, the offsets of groups, and the state of share
-/// groups.
+/// What a new cluster needs besides the records of topics: the metadata, the offsets of groups, the state of share
+/// groups, and the schema registry.
 ///
 /// Of the backups of one subject, the one with the highest key is current. Key: `backups/<subject>/<metadata offset>-
 /// <time>-<node>`. Layout of the body: metadata offset 8, its epoch 4, time 8, node 4, the number of records 4, and for
-/// each its partition 4, key and value with lengths of 4. The partition is -1 for the metadata log, and -2 - n for partition n
-/// of `__share_group_state`.
+/// each its partition 4, key and value with lengths of 4. The partition is -1 for the metadata log, -2 - n for partition n
+/// of `__share_group_state`, and the lowest number for `__apus_schemas`.
 package struct Backup: Equatable, Sendable {
     package enum Subject: Hashable, Sendable {
         /// A snapshot of the metadata, including the credentials of users.
@@ -16,6 +16,8 @@ package struct Backup: Equatable, Sendable {
         case offsets(PartitionIndex)
         /// The states in a partition of `__share_group_state`.
         case shares(PartitionIndex)
+        /// The records of `__apus_schemas`.
+        case schemas
         /// The metadata, offsets and states with which all nodes of a restored cluster begin.
         case restore
 
@@ -24,26 +26,49 @@ package struct Backup: Equatable, Sendable {
             case .metadata: "\(Backup.prefix)metadata/"
             case .offsets(let index): "\(Backup.prefix)offsets/\(ObjectKeys.digits(Int64(index.rawValue), width: 10))/"
             case .shares(let index): "\(Backup.prefix)shares/\(ObjectKeys.digits(Int64(index.rawValue), width: 10))/"
+            case .schemas: "\(Backup.prefix)schemas/"
             case .restore: "\(Backup.prefix)restore/"
             }
         }
     }
 
+    /// An internal topic whose records are kept.
+    package enum Topic: CaseIterable, Sendable {
+        case offsets, shares, schemas
+    }
+
     package struct Record: Equatable, Sendable {
         /// The partition of the internal topic; nil for a record of the metadata log, whose key is empty.
         package var partition: PartitionIndex?
-        /// Whether that topic is `__share_group_state`, and not `__consumer_offsets`.
-        package var isShareState: Bool
+        package var topic: Topic
         package var key: ByteSlice
         package var value: ByteSlice
 
         package init(
-            partition: PartitionIndex? = nil, isShareState: Bool = false, key: ByteSlice = .empty, value: ByteSlice
+            partition: PartitionIndex? = nil, topic: Topic = .offsets, key: ByteSlice = .empty, value: ByteSlice
         ) {
             self.partition = partition
-            self.isShareState = isShareState
+            self.topic = topic
             self.key = key
             self.value = value
+        }
+
+        fileprivate init(number: Int32, key: ByteSlice, value: ByteSlice) {
+            switch number {
+            case -1: self.init(key: key, value: value)
+            case .min: self.init(partition: 0, topic: .schemas, key: key, value: value)
+            case ..<0: self.init(partition: PartitionIndex(-2 - number), topic: .shares, key: key, value: value)
+            default: self.init(partition: PartitionIndex(number), key: key, value: value)
+            }
+        }
+
+        fileprivate var number: Int32 {
+            guard let index = self.partition?.rawValue else { return -1 }
+            return switch self.topic {
+            case .offsets: index
+            case .shares: -2 - index
+            case .schemas: .min
+            }
         }
     }
 
@@ -75,10 +100,8 @@ package struct Backup: Equatable, Sendable {
                 metadataEpoch: LeaderEpoch(try reader.readInt32()),
                 time: Timestamp(try reader.readInt64()), writer: NodeID(try reader.readInt32()))
             backup.records = try reader.readList(elementSizeMin: 12) { (reader) throws(DecodeError) in
-                let number = try reader.readInt32()
-                return Record(
-                    partition: number == -1 ? nil : PartitionIndex(number < 0 ? -2 - number : number),
-                    isShareState: number < -1, key: try reader.readBytes(compact: false),
+                Record(
+                    number: try reader.readInt32(), key: try reader.readBytes(compact: false),
                     value: try reader.readBytes(compact: false))
             }
             return backup
@@ -97,7 +120,7 @@ package struct Backup: Equatable, Sendable {
         let name = parts.last?.split(separator: "-").map { UInt64($0) } ?? []
         guard name.count == 3, !name.contains(nil) else { return nil }
         let index = parts.count == 4 ? Int32(parts[2]).map { PartitionIndex($0) } : nil
-        let subjects: [Subject] = index.map { [.offsets($0), .shares($0)] } ?? [.metadata, .restore]
+        let subjects: [Subject] = index.map { [.offsets($0), .shares($0)] } ?? [.metadata, .schemas, .restore]
         return subjects.first { key == $0.prefix + parts[parts.count - 1] }
     }
 
@@ -115,7 +138,7 @@ package struct Backup: Equatable, Sendable {
         var writer = ByteWriter()
         writer.writeCount(self.records.count, compact: false)
         for record in self.records {
-            writer.writeInt32(record.partition.map { record.isShareState ? -2 - $0.rawValue : $0.rawValue } ?? -1)
+            writer.writeInt32(record.number)
             writer.writeBytes(record.key, compact: false)
             writer.writeBytes(record.value, compact: false)
         }

@@ -18,6 +18,7 @@ package final class BrokerCoordinators: NodeComponent {
     package let shareState: ShareStateClient
     /// For the state machine of the inspector.
     package let management: HostedCoordinator
+    package let schemas: RegistryService
     package let rebalances = GroupRebalances()
     private let ends: PartitionEnds
     private let census: GroupCensus
@@ -31,7 +32,8 @@ package final class BrokerCoordinators: NodeComponent {
 
     package init(
         _ services: CoordinatorServices, replicas: LocalReplicas, producerIDs: ProducerIDBlocks,
-        topicCreation: AutoTopicCreation, threads: RequestThreads, access: PeerAccess, storage: EventLoop,
+        topicCreation: AutoTopicCreation, threads: RequestThreads, access: PeerAccess, calls: NodeCalls,
+        storage: EventLoop,
         seeds: SeedSource, log: Logger, metrics: MetricRegistry
     ) {
         self.shares = ShareCoordinators(services: services, log: log)
@@ -51,6 +53,8 @@ package final class BrokerCoordinators: NodeComponent {
         self.hangingTransactions = HangingTransactions(
             services: services, replicas: replicas.replicas, transactions: self.transactions, access: access)
         self.management = HostedCoordinator(topic: InternalTopic.management, services: services)
+        self.schemas = RegistryService(
+            services, calls: calls, access: access, creation: topicCreation, metrics: metrics)
         self.services = services
         self.replicas = replicas
         self.topicCreation = topicCreation
@@ -66,6 +70,7 @@ package final class BrokerCoordinators: NodeComponent {
         [
             InternalTopic.offsets: self.groups, InternalTopic.transactions: self.transactions.shards,
             InternalTopic.shares: self.shares.shards, InternalTopic.management: self.management.observer,
+            InternalTopic.schemas: self.schemas.shards,
         ]
     }
 

@@ -75,8 +75,9 @@ package struct BrokerParts: Sendable {
                 configuration: configuration, metadata: metadata, loops: loops, storageWork: storageWork,
                 log: replication.log, clock: platform.clock),
             replicas: LocalReplicas(replicas: replication.replicas, metadata: metadata), producerIDs: producerIDs,
-            topicCreation: topicCreation, threads: threads, access: access, storage: platform.storage,
-            seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
+            topicCreation: topicCreation, threads: threads, access: access, calls: self.calls,
+            storage: platform.storage, seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
+        self.services.schemas.use(self.coordinators.schemas)
         self.shares = ShareLeader(
             services: self.services, coordinators: self.coordinators.shareState, log: logs.logger("groups"),
             registry: node.metrics)
@@ -96,7 +97,8 @@ package struct BrokerParts: Sendable {
         self.components =
             [
                 ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
-                self.coordinators, self.shares, self.calls, self.reporter, self.reports, self.recoveries,
+                self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter, self.reports,
+                self.recoveries,
                 BrokerAPIs.ofBroker(
                     self.services, store, self.coordinators.transactions, producerIDs: producerIDs,
                     forwarded: forwarded, loggers: node.loggers, configs: node.configChanges),

@@ -9,6 +9,7 @@ import KafkaStoredMessages
 import ObjectStore
 package import RemoteTier
 import Replicas
+import SchemaRegistry
 import Serving
 import Shares
 import StateMachine
@@ -17,7 +18,7 @@ import Synchronization
 import Telemetry
 
 /// Stores what `apus cloud restore` needs besides the records: one broker the metadata, and each coordinator the offsets of
-/// its groups or the state of its share partitions. A backup that would equal the last one is seldom written.
+/// its groups, the state of its share partitions, or the schema registry. A backup that would equal the last one is seldom written.
 /// Runs on the loop of the `RemoteTier`.
 package final class BackupWriter: NodeComponent {
     private struct State {
@@ -37,6 +38,7 @@ package final class BackupWriter: NodeComponent {
     private let tier: RemoteTier
     private let groups: CoordinatorShards<GroupCoordinator>
     private let shares: CoordinatorShards<ShareCoordinator>
+    private let schemas: CoordinatorShards<RegistryCoordinator>
     private let interval: Interval
     private let nodeID: NodeID
     private let log: Logger
@@ -50,6 +52,7 @@ package final class BackupWriter: NodeComponent {
         self.tier = tier
         self.groups = coordinators.groups
         self.shares = coordinators.shares.shards
+        self.schemas = coordinators.schemas.shards
         self.interval = interval
         self.nodeID = services.configuration.nodeID
         self.log = services.log
@@ -69,6 +72,7 @@ package final class BackupWriter: NodeComponent {
             let subjects =
                 (self.tier.isCollector ? [.metadata] : []) + self.groups.activePartitions.map(Backup.Subject.offsets)
                 + self.shares.activePartitions.map(Backup.Subject.shares)
+                + self.schemas.activePartitions.prefix(1).map { _ in Backup.Subject.schemas }
             let idle = self.state.withLock { state in
                 state.stored = state.stored.filter { number > 0 && subjects.contains($0.key) }
                 defer { state.writing.formUnion(subjects) }
@@ -95,7 +99,7 @@ package final class BackupWriter: NodeComponent {
             self.groups.read(partition) { coordinator in
                 guard let records = coordinator?.committedOffsetRecords() else { return self.finish(subject) }
                 self.tier.loop.execute {
-                    self.store(subject, image) { records.compactMap { Self.record($0, in: partition) } }
+                    self.store(subject, image) { records.compactMap { Self.record($0, in: partition, of: .offsets) } }
                 }
             }
         case .shares(let partition):
@@ -103,18 +107,29 @@ package final class BackupWriter: NodeComponent {
                 guard let coordinator else { return self.finish(subject) }
                 self.tier.loop.execute {
                     self.store(subject, image) {
-                        coordinator.backupRecords().compactMap { Self.record($0, in: partition) }
+                        coordinator.backupRecords().compactMap { Self.record($0, in: partition, of: .shares) }
+                    }
+                }
+            }
+        case .schemas:
+            self.schemas.read(0) { coordinator in
+                guard let registry = coordinator?.registry else { return self.finish(subject) }
+                self.tier.loop.execute {
+                    self.store(subject, image) {
+                        registry.backupRecords().compactMap { Self.record($0, in: 0, of: .schemas) }
                     }
                 }
             }
         }
     }
 
-    private static func record(_ record: some CoordinatorRecord, in partition: PartitionIndex) -> Backup.Record? {
+    private static func record(_ record: some CoordinatorRecord, in partition: PartitionIndex, of topic: Backup.Topic)
+        -> Backup.Record?
+    {
         do {
             let encoded = try record.encoded()
             return encoded.value.map {
-                Backup.Record(partition: partition, isShareState: record is ShareRecord, key: encoded.key, value: $0)
+                Backup.Record(partition: partition, topic: topic, key: encoded.key, value: $0)
             }
         } catch {
             // The coordinator has encoded it before, when it was committed.

@@ -1,4 +1,5 @@
 package import KafkaPrimitives
+import SchemaLanguage
 
 /// Reads bytes that others wrote as a node does, whatever they are.
 ///
@@ -13,15 +14,19 @@ package struct InputReader: Sendable {
     /// All readers, by ascending name.
     package static let all = [
         InputReader(name: "access", read: AccessReader.read),
+        InputReader(name: "avro") { SchemaReader.read($0, as: .avro) },
         InputReader(name: "configurations", read: ConfigurationReader.read),
         InputReader(name: "files", read: DirectoryFileReader.read),
         InputReader(name: "http", read: HTTPReader.read),
+        InputReader(name: "jsonschema") { SchemaReader.read($0, as: .json) },
         InputReader(name: "keystores", read: KeyStoreReader.read),
         InputReader(name: "logins", read: LoginReader.read),
         InputReader(name: "logs", read: LogReader.read),
         InputReader(name: "objects", read: StoredObjectReader.read),
+        InputReader(name: "proto") { SchemaReader.read($0, as: .protobuf) },
         InputReader(name: "protobuf", read: ClientMetricsReader.readProtobuf),
         InputReader(name: "records", read: RecordsReader.read),
+        InputReader(name: "registries", read: SchemaReader.readRecords),
         InputReader(name: "requests", read: MessageReader.readRequest),
         InputReader(name: "responses", read: MessageReader.readResponse),
         InputReader(name: "stored", read: StoredMessageReader.read),

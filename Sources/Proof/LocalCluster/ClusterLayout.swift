@@ -32,6 +32,12 @@ package struct ClusterLayout: Equatable, Sendable {
         self.extraProperties = extraProperties
     }
 
+    /// For a new cluster: the console, inspection and the schema registry.
+    package mutating func turnOnServices() {
+        self.hasConsole = true
+        self.extraProperties.insert("apus.schema.registry.enable=true", at: 0)
+    }
+
     package static let host = "127.0.0.1"
 
     /// The name of the zone that a node is in.

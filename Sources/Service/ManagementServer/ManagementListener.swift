@@ -17,7 +17,13 @@ final class ManagementListener: Sendable {
     /// Whether the broker has the current users, ACLs and address lists.
     let isServing = Atomic(false)
 
-    private static let apiRoots: Set<Substring> = ["apus", "v3", "kafka"]
+    private static let apiRoots: Set<Substring> = [
+        "apus", "v3", "kafka",
+        // The schema registry. Serializers ask for associations, and go on only after a 404 of the API.
+        "subjects", "schemas", "config", "mode", "compatibility", "contexts", "associations",
+        // REST Proxy v2.
+        "topics", "brokers", "consumers",
+    ]
     /// How long a request waits for a broker that is starting.
     private static let startPatience = Interval.seconds(10)
 

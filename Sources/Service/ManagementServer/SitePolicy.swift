@@ -55,8 +55,14 @@ package struct SitePolicy: Sendable {
     /// The refusal of a body that a form could have sent; nil if there is none, or if it is JSON.
     package static func refusal(ofBodyOf head: HTTPRequestHead) -> Refusal? {
         let types = head.headers.values("Content-Type").map { $0.prefix { $0 != ";" }.trimmed }
-        guard head.hasBody, types.count != 1 || !HTTPHeaders.matches(types[0], "application/json") else { return nil }
+        guard head.hasBody, types.count != 1 || !Self.isJSON(types[0]) else { return nil }
         return Refusal(415, "Content-Type must be application/json.")
+    }
+
+    /// Confluent's clients send types of their own, such as `application/vnd.schemaregistry.v1+json`.
+    private static func isJSON(_ type: String) -> Bool {
+        let type = type.lowercased()
+        return type == "application/json" || type.hasPrefix("application/vnd.") && type.hasSuffix("+json")
     }
 
     /// The host of `host`, `host:port` or `[address]:port` in lower case; nil for anything else.

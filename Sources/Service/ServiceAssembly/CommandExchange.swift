@@ -10,8 +10,9 @@ final class CommandExchange: APIExchange {
     private let request: CommandRequest
     private let response = Mutex<(status: Int, body: [UInt8])>((500, []))
 
-    /// Commands send small documents.
-    private static let bodyBytesMax = 1 << 20
+    /// Enough for the largest schema with its escapes.
+    private static let bodyBytesMax = 8 << 20
+    private static let responseBytesMax = 64 << 20
 
     private init(_ request: CommandRequest) { self.request = request }
 
@@ -40,7 +41,7 @@ final class CommandExchange: APIExchange {
 
     func readBody() throws(APIError) -> [UInt8] {
         guard self.request.body.count <= Self.bodyBytesMax else {
-            throw APIError(status: 413, "the body of a command has at most 1 MiB")
+            throw APIError(status: 413, "the body of a command has at most 8 MiB")
         }
         return self.request.body.array
     }
@@ -53,7 +54,17 @@ final class CommandExchange: APIExchange {
         self.response.withLock { $0 = (status, body) }
     }
     func begin(status: Int, headers: [(String, String)]) { self.response.withLock { $0 = (status, []) } }
-    func writePiece(_ bytes: [UInt8]) { self.response.withLock { $0.body += bytes } }
+
+    func writePiece(_ bytes: [UInt8]) throws(APIError) {
+        let count = self.response.withLock { response in
+            response.body += bytes
+            return response.body.count
+        }
+        guard count <= Self.responseBytesMax else {
+            throw APIError(status: 413, "the response to a command has at most 64 MiB")
+        }
+    }
+
     func end() {}
     func abort() { self.response.withLock { $0 = (500, []) } }
 }

@@ -1,6 +1,8 @@
 import AdministrationAPI
+import ApusCore
 import Broker
 import Configuration
+import Coordinators
 import Elasticity
 package import EventLoop
 import Inspection
@@ -12,6 +14,7 @@ import ManagementServer
 package import NodeAssembly
 import ObjectStore
 import RecordsAPI
+import SchemaAPI
 import ServiceContext
 package import Serving
 import Telemetry
@@ -69,24 +72,33 @@ package struct ServiceAssembly {
                 metrics: self.host.metrics))
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
-        guard inspector != nil || self.host.configuration.management.isEnabled else { return }
+        let takesCommands = inspector != nil || self.host.coordinators.schemas.isEnabled
+        guard takesCommands || self.host.configuration.management.isEnabled else { return }
         let node = APINode(
             id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
             metadata: self.host.metadata)
-        let records = RecordsRoutes(reports: self.host.reports)
+        let schemas = RegistryAccess(
+            self.host.coordinators.schemas, catalog: self.host.broker.schemas.catalog, clients: try self.clients())
+        let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
         // Commands reach these routes over their Kafka connection too.
         let commandRoutes =
             (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
             + ThroughputRoutes(leases: leases).all
             + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
-        if inspector != nil {
+            + SchemaRoutes(schemas).all
+        if takesCommands {
             let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
             CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
         }
         guard self.host.configuration.management.isEnabled else { return }
         var routes = AdministrationRoutes.all(reports: self.host.reports, notes: inspector)
         routes += SessionRoutes.all + commandRoutes
-        routes += records.all
+        let settings = self.host.configuration.settings
+        let instances = ConsumerInstances(
+            clients: try self.clients(), control: self.host.platform.control,
+            countMax: settings.int("apus.rest.consumer.instances.max"),
+            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
+        routes += records.all(with: self.add(instances))
         try self.addManagementServer(Router(node: node, routes: routes))
     }
 

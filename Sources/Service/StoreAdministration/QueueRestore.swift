@@ -63,7 +63,7 @@ struct QueueRestore {
                     guard let place = self.partition(of: key.coordinatorKey, in: InternalTopic.shares) else { continue }
                     records.append(
                         Backup.Record(
-                            partition: place, isShareState: true, key: encoded.key, value: encoded.value ?? .empty))
+                            partition: place, topic: .shares, key: encoded.key, value: encoded.value ?? .empty))
                 }
             }
         }

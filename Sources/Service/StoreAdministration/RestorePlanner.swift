@@ -29,7 +29,7 @@ package struct RestorePlanner {
         self.brokers = brokers.sorted()
         self.old.topics.forEach { id, topic in
             // The other internal topics are created again when they are needed.
-            let isKept = [InternalTopic.offsets, InternalTopic.shares].contains(topic.name)
+            let isKept = [InternalTopic.offsets, InternalTopic.shares, InternalTopic.schemas].contains(topic.name)
             guard isKept || !InternalTopic.isInternal(topic.name) else { return }
             self.topics[topic.name] = (id, self.old.configuration(of: .topic(topic.name)), topic.partitions.count)
         }
@@ -50,7 +50,7 @@ package struct RestorePlanner {
 
     /// - Parameters:
     ///   - metadataOffset: the last offset of the new metadata.
-    ///   - offsets: the current backup of each partition of `__consumer_offsets` and `__share_group_state`.
+    ///   - offsets: the current backup of each partition of the internal topics that are kept.
     package func plan(metadataOffset: Offset, offsets: [Backup], time: Timestamp, writer: NodeID) throws(DamagedObject)
         -> Backup
     {
@@ -74,6 +74,7 @@ package struct RestorePlanner {
         var queues = QueueRestore(image) { self.restoredEnd(of: $0.name, $1) }
         var committers: Set<ExactText> = []
         for backup in offsets {
+            if backup.subject == .schemas { plan.records += backup.records }
             if case .shares = backup.subject { try queues.add(backup) }
             guard case .offsets(let index) = backup.subject,
                 index.rawValue < self.topics[InternalTopic.offsets]?.partitionCount ?? 0

@@ -126,8 +126,8 @@ package struct StoreRestore {
                 summary.localTopics.append(name)
             }
         }
-        summary.sharePartitionCount = plan.records.count(where: \.isShareState)
-        for record in plan.records where record.partition != nil && !record.isShareState {
+        summary.sharePartitionCount = plan.records.count { $0.topic == .shares }
+        for record in plan.records where record.partition != nil && record.topic == .offsets {
             let stored = EncodedRecord(key: record.key, value: record.value)
             if case .offset = try StoreFailure.catching({ try GroupRecord.decode(stored, producer: nil) }) {
                 summary.offsetCount += 1
@@ -144,9 +144,7 @@ package struct StoreRestore {
         try StoreFailure.catching {
             let image = try RestorePlanner.image(of: plan)
             if self.configuration.roles.contains(.broker) {
-                for isShareState in [false, true] {
-                    try self.writeReplicas(of: plan, isShareState: isShareState, image)
-                }
+                for kept in Backup.Topic.allCases { try self.writeReplicas(of: kept, plan, image) }
             }
             var formatter = StorageFormatter(
                 configuration: self.configuration, clusterID: try self.clusterID(in: image), quorum: self.quorum,
@@ -198,7 +196,7 @@ package struct StoreRestore {
             let found = try inventory.backup(of: subject, self.session)
             if found.backup == nil, let damage = found.damage.first {
                 throw StoreFailure(
-                    "\(damage); repair it, or delete \(subject.prefix) to give up the progress of its groups")
+                    "\(damage); repair it, or delete \(subject.prefix) to give up what it holds")
             }
             offsets += found.backup.map { [$0] } ?? []
             skipped += found.damage
@@ -222,13 +220,17 @@ package struct StoreRestore {
         return try StoreFailure.catching { try StoreIdentity(bytes, key: key).clusterID }
     }
 
-    /// Writes this node's replicas of `__consumer_offsets` or `__share_group_state`. All replicas get the same batches.
-    private func writeReplicas(of plan: Backup, isShareState: Bool, _ image: MetadataImage) throws {
-        guard let topic = image.topic(named: isShareState ? InternalTopic.shares : InternalTopic.offsets) else {
-            return
-        }
-        let recordsPerBatch = isShareState ? Self.statesPerBatch : Self.offsetsPerBatch
-        let own = plan.records.filter { $0.isShareState == isShareState }
+    /// Writes this node's replicas of an internal topic. All replicas get the same batches.
+    private func writeReplicas(of kept: Backup.Topic, _ plan: Backup, _ image: MetadataImage) throws {
+        let (name, recordsPerBatch) =
+            switch kept {
+            case .offsets: (InternalTopic.offsets, Self.offsetsPerBatch)
+            case .shares: (InternalTopic.shares, Self.statesPerBatch)
+            // A schema can have megabytes.
+            case .schemas: (InternalTopic.schemas, 2)
+            }
+        guard let topic = image.topic(named: name) else { return }
+        let own = plan.records.filter { $0.topic == kept }
         let directory = try LogDirectory(
             path: self.configuration.log.directories[0], cache: OpenFileCache(fileSystem: self.files, capacity: 16))
         for case (let index?, let records) in Dictionary(grouping: own, by: \.partition)

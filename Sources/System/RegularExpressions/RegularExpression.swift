@@ -12,16 +12,20 @@ package final class RegularExpression: @unchecked Sendable {
 
     /// Returns nil if the syntax is invalid or the pattern would use more than some megabytes.
     package init?(_ pattern: String) {
-        let expansions = zip(pattern.utf8, pattern.utf8.dropFirst()).count { first, second in
-            first == UInt8(ascii: "{") || (first == UInt8(ascii: "\\") && second | 0x20 == UInt8(ascii: "p"))
-        }
-        guard expansions <= Self.expansionsMax else { return nil }
+        guard Self.expansions(in: pattern) <= Self.expansionsMax else { return nil }
         var pattern = pattern
         let expression = pattern.withUTF8 { bytes in
             bytes.withMemoryRebound(to: CChar.self) { c_regular_expression_create($0.baseAddress, $0.count) }
         }
         guard let expression else { return nil }
         self.expression = expression
+    }
+
+    /// At least the number of counted repetitions and Unicode classes.
+    package static func expansions(in pattern: String) -> Int {
+        zip(pattern.utf8, pattern.utf8.dropFirst()).count { first, second in
+            first == UInt8(ascii: "{") || (first == UInt8(ascii: "\\") && second | 0x20 == UInt8(ascii: "p"))
+        }
     }
 
     deinit { c_regular_expression_destroy(self.expression) }

@@ -1,5 +1,6 @@
 import ApusCore
 import ByteSlices
+import Digests
 import EventLoop
 package import ObjectStore
 import Synchronization

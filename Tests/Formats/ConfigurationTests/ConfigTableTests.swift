@@ -14,7 +14,9 @@ struct ConfigTableTests {
             found.append(key.map { Self.row($0, table: fields[0], synonyms: fields[7]) } ?? "\(fields[1]) is missing")
         }
         #expect(found == expected)
-        let ownOfTopics = ConfigTable.topic.keys.filter { $0.name.hasPrefix("apus.") }
+        let ownOfTopics = ConfigTable.topic.keys.filter {
+            $0.name.hasPrefix("apus.") || $0.name.hasPrefix("confluent.")
+        }
         #expect(
             ConfigTable.topic.keys.count - ownOfTopics.count == expected.filter { $0.hasPrefix("topic") }.count)
         let added = Set(ConfigTable.broker.keys.map(\.name).filter { $0.hasPrefix("apus.") })

@@ -1,3 +1,4 @@
+import ApusCore
 import SASL
 
 /// Invalid last messages of SCRAM with a matching proof.

@@ -1,3 +1,4 @@
+import ApusCore
 import Foundation
 import InputReaders
 import KafkaPrimitives

@@ -35,6 +35,9 @@ struct RouteWalkTests {
 
     /// The values of required parameters, by their name. A part of the path before the name is for a special case.
     private static let parameters: KeyValuePairs = [
+        "ids id": "1", "schema": "1", "guid": "095d71cf-1255-6b9d-5e33-0ad575b3df5d", "subject": "acme.t-value",
+        "version": "1",
+        "group_name": "acme.r", "instances instance": "i",
         "silences id": "<silence>", "voters id": "1", "alerts name": "acme", "configs name": "compression.type",
         "name": "acme.x", "topic": "acme.t", "topic_name": "acme.v3",
         "consumer_group_id": "acme.live", "id": "acme.g", "partition": "0", "partition_id": "0", "broker": "1",
@@ -48,7 +51,9 @@ struct RouteWalkTests {
         "pattern_type":"LITERAL","permission":"ALLOW"}
         """#
 
-    /// Valid bodies, by the end of the path. A change that has none here needs none.
+    private static let schema = #"{"schema":"\"string\""}"#
+
+    /// Valid bodies, by the end of the method and the path. A change that has none here needs none.
     private static let bodies: KeyValuePairs = [
         "v1/topics": #"{"name":"acme.a"}"#, "/topics": #"{"topic_name":"acme.b"}"#, "{topic}": #"{"partitions":2}"#,
         "{topic_name}": #"{"partitions_count":2}"#, "/delete-records": #"{"all":true}"#, "/records": "{}",
@@ -73,6 +78,12 @@ struct RouteWalkTests {
         "/-/configs:alter":
             #"{"data":[{"topic_name":"acme.v3","configs":[{"name":"compression.type","value":"lz4"}]}]}"#,
         "/renew": #"{"id":"<token>"}"#, "/expire": #"{"id":"<token>"}"#,
+        "/subjects/{subject}": Self.schema, "/versions": Self.schema, "{version}": Self.schema,
+        "/config": #"{"compatibility":"NONE"}"#, "/config/{subject}": #"{"compatibility":"NONE"}"#,
+        "/mode": #"{"mode":"READWRITE"}"#, "/mode/{subject}": #"{"mode":"READWRITE"}"#,
+        "POST /topics/{topic_name}": #"{"records":[{}]}"#, "{partition_id}": #"{"records":[{}]}"#,
+        "/subscription": #"{"topics":[]}"#, "/assignments": #"{"partitions":[]}"#, "/positions": #"{"offsets":[]}"#,
+        "/beginning": #"{"partitions":[]}"#, "/end": #"{"partitions":[]}"#, "{instance}/offsets": "{}",
     ]
 
     /// The routes that cannot succeed on a single node, with the status for a caller who has the right.
@@ -84,7 +95,8 @@ struct RouteWalkTests {
 
     /// These come last and in this order, because they take away what others need.
     private static let destructive = [
-        "expireToken", "deleteSilence", "deleteAlertRule", "deleteRecords", "deleteOffsets", "deleteGroup",
+        "deleteVersion", "deleteSubject", "proxyDeleteConsumer", "expireToken", "deleteSilence", "deleteAlertRule",
+        "deleteRecords", "deleteOffsets", "deleteGroup",
         "emptyLogDir",
         "cordonLogDir",
         "decommissionBrokers", "recommissionBroker", "deleteTopic", "deleteKafkaTopic", "unregisterBroker",
@@ -98,7 +110,9 @@ struct RouteWalkTests {
         for line in try String(contentsOf: root.appending(path: "docs/routes.md"), encoding: .utf8).split(
             separator: "\n")
         {
-            if line.hasPrefix("## ") { prefix = line.hasPrefix("## /") ? String(line.dropFirst(3)) : nil }
+            if line.hasPrefix("## ") {
+                prefix = line == "## /" ? "" : line.hasPrefix("## /") ? String(line.dropFirst(3)) : nil
+            }
             let cells = line.split(separator: "|").map { $0.split(whereSeparator: " ,`".contains) }
             guard let prefix, cells.count == 3, let least = Caller(rawValue: cells[0].joined()) else { continue }
             for method in cells[1] {
@@ -115,7 +129,7 @@ struct RouteWalkTests {
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
             for path in paths {
                 guard let operation = path.value[method.lowercased()] else { continue }
-                let request = api.captures.reduce("\(method) \(self.request(operation, at: path.name))") {
+                let request = api.captures.reduce("\(method) \(self.request(operation, method, at: path.name))") {
                     $0.replacing("<\($1.key)>", with: $1.value)
                 }
                 steps.append(
@@ -135,7 +149,7 @@ struct RouteWalkTests {
     }
 
     /// The target and the body.
-    private func request(_ operation: JSONValue, at path: String) -> String {
+    private func request(_ operation: JSONValue, _ method: String, at path: String) -> String {
         var target = path.replacing("{cluster_id}", with: "<cluster>") + "?"
         for parameter in operation["parameters"]?.array ?? [] where parameter["required"] == .boolean(true) {
             let name = parameter["name"]?.string ?? ""
@@ -144,7 +158,7 @@ struct RouteWalkTests {
             target.replace("{\(name)}", with: value)
             if parameter["in"] == .string("query") { target += "\(name)=\(value)&" }
         }
-        let bodies = Self.bodies.filter { path.hasSuffix($0.key) && operation["requestBody"] != nil }
+        let bodies = Self.bodies.filter { "\(method) \(path)".hasSuffix($0.key) && operation["requestBody"] != nil }
         return "\(target) \(bodies.max { $0.key.count < $1.key.count }?.value ?? "")"
     }
 
@@ -170,6 +184,12 @@ struct RouteWalkTests {
             POST alerts/receivers {"name":"acme","format":"slack","url":"https://hooks.example"} -> 201
             until acme: POST alerts/rules {"name":"acme","group":"acme.g","measure":"stalled"} -> 201
             acme: POST alerts/silences {"rule":"acme","duration_seconds":600} -> 201 id>silence
+            until acme: POST /subjects/acme.t-value/versions {"schema":"\"string\""} -> 200 id=1
+            acme: POST /subjects/acme.t-value/versions {"schema":"\"bytes\""} -> 200 id=2
+            acme: PUT /config/acme.t-value {"compatibility":"FULL"} -> 200
+            acme: PUT /mode/acme.t-value {"mode":"READWRITE"} -> 200
+            acme: POST /consumers/acme.r {"name":"i","consumer.request.timeout.ms":0} -> 200
+            POST /consumers/acme.r {"name":"i","consumer.request.timeout.ms":0} -> 200
             """#)
         try api.withKafka { kafka in
             var join = ConsumerGroupHeartbeatRequest()
@@ -211,7 +231,7 @@ struct RouteWalkTests {
         let isDenied = response.status == 403 || response.text.contains(#""error_code":403"#)
         guard caller.mayCall(routesOf: least) else {
             if caller == .stranger { return response.status == 401 }
-            return isDenied || (response.status == 404 && step.route.contains(/\/(alerts|tokens)\//))
+            return isDenied || (response.status == 404 && step.route.contains(/\/(alerts|tokens|instances)\//))
         }
         return Self.obstacles[step.id].map { response.status == $0 } ?? (response.status / 100 == 2 && !isDenied)
     }
@@ -221,7 +241,7 @@ struct RouteWalkTests {
         let documented = try self.documented()
         // The owner deletes what the operator would need.
         for callers in [[Caller.stranger, .neighbour, .owner], [.operator]] {
-            try APICluster.run(APICluster.inspection) { api in
+            try APICluster.run(APICluster.inspection.merging(["apus.schema.registry.enable": "true"]) { $1 }) { api in
                 try self.prepare(api)
                 let steps = try self.steps(api)
                 let changes = steps.map(\.route).sorted().difference(from: documented.map(\.route).sorted())

@@ -104,7 +104,7 @@ struct RestorePlannerTests {
             let ranges = [Self.range(41...41, .available), Self.range(45...54, .acknowledged)]
             let encoded = try ShareRecord(restoring: key, start: start, ranges: ranges, at: 0).encoded()
             backup.records.append(
-                Backup.Record(partition: 0, isShareState: true, key: encoded.key, value: encoded.value ?? .empty))
+                Backup.Record(partition: 0, topic: .shares, key: encoded.key, value: encoded.value ?? .empty))
         }
         let stored = try Backup(ByteSlice(backup.encoded().flatMap(\.array)), key: backup.key)
         #expect(stored == backup)
@@ -113,7 +113,7 @@ struct RestorePlannerTests {
     }
 
     private static func states(_ plan: Backup) throws -> [ShareState] {
-        try plan.records.filter(\.isShareState).compactMap {
+        try plan.records.filter { $0.topic == .shares }.compactMap {
             let record = try ShareRecord.decode(EncodedRecord(key: $0.key, value: $0.value), producer: nil)
             return if case .snapshot(_, let snapshot?) = record { snapshot.state } else { nil }
         }
@@ -137,7 +137,7 @@ struct RestorePlannerTests {
         manifest.configs = [CloudConfigKey.storage: "cloud"]
         let plan = try Self.queuePlan([manifest])
         #expect(try Self.states(plan) == [Self.state(40, finished: 10, open, Self.range(45...54, .acknowledged))])
-        let group = try plan.records.filter { $0.partition != nil && !$0.isShareState }.map {
+        let group = try plan.records.filter { $0.partition != nil && $0.topic == .offsets }.map {
             try GroupRecord.decode(EncodedRecord(key: $0.key, value: $0.value), producer: nil)
         }
         guard case .shareGroup = group.first ?? nil, case .shareTopics(_, let topics?) = group.last ?? nil else {

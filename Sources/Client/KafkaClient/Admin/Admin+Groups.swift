@@ -186,13 +186,15 @@ extension Admin {
         return response.offsets
     }
 
-    /// Sets the offsets of a group without members.
+    /// Sets the offsets of a group without members, or as one of them.
     ///
     /// - Throws: `refused` with `unknownMemberID` if the group has members.
     package func commitOffsets(
-        _ offsets: [TopicPartition: Offset], of group: String
+        _ offsets: [TopicPartition: Offset], of group: String, as member: GroupMemberIdentity? = nil
     ) async throws(ClientError) {
-        let request = OffsetCommitRequest(group: group, offsets)
+        var request = OffsetCommitRequest(group: group, offsets)
+        request.memberId = member?.id ?? ""
+        request.generationIdOrMemberEpoch = member?.generation ?? -1
         func firstError(_ response: OffsetCommitResponse) -> ErrorCode {
             response.topics.lazy.flatMap(\.partitions).map(\.errorCode).first { $0 != .noError } ?? .noError
         }

@@ -18,6 +18,12 @@ package enum GroupConsumerEvent: Hashable, Sendable {
     case ended(ClientError?)
 }
 
+/// What a member shows to commit offsets.
+package struct GroupMemberIdentity: Sendable {
+    let id: String
+    let generation: Int32
+}
+
 /// Receives the batches and events of a group member on its loop.
 package protocol GroupConsumerHandler: AnyObject, Sendable {
     /// Consumes a batch and returns the next offset to consume: `batch.nextOffset` if all its records were consumed. The
@@ -59,19 +65,31 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
 
     /// - Parameters:
     ///   - coordination: must not be shared with other clients.
-    ///   - fetching: must not be shared with other clients, and must have the same loop.
+    ///   - fetching: must not be shared with other clients, and must have the same loop. Without it, the owner reads the
+    ///     records, and calls `consumed`.
     package init(
-        _ configuration: GroupConsumerConfiguration, coordination: ClusterClient, fetching: ClusterClient,
+        _ configuration: GroupConsumerConfiguration, coordination: ClusterClient, fetching: ClusterClient?,
         handler: any GroupConsumerHandler
     ) {
-        precondition(coordination.loop === fetching.loop, "both clients of a member must have the same loop")
+        precondition(
+            coordination.loop === (fetching ?? coordination).loop, "both clients of a member must have the same loop")
         self.configuration = configuration
         self.cluster = coordination
         self.loop = coordination.loop
         self.wake = WakeTimer(loop: coordination.loop)
         self.membership = GroupMembership(configuration)
         self.handler = handler
-        self.consumer = Consumer(configuration.consumer, cluster: fetching, handler: self)
+        self.consumer = fetching.map { Consumer(configuration.consumer, cluster: $0, handler: self) }
+    }
+
+    /// Only on the loop.
+    package var identity: GroupMemberIdentity {
+        GroupMemberIdentity(id: self.membership.memberID, generation: self.membership.generation)
+    }
+
+    /// The records of an assigned partition before `offset` are consumed. Only on the loop.
+    package func consumed(_ partition: TopicPartition, upTo offset: Offset) {
+        self.membership.consumed(partition, upTo: offset)
     }
 
     /// Joins the group. Only on the loop.

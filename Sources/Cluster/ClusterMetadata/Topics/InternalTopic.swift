@@ -1,4 +1,4 @@
-/// The internal topics of Kafka, and those that Apus has for inspection.
+/// The internal topics of Kafka, and those that Apus has for inspection and schemas.
 package enum InternalTopic {
     package static let offsets = "__consumer_offsets"
     package static let transactions = "__transaction_state"
@@ -9,8 +9,10 @@ package enum InternalTopic {
     package static let history = "__apus_history"
     /// The records that probes write and read.
     package static let probe = "__apus_probe"
+    /// The schema registry.
+    package static let schemas = "__apus_schemas"
     package static let names: Set<String> = [
-        Self.offsets, Self.transactions, Self.shares, Self.management, Self.history, Self.probe,
+        Self.offsets, Self.transactions, Self.shares, Self.management, Self.history, Self.probe, Self.schemas,
     ]
 
     /// The client id with which brokers write to `history` and `probe`.
@@ -18,9 +20,9 @@ package enum InternalTopic {
 
     package static func isInternal(_ name: String) -> Bool { self.names.contains(name) }
 
-    /// Whether the topic belongs to inspection. Only brokers create, write, alter and delete these.
+    /// Whether the topic belongs to inspection or the schema registry. Only brokers create, write, alter and delete these.
     package static func isOwn(_ name: String) -> Bool {
-        name == Self.management || name == Self.history || name == Self.probe
+        name == Self.management || name == Self.history || name == Self.probe || name == Self.schemas
     }
 
     /// One of the groups to which probes commit offsets.

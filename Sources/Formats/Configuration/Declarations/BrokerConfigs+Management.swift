@@ -6,6 +6,17 @@ extension BrokerConfigs {
             "The addresses that serve the management API and the console over HTTP, as NAME://host:port. Each has the "
                 + "TLS and the logins of the broker's listener NAME."),
         ConfigKey(
+            "apus.schema.registry.enable", .boolean, "false", .medium,
+            "Whether this broker serves the schema registry, which is stored in the topic __apus_schemas. Set it on all brokers."
+        ),
+        ConfigKey(
+            "apus.rest.consumer.instances.max", .int, "1000", valid: .atLeast(0), .low,
+            "The most consumer instances of REST Proxy v2 on this broker. An account may have half of what the others leave."
+        ),
+        ConfigKey(
+            "apus.rest.consumer.idle.ms", .int, "300000", valid: .atLeast(1000), .low,
+            "A consumer instance of REST Proxy v2 is deleted after this time without a request."),
+        ConfigKey(
             "apus.management.allow.insecure", .boolean, "false", .medium,
             "Whether a management listener without both TLS and authentication may have an address other than loopback."
         ),

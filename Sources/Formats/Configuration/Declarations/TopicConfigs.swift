@@ -1,6 +1,6 @@
 /// The configs of topics.
 ///
-/// Source: Kafka 4.3, `LogConfig`. Configs that begin with `apus.` are not part of Kafka.
+/// Source: Kafka 4.3, `LogConfig`. Configs that begin with `apus.` or `confluent.` are not part of Kafka.
 enum TopicConfigs {
     static let all: [ConfigKey] = [
         ConfigKey(
@@ -26,6 +26,18 @@ enum TopicConfigs {
         ConfigKey(
             "compression.zstd.level", .int, "3", valid: .between(-131072, 22), .medium,
             "The zstd compression level."),
+        ConfigKey(
+            "confluent.key.schema.validation", .boolean, "false", .medium,
+            "Whether each key that is not null must name a schema that is registered under its subject."),
+        ConfigKey(
+            "confluent.key.subject.name.strategy", .string, SubjectNameStrategy.topicName.rawValue,
+            valid: .oneOf(SubjectNameStrategy.allCases.map(\.rawValue)), .low, "How the subject of a key is named."),
+        ConfigKey(
+            "confluent.value.schema.validation", .boolean, "false", .medium,
+            "Whether each value that is not null must name a schema that is registered under its subject."),
+        ConfigKey(
+            "confluent.value.subject.name.strategy", .string, SubjectNameStrategy.topicName.rawValue,
+            valid: .oneOf(SubjectNameStrategy.allCases.map(\.rawValue)), .low, "How the subject of a value is named."),
         ConfigKey(
             "delete.retention.ms", .long, "86400000", valid: .atLeast(0), .medium,
             "How long tombstones are kept."),

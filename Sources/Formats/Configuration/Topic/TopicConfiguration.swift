@@ -10,6 +10,9 @@ package struct TopicConfiguration: Hashable, Sendable {
     package var compressionZstdLevel: Int
     package var deleteRetentionMs: Int64
     package var fileDeleteDelayMs: Int64
+    /// Nil if keys or values are not validated.
+    package var keySubjects: SubjectNameStrategy?
+    package var valueSubjects: SubjectNameStrategy?
     package var flushMessages: Int64
     package var flushMs: Int64
     /// `*` or `partition:broker` entries.
@@ -68,6 +71,10 @@ package struct TopicConfiguration: Hashable, Sendable {
         self.compressionZstdLevel = settings.int("compression.zstd.level")
         self.deleteRetentionMs = settings.integer("delete.retention.ms")
         self.fileDeleteDelayMs = settings.integer("file.delete.delay.ms")
+        self.keySubjects = SubjectNameStrategy(
+            "confluent.key.subject.name.strategy", if: "confluent.key.schema.validation", settings)
+        self.valueSubjects = SubjectNameStrategy(
+            "confluent.value.subject.name.strategy", if: "confluent.value.schema.validation", settings)
         self.flushMessages = settings.integer("flush.messages")
         self.flushMs = settings.integer("flush.ms")
         self.followerThrottledReplicas = settings.list("follower.replication.throttled.replicas")
@@ -132,4 +139,11 @@ package enum CompressionType: String, Hashable, Sendable, CaseIterable {
 package enum TopicTimestampType: String, Hashable, Sendable, CaseIterable {
     case createTime = "CreateTime"
     case logAppendTime = "LogAppendTime"
+}
+
+extension SubjectNameStrategy {
+    fileprivate init?(_ key: String, if flag: String, _ settings: ConfigSettings) {
+        guard settings.boolean(flag) else { return nil }
+        self = settings.string(key).flatMap(Self.init) ?? .topicName
+    }
 }

@@ -153,11 +153,28 @@ package struct TopicRecordRules: Hashable, Sendable {
     package var timestampAfterMaxMs: Int64 = 3_600_000
     /// `compression.type`
     package var compression = TopicCompression.producer
+    /// Nil unless records must name registered schemas. `BatchValidator` does not check that.
+    package var schemas: SchemaRules?
     /// The maximum decompressed size of a batch: 64 MiB, or four times the maximum batch size if that is more. Kafka
     /// has no such limit.
     package var decompressedBytesMax: Int { max(64 << 20, min(self.messageBytesMax, Int(Int32.max)) * 4) }
 
     package init() {}
+}
+
+/// Under which subjects the schemas of keys and values must be registered. Nil does not check that part.
+package struct SchemaRules: Hashable, Sendable {
+    package enum Strategy: Hashable, Sendable {
+        case topicName, recordName, topicRecordName
+    }
+
+    package var key: Strategy?
+    package var value: Strategy?
+
+    package init(key: Strategy?, value: Strategy?) {
+        self.key = key
+        self.value = value
+    }
 }
 
 /// The source of an append.

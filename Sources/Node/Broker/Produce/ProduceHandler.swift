@@ -240,12 +240,14 @@ struct ProduceCall {
         }
         do throws(RecordError) {
             let time = self.services.clock.wall
-            switch try self.checked(data.records, validator: partition.validator, time: time) {
+            switch try self.checked(data.records, for: partition, time: time) {
             case .ready(let batch): self.append(checked: batch, to: partition, for: produce, at: place, outcome)
             case .empty: produce.refused(place, outcome)
             case .slow(let work):
                 self.expect(unchecked: data.records, in: partition)
-                return .preparation(SlowBatch(work: work, partition: partition, place: place, outcome: outcome))
+                let header = Self.header(ofUnchecked: data.records)
+                return .preparation(
+                    SlowBatch(work: work, header: header, partition: partition, place: place, outcome: outcome))
             }
         } catch {
             self.expect(unchecked: data.records, in: partition)
@@ -259,9 +261,15 @@ struct ProduceCall {
         let (loop, work) = (self.loop, slow.work)
         let number = loop.confined.nextWaiterNumber()
         loop.confined.preparations[number] = completion
-        self.services.threads.compute {
-            let batch = work.perform()
+        let finish: @Sendable (Result<LeaderBatch, RecordError>) -> Void = { batch in
             loop.loop.execute { loop.confined.preparations.removeValue(forKey: number)?(batch) }
+        }
+        self.services.threads.compute { [schemas = self.services.schemas, partition = slow.partition] in
+            let result = work.perform()
+            guard let rules = partition.validator.rules.schemas, case .success(let batch) = result else {
+                return finish(result)
+            }
+            schemas.verify(batch, of: partition.topicPartition.topic, rules, completion: finish)
         }
     }
 
@@ -270,7 +278,12 @@ struct ProduceCall {
         switch batch {
         case .success(let batch):
             self.append(checked: batch, to: slow.partition, for: produce, at: slow.place, slow.outcome)
-        case .failure(let error): self.refuse(error, for: produce, at: slow.place, slow.outcome)
+        case .failure(let error):
+            // The producer sends it again, so the batches behind it must not pass it.
+            if error.code == .unverified, let header = slow.header {
+                produce.note(error.code.errorCode, of: header, at: slow.place)
+            }
+            self.refuse(error, for: produce, at: slow.place, slow.outcome)
         }
     }
 
@@ -323,6 +336,22 @@ struct ProduceCall {
     }
 
     /// Validates a batch with the rules of its topic, unless that would take too long on this loop.
+    private func checked(_ records: RecordsPayload, for partition: Partition, time: Timestamp) throws(RecordError)
+        -> Checked
+    {
+        let validator = partition.validator
+        let checked = try self.checked(records, validator: validator, time: time)
+        guard let rules = validator.rules.schemas, case .ready(let batch) = checked, case .bytes(let bytes) = records,
+            try !self.services.schemas.passes(
+                batch, of: partition.topicPartition.topic, rules, self.loop.confined.scratch)
+        else { return checked }
+        return .slow(
+            self.version >= 3
+                ? .validate(bytes, validator, version: self.version, time: time)
+                : .convert(bytes, validator, time: time))
+    }
+
+    /// The same without the schemas of the records.
     private func checked(
         _ records: RecordsPayload, validator: BatchValidator, time: Timestamp
     ) throws(RecordError) -> Checked {

@@ -18,6 +18,8 @@ struct SlowBatch {
     }
 
     let work: Work
+    /// Not validated; nil in older message formats.
+    let header: RecordBatchHeader?
     let partition: Partition
     let place: WaitingProduce.Place
     let outcome: ProduceResponse.PartitionProduceResponse

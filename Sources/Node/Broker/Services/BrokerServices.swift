@@ -29,6 +29,7 @@ package final class BrokerServices: Sendable {
     package let throughput = ThroughputGate()
     package let usage: UsageMeter
     package let steering: ClientSteering
+    package let schemas: SchemaGate
     let threads: RequestThreads
     package let topicCreation: AutoTopicCreation
     /// By the index of the serving loop.
@@ -42,6 +43,7 @@ package final class BrokerServices: Sendable {
         self.replication = replication
         self.configuration = replication.configuration
         self.clusterID = clusterID
+        self.schemas = SchemaGate(threads: threads)
         self.metadata = metadata
         self.loops = loops
         self.replicas = replication.replicas

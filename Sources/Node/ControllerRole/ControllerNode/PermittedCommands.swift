@@ -16,7 +16,7 @@ struct PermittedCommands {
 
     private static let refusal = "Authorization failed."
     private static let reserved =
-        "This internal topic belongs to inspection. Clients cannot create, alter or delete it."
+        "This internal topic belongs to inspection or to the schema registry. Clients cannot create, alter or delete it."
 
     private static func repeated(_ names: [String]) -> Set<String> {
         var seen: Set<String> = []

@@ -38,6 +38,19 @@ struct CoordinatorLoader<Machine: CoordinatorMachine>: Sendable {
     struct Loaded: Sendable {
         var machine: Machine
         var endOffset: Offset
+        var lastEpoch = LeaderEpoch.unknown
+
+        /// Applies the batches from `endOffset` on, up to the first one that is incomplete or damaged.
+        mutating func apply(_ bytes: ByteSlice, _ scratch: CompressionScratch) throws {
+            let before = self.endOffset
+            var entries = LogEntryScanner(bytes)
+            while let batch = CoordinatorLoader.nextIntactBatch(&entries, scratch) {
+                guard batch.header.nextOffset > before else { continue }
+                try CoordinatorLoader.apply(batch, to: &self.machine, from: before, scratch)
+                self.endOffset = batch.header.nextOffset
+                self.lastEpoch = batch.header.leaderEpoch
+            }
+        }
     }
 
     let partition: Partition
@@ -57,12 +70,7 @@ struct CoordinatorLoader<Machine: CoordinatorMachine>: Sendable {
         do {
             while let bytes = try self.partition.storedBatches(from: loaded.endOffset, bytesMax: Self.readBytes) {
                 let before = loaded.endOffset
-                var entries = LogEntryScanner(bytes)
-                while let batch = Self.nextIntactBatch(&entries, scratch) {
-                    guard batch.header.nextOffset > before else { continue }
-                    try Self.apply(batch, to: &loaded.machine, from: before, scratch)
-                    loaded.endOffset = batch.header.nextOffset
-                }
+                try loaded.apply(bytes, scratch)
                 if loaded.endOffset > before {
                     isSecondRead = false
                 } else if isSecondRead {

@@ -133,7 +133,19 @@ final class TopicPolicies: Sendable {
         rules.timestampBeforeMaxMs = values.messageTimestampBeforeMaxMs
         rules.timestampAfterMaxMs = values.messageTimestampAfterMaxMs
         rules.compression = Self.compression(values)
+        if values.keySubjects != nil || values.valueSubjects != nil {
+            rules.schemas = SchemaRules(
+                key: values.keySubjects.map(Self.strategy), value: values.valueSubjects.map(Self.strategy))
+        }
         return rules
+    }
+
+    private static func strategy(_ configured: SubjectNameStrategy) -> SchemaRules.Strategy {
+        switch configured {
+        case .topicName: .topicName
+        case .recordName: .recordName
+        case .topicRecordName: .topicRecordName
+        }
     }
 
     private static func timestampType(_ values: TopicConfiguration) -> TimestampType {

@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The client side of SCRAM.
 ///
 /// Transitions: beginning -> waiting for the server's challenge -> waiting for its signature -> ended.

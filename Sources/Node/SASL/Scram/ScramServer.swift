@@ -1,3 +1,4 @@
+import ApusCore
 import Glibc
 
 /// The server side of SCRAM (RFC 5802, RFC 7677), without channel binding.

@@ -99,6 +99,15 @@ package final class AutoTopicCreation: Sendable {
         }
     }
 
+    /// The same for one topic, whose creator notices by the metadata whether it exists. Thread-safe.
+    package func create(own topic: CreateTopicsRequest.CreatableTopic) {
+        var request = CreateTopicsRequest()
+        request.timeoutMs = Int32(clamping: self.configuration.network.requestTimeout.milliseconds)
+        request.topics = [topic]
+        guard self.underWay.withLock({ $0.insert(topic.name).inserted }) else { return }
+        self.create(request) { _ in self.underWay.withLock { _ = $0.remove(topic.name) } }
+    }
+
     /// Adds partitions on behalf of this broker, and calls `completion` on any thread, whatever the result. Thread-safe.
     package func grow(_ request: CreatePartitionsRequest, completion: @escaping @Sendable () -> Void) {
         self.queue.send(
@@ -160,5 +169,22 @@ package final class AutoTopicCreation: Sendable {
         } catch {
             return nil
         }
+    }
+}
+
+extension CreateTopicsRequest.CreatableTopic {
+    /// One of the topics that only brokers write, with one partition. Everything on which they depend is set, because the
+    /// defaults of the cluster are meant for users' topics.
+    package init(own name: String, replicationFactor: Int16) {
+        self.init()
+        self.name = name
+        self.numPartitions = 1
+        self.replicationFactor = replicationFactor
+        self.configs = [
+            ("compression.type", "producer"), ("max.message.bytes", "8388608"),
+            ("message.timestamp.type", "CreateTime"),
+            ("message.timestamp.before.max.ms", "\(Int64.max)"), ("message.timestamp.after.max.ms", "\(Int64.max)"),
+            ("retention.bytes", "-1"), ("segment.bytes", "16777216"), ("preallocate", "false"),
+        ].map { .init($0, $1) }
     }
 }

@@ -49,11 +49,24 @@ struct RouteCall: Sendable {
         (request.method, request.path, request.body) = (method, "/apus/v1" + path, ByteSlice(body))
         request.query = query.compactMap { name, value in value.map { "\(name)=\($0.percentEncoded)" } }.joined(
             separator: "&")
+        let response = try await self.send(
+            request,
+            absence: "this broker does not inspect its cluster; it must be one of Apus with apus.inspection.enable=true"
+        )
+        guard (200..<300).contains(response.status) else {
+            throw CommandFailure(
+                JSONValue(response.body.array).flatMap { self.message(of: $0, status: Int(response.status)) }
+                    ?? "the broker answered with status \(response.status)")
+        }
+        return response.body.array
+    }
+
+    /// - Parameter absence: the error if the broker serves no routes to commands.
+    func send(_ request: CommandRequest, absence: String) async throws -> CommandResponse {
         guard request.path.utf8.count + request.query.utf8.count < Int16.max else {
             throw CommandFailure("an argument is too long")
         }
-        let disabled = CommandFailure(
-            "this broker does not inspect its cluster; it must be one of Apus with apus.inspection.enable=true")
+        let disabled = CommandFailure(absence)
         let response: CommandResponse
         do throws(ClientError) {
             response = try await self.admin.cluster.request(request, timeout: self.admin.timeout)
@@ -62,12 +75,7 @@ struct RouteCall: Sendable {
             throw error
         }
         guard response.errorCode == .noError else { throw disabled }
-        guard (200..<300).contains(response.status) else {
-            throw CommandFailure(
-                JSONValue(response.body.array).flatMap { self.message(of: $0, status: Int(response.status)) }
-                    ?? "the broker answered with status \(response.status)")
-        }
-        return response.body.array
+        return response
     }
 
     /// The message of a refusal, with the option that the user has typed.

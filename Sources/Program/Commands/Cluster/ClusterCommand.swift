@@ -156,7 +156,7 @@ enum ClusterCommand {
         } else {
             var layout = ClusterLayout(
                 nodeCount: nodes ?? 3, firstPort: port ?? 19092, clusterID: RandomUUID.next(), extraProperties: configs)
-            layout.hasConsole = self.canServeConsole(parsed, configs: configs)
+            if self.canServeConsole(parsed, configs: configs) { layout.turnOnServices() }
             cluster = try LocalCluster(creating: layout, in: self.folder(parsed), program: self.program(parsed))
         }
         try cluster.startAll()

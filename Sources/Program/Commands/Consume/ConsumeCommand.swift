@@ -3,6 +3,7 @@ import CommandLineArguments
 import EventLoop
 import KafkaClient
 import RecordTools
+import SchemaLanguage
 
 /// `apus consume`: like Kafka's `kafka-console-consumer`.
 enum ConsumeCommand {
@@ -38,6 +39,11 @@ enum ConsumeCommand {
                 "--property", value: "NAME=VALUE", repeated: true,
                 "The output format: print.key, print.value, print.partition, print.offset, print.timestamp and "
                     + "print.headers (true or false), key.separator, line.separator, headers.separator, null.literal."),
+            .flag("--decode", "Print keys and values that have a schema as JSON."),
+            OptionDeclaration(
+                "--where", value: "CONDITION", repeated: true,
+                "Only records whose value fulfils this, such as 'customer.id == 42'. It implies --decode."),
+            OptionDeclaration("--key", value: "TEXT", "Only records with exactly this key."),
             OptionDeclaration("--client-rack", value: "ZONE", "Read from the replica in this zone if there is one."),
             OptionDeclaration(
                 "--isolation-level", value: "LEVEL", completion: .choices(["read_uncommitted", "read_committed"]),
@@ -53,13 +59,14 @@ enum ConsumeCommand {
         ]
             + [
                 "--group", "--partition", "--offset", "--from-beginning", "--exit-at-end", "--isolation-level",
-                "--client-rack",
+                "--client-rack", "--where", "--key",
             ]
             .map { ["--share-group", $0] },
         examples: [
             "apus consume --topic greetings --from-beginning --max-messages 10",
             "apus consume -t users -p 0 -o 42 --property print.key=true",
             "apus consume --topic orders --group billing --from-beginning",
+            "apus consume --topic orders --from-beginning --where 'customer.id == 42'",
             "apus consume --topic jobs --share-group workers",
         ])
 
@@ -87,8 +94,16 @@ enum ConsumeCommand {
         configuration.endsAtStableOffset = configuration.readsCommitted
         // As in Kafka's console consumer, an offset that does not exist means the end.
         configuration.reset = start == .earliest ? .earliest : .latest
+        // The loop of the consumer waits for schemas, so they are fetched in a session of their own.
+        let registry = parsed.has("--decode") || parsed.isGiven("--where") ? try ClientSession(parsed, configs) : nil
+        let registryClient = registry?.makeCluster()
+        defer {
+            registryClient?.close()
+            registry?.close()
+        }
         let printer = RecordPrinter(
-            format: format, limit: limit, quiet: quiet.map { .milliseconds(Int64($0)) },
+            format: format, content: try self.content(parsed, registryClient), limit: limit,
+            quiet: quiet.map { .milliseconds(Int64($0)) },
             endsAtEnd: parsed.has("--exit-at-end"), terminal: terminal, loop: session.runtime.loop)
         let cluster = session.makeCluster()
         defer { cluster.close() }
@@ -112,6 +127,14 @@ enum ConsumeCommand {
         terminal.complain("Processed a total of \(printer.printedCount) messages")
         if let failure { throw failure }
         return 0
+    }
+
+    private static func content(_ parsed: ParsedCommand, _ registry: ClusterClient?) throws -> RecordContent {
+        let tests = try parsed.values("--where").map { text in
+            do { return try FieldTest(text) } catch { throw parsed.misuse("--where: \(error)") }
+        }
+        return RecordContent(
+            schemas: registry.map { RegistryCall(admin: Admin($0)).schemas }, tests: tests, key: parsed.value("--key"))
     }
 
     private static func print(

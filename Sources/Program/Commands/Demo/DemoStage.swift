@@ -63,9 +63,8 @@ struct DemoStage {
             guard port <= 65_000 else { throw self.parsed.invalid("--port", "1024 to 65000") }
             var layout = ClusterLayout(
                 nodeCount: nodeCount, firstPort: port, clusterID: RandomUUID.next(), zoneCount: zoneCount)
-            layout.hasConsole = ClusterCommand.canServeConsole(self.parsed)
-            if layout.hasConsole { layout.extraProperties += properties }
-            if hasStore { layout.extraProperties = ["apus.cloud.store=\(store)"] }
+            if ClusterCommand.canServeConsole(self.parsed) { layout.turnOnServices() }
+            layout.extraProperties += hasStore ? ["apus.cloud.store=\(store)"] : layout.hasConsole ? properties : []
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
             if hasStore { try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true) }
         }

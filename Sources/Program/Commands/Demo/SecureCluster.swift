@@ -84,7 +84,8 @@ final class SecureCluster {
             let console = node.console.map {
                 ["--override", "apus.management.listeners=\($0.listener)://127.0.0.1:\($0.port)"]
             }
-            let words = [self.program, "server", node.file] + (console ?? [])
+            let words =
+                [self.program, "server", node.file, "--override", "apus.schema.registry.enable=true"] + (console ?? [])
             self.processes.append(try self.startInFolder(words, logFile: self.logFile(of: node.name)))
         }
     }

@@ -1,3 +1,4 @@
+import ApusCore
 import ClusterMetadata
 import CommandLineArguments
 import KafkaPrimitives

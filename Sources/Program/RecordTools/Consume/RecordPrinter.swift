@@ -9,6 +9,7 @@ package import Shares
 package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     // Unchecked: the state is accessed on the loop; `printedCount` is read after the end.
     private let format: RecordFormat
+    private var content: RecordContent
     private let limit: Int?
     private let quiet: Interval?
     private let endsAtEnd: Bool
@@ -30,9 +31,11 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     }
 
     package init(
-        format: RecordFormat, limit: Int?, quiet: Interval?, endsAtEnd: Bool, terminal: Terminal, loop: EventLoop
+        format: RecordFormat, content: RecordContent = RecordContent(), limit: Int?, quiet: Interval?, endsAtEnd: Bool,
+        terminal: Terminal, loop: EventLoop
     ) {
         self.format = format
+        self.content = content
         self.limit = limit
         self.quiet = quiet
         self.endsAtEnd = endsAtEnd
@@ -119,10 +122,12 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         self.lastArrival = self.loop.now
         var next: Offset? = batch.header.nextOffset
         var output: [UInt8] = []
-        do throws(RecordError) {
+        do {
             var records = try RecordIterator(batch, scratch: self.scratch)
             while let record = try records.next() {
-                guard isWanted(record.offset) else { continue }
+                guard isWanted(record.offset),
+                    let record = try self.content.shown(record, report: self.terminal.complain)
+                else { continue }
                 self.format.append(record, partition: partition, type: batch.header.timestampType, to: &output)
                 self.printedCount += 1
                 if self.printedCount == self.limit {
@@ -133,7 +138,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             }
         } catch {
             next = nil
-            self.end(.failure(ClientError(.malformed, "partition \(partition): \(error)")))
+            self.end(.failure(error as? ClientError ?? ClientError(.malformed, "partition \(partition): \(error)")))
         }
         self.terminal.write(output)
         return next

@@ -1,5 +1,6 @@
 package import ApusCore
 package import Configuration
+import Coordinators
 import EventLoop
 import FaultTruth
 package import FileSystem
@@ -41,6 +42,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     package private(set) var host: SimulatedHost?
     /// Nil while the process is stopped, and without inspection.
     private(set) var inspection: InspectorService?
+    /// The schema registry with a loop of the process; nil while it is stopped, and on a controller.
+    private(set) var schemas: (service: RegistryService, loop: EventLoop)?
     /// The error of the last start; nil if it succeeded.
     package private(set) var startFailure: StartError?
     /// Configs for the next start, which override those of the cluster.
@@ -147,6 +150,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
                         environment.environment(of: node, on: host)
                     }
                     self?.inspection = components.compactMap { $0 as? InspectorService }.first
+                    self?.schemas = (node.coordinators.schemas, node.platform.largeRequests)
                     return components
                 }
             ) { [weak self, weak host] _ in
@@ -417,6 +421,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         self.host?.end(losingPower: losingPower)
         self.host = nil
         self.inspection = nil
+        self.schemas = nil
         self.state = .stopped
     }
 

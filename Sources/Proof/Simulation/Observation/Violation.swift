@@ -78,6 +78,10 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case oneHolder = "one-holder"
     /// The leader does not deliver a record to a share group after its acknowledgement was answered.
     case keptAcknowledgements = "kept-acknowledgements"
+    /// An id of the schema registry never means two schemas.
+    case oneSchema = "one-schema"
+    /// A read of the registry finds each id that was acknowledged before.
+    case keptSchemas = "kept-schemas"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"
     /// The balancer keeps the replication factor, and new partitions avoid decommissioned brokers.

@@ -50,6 +50,7 @@ package struct SeedPlan: Sendable {
     package var hasQuotas = false
     /// The number of members in the share group.
     package var shareMembers = 0
+    package var hasSchemas = false
     /// Whether the cluster inspects itself and notifies a receiver.
     package var inspects = false
     /// Whether the cluster has ceilings, and clients that want more.
@@ -127,6 +128,7 @@ package struct SeedPlan: Sendable {
         self.drawObstacles(RandomTree(seed: seed).branch("obstacles"))
         self.drawRolling(RandomTree(seed: seed).branch("rolling"))
         self.drawTenants(RandomTree(seed: seed).branch("tenants"))
+        self.drawSchemas(RandomTree(seed: seed).branch("schemas"))
         self.drawFailover(RandomTree(seed: seed).branch("failover"))
     }
 

@@ -83,6 +83,7 @@ package final class SimulationRun {
             self.workloads.append(
                 ShareWorkload(self.context, topics: scenario.sharedTopics, memberCount: scenario.shareMembers))
         }
+        if scenario.hasSchemas { self.workloads.append(SchemaWorkload(self.context)) }
         self.addStorage()
         if scenario.hasTenants {
             self.workloads += [TenantAlertWorkload(self.context, groupCount: 1), TenantTrafficWorkload(self.context)]

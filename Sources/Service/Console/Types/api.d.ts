@@ -43,7 +43,10 @@ declare namespace API {
     "reports": ReportList;
     "reports/{date}": DailyReport;
     "rights": Rights;
+    "schemas/bundles/{schema}": SchemaBundle;
+    "schemas/configs": ScopedConfigs;
     "session": Session;
+    "subjects": SubjectPage;
     "throughput": Throughput;
     "tokens": TokenList;
     "topics": TopicPage;
@@ -266,6 +269,11 @@ declare namespace API {
     connections: number;
   }
 
+  interface Compatibility {
+    is_compatible: boolean;
+    messages?: string[];
+  }
+
   interface Config {
     name: string;
     value: string | null;
@@ -344,6 +352,19 @@ declare namespace API {
     good_rounds: number;
     due_rounds: number;
     downtime_seconds: number;
+  }
+
+  interface DecodedData {
+    schema_id?: number;
+    /** As a request that produces names it. */
+    type?: "BINARY" | "STRING" | "JSON" | "AVRO" | "PROTOBUF" | "JSONSCHEMA";
+    /** Of Protobuf. */
+    message?: string;
+    /** The standard JSON of its format; as a string if it is truncated, or with decode=text. */
+    data?: unknown;
+    truncated?: boolean;
+    /** Why it has no data. */
+    error?: string;
   }
 
   interface Decommission {
@@ -748,8 +769,9 @@ declare namespace API {
   }
 
   interface ProduceDataSize {
-    type: "BINARY" | "STRING" | "JSON";
+    type: "BINARY" | "STRING" | "JSON" | "AVRO" | "PROTOBUF" | "JSONSCHEMA";
     size: number;
+    schema_id?: number;
   }
 
   interface ProduceResponse {
@@ -922,6 +944,8 @@ declare namespace API {
     /** In bytes, before truncation. */
     size: number;
     truncated?: boolean;
+    /** If it names a schema. */
+    decoded?: DecodedData;
   }
 
   interface RecordDeletion {
@@ -1039,6 +1063,48 @@ declare namespace API {
     bytes: Int64;
   }
 
+  interface SchemaBundle {
+    data: SchemaVersion[];
+  }
+
+  interface SchemaImportResult {
+    /** Those that are new, or whose deletion has changed. */
+    versions: number;
+    /** Those that have changed. */
+    configs: number;
+  }
+
+  interface SchemaReference {
+    name: string;
+    subject: string;
+    version: number;
+  }
+
+  interface SchemaVersion {
+    subject: string;
+    id: number;
+    version: number;
+    schema: string;
+    /** Default: AVRO. */
+    schemaType?: "AVRO" | "PROTOBUF" | "JSON";
+    references?: SchemaReference[];
+    metadata?: unknown;
+    ruleSet?: unknown;
+    guid?: string;
+    deleted?: boolean;
+  }
+
+  interface ScopedConfig {
+    /** Empty for the registry. */
+    subject: string;
+    compatibilityLevel?: string;
+    normalize?: boolean;
+  }
+
+  interface ScopedConfigs {
+    data: ScopedConfig[];
+  }
+
   interface Session {
     principal: string;
     method: "password" | "bearer" | "certificate" | "anonymous";
@@ -1076,6 +1142,26 @@ declare namespace API {
     process_id: string;
     active: StreamsTask[];
     standby: StreamsTask[];
+  }
+
+  interface SubjectPage {
+    data: SubjectSummary[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
+
+  interface SubjectSummary {
+    subject: string;
+    /** Of the latest version. */
+    type: "AVRO" | "PROTOBUF" | "JSON" | null;
+    /** Without those that are deleted softly. */
+    versions: number;
+    latest_version: number | null;
+    latest_id: number | null;
+    compatibility: "NONE" | "BACKWARD" | "BACKWARD_TRANSITIVE" | "FORWARD" | "FORWARD_TRANSITIVE" | "FULL" | "FULL_TRANSITIVE";
+    mode: "READWRITE" | "READONLY" | "IMPORT";
   }
 
   interface Subtopology {

@@ -71,6 +71,10 @@ interface Field {
   /** What a bare number counts. The field also takes suffixes, and says what its text means. */
   unit?: Unit | ((values: Values) => Unit | undefined);
   required?: boolean;
+  /** The height of a field of lines. */
+  rows?: number;
+  /** Why the form cannot be sent with this text; empty if it can. */
+  problem?(text: string, values: Values): string;
   /** Shares its line with other short fields. */
   short?: boolean;
   /** Shares its line with one other field. */

@@ -20,13 +20,6 @@ final class OwnTopics: Sendable {
     private let log: Logger
     private let state = Mutex(State())
 
-    /// Everything on which the topics depend is set, because the defaults of the cluster are meant for users' topics.
-    private static let common = [
-        ("compression.type", "producer"), ("max.message.bytes", "8388608"), ("message.timestamp.type", "CreateTime"),
-        ("message.timestamp.before.max.ms", "\(Int64.max)"), ("message.timestamp.after.max.ms", "\(Int64.max)"),
-        ("retention.bytes", "-1"), ("segment.bytes", "16777216"), ("preallocate", "false"),
-    ]
-
     init(configuration: BrokerConfiguration, creation: AutoTopicCreation, log: Logger) {
         self.configuration = configuration
         self.creation = creation
@@ -86,8 +79,7 @@ final class OwnTopics: Sendable {
     }
 
     private func topic(_ name: String, probes: [[NodeID]]) -> CreateTopicsRequest.CreatableTopic? {
-        var topic = CreateTopicsRequest.CreatableTopic()
-        (topic.name, topic.numPartitions, topic.replicationFactor) = (name, 1, Int16(self.replicationFactor))
+        var topic = CreateTopicsRequest.CreatableTopic(own: name, replicationFactor: Int16(self.replicationFactor))
         var configs = [("cleanup.policy", "compact")]
         if name == InternalTopic.history {
             topic.numPartitions = HistoryKind.partitionCount
@@ -104,7 +96,7 @@ final class OwnTopics: Sendable {
             }
             configs = [("cleanup.policy", "delete"), ("retention.ms", "3600000"), ("segment.ms", "3600000")]
         }
-        topic.configs = (configs + Self.common).map { .init($0, $1) }
+        topic.configs = configs.map { .init($0, $1) } + topic.configs
         return topic
     }
 }

@@ -74,6 +74,11 @@ package struct APIError: Error, Equatable, Sendable {
         return "\(field): \(self.reason)"
     }
 
+    /// The same with only a code and a message. The registry's own messages name no field.
+    var plain: APIError {
+        APIError(status: self.status, code: self.code, self.code > 42200 ? self.reason : self.message)
+    }
+
     /// The error of the value that contains the faulty one.
     ///
     /// - Parameter part: the name of a member, or an index in brackets.
@@ -98,13 +103,5 @@ extension ClientError: APIErrorConvertible {
         case .malformed: APIError(status: 502, self.message)
         case .timedOut, .unauthenticated, .disconnected, .closed, .system: .unavailable(self.message)
         }
-    }
-}
-
-extension String {
-    /// The start of a client's text, for a message.
-    package var excerpt: String {
-        let start = String(String.UnicodeScalarView(self.unicodeScalars.prefix(80)))
-        return start.utf8.count < self.utf8.count ? start + "..." : start
     }
 }

@@ -1,4 +1,5 @@
 package import ApusCore
+import Networking
 import Serving
 import Synchronization
 
@@ -30,7 +31,7 @@ package final class AccountTurns: Sendable {
         }
         guard isAdmitted else {
             try Task.checkCancellation()
-            throw APIError(status: 429, "too many requests of your account wait for inspection; send fewer at a time")
+            throw APIError(status: 429, "too many requests of your account wait for their turn; send fewer at a time")
         }
         defer { self.leave(account) }
         try Task.checkCancellation()
@@ -72,7 +73,17 @@ package final class AccountTurns: Sendable {
 }
 
 extension Call {
-    /// Runs work that asks the inspector or reads the history. Operators need no turn.
+    /// Runs work that may take seconds in a turn, and not on the few threads that the tasks of all requests share.
+    package func compute<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+        try await self.inTurn {
+            try await withCheckedThrowingContinuation { continuation in
+                guard !self.node.threads.submit({ continuation.resume(with: Result(catching: work)) }) else { return }
+                continuation.resume(throwing: APIError.unavailable("the node has too much to compute; try again later"))
+            }
+        }
+    }
+
+    /// Runs work that asks the inspector, reads the history or computes. Operators need no turn.
     package func inTurn<Value>(_ work: () async throws -> Value) async throws -> Value {
         self.isOperator ? try await work() : try await self.node.turns.run(for: self.caller.account, work)
     }
@@ -80,9 +91,5 @@ extension Call {
 
 extension Route {
     /// The route with all of its handler in a turn.
-    package var inTurns: Route {
-        var route = self
-        route.handler = Handler { [handler] call in try await call.inTurn { try await handler.run(call) } }
-        return route
-    }
+    package var inTurns: Route { self.wrapped { call, handle in try await call.inTurn { try await handle(call) } } }
 }

@@ -2,6 +2,7 @@ package import ApusCore
 package import Authorization
 package import ClusterMetadata
 package import KafkaClient
+import Networking
 package import Serving
 import Synchronization
 
@@ -43,6 +44,7 @@ package struct APINode: Sendable {
     package let authorizer: Authorizer?
     package let metadata: PublishedMetadata
     let turns = AccountTurns()
+    let threads = RemoteCallThreads(name: "schemas")
 
     package init(id: NodeID, clusterID: String, authorizer: Authorizer?, metadata: PublishedMetadata) {
         self.id = id
@@ -64,6 +66,8 @@ package final class Call: Sendable {
     /// Sends Kafka requests as the caller. Its client is lent until the handler returns.
     package let admin: Admin
     package let node: APINode
+    /// As it has arrived; empty if it is streamed.
+    package let body: [UInt8]
     /// The id of the route.
     private let operation: String
     private let arguments: Arguments
@@ -78,8 +82,9 @@ package final class Call: Sendable {
 
     init(
         _ exchange: any APIExchange, caller: Caller, admin: Admin, node: APINode, operation: String,
-        arguments: Arguments
+        arguments: Arguments, body: [UInt8]
     ) {
+        self.body = body
         self.exchange = exchange
         self.caller = caller
         self.admin = admin
@@ -127,10 +132,12 @@ package final class Call: Sendable {
     package var isOperator: Bool { self.allows(.alterConfigs, on: .cluster) }
 
     /// Runs a change that is not a Kafka request, and writes its line of the audit log.
-    package func audit(_ resource: String, _ change: () async throws -> Void) async throws {
+    @discardableResult
+    package func audit<Value>(_ resource: String, _ change: () async throws -> Value) async throws -> Value {
         do {
-            try await change()
+            let value = try await change()
             self.caller.noteChange(of: resource, through: self.operation, failure: nil)
+            return value
         } catch {
             self.caller.noteChange(of: resource, through: self.operation, failure: "\(APIError(error).status)")
             throw error
@@ -178,6 +185,12 @@ package final class Call: Sendable {
         let type = reply.type.isEmpty ? [] : [("Content-Type", reply.type)]
         self.progress.withLock { $0 = .complete }
         self.exchange.respond(status: reply.status, headers: type + headers, body: reply.encode(value))
+    }
+
+    /// Sends the response that another broker has made for the same route.
+    package func send(json: [UInt8], status: Int) {
+        self.progress.withLock { $0 = .complete }
+        self.exchange.respond(status: status, headers: [("Content-Type", RouteDeclaration.jsonType)], body: json)
     }
 
     /// Begins a streamed response. It ends when the handler returns, and is aborted if the handler throws.

@@ -37,6 +37,13 @@ package struct Route: Sendable {
         let named = Set(path.split(separator: "/").filter { $0.hasPrefix("{") }.map(String.init))
         precondition(declared == named, "the path of \(id) and its parameters differ")
     }
+
+    /// The route with another handler, which gets the original one.
+    package func wrapped(_ run: @escaping @Sendable (Call, (Call) async throws -> Void) async throws -> Void) -> Route {
+        var route = self
+        route.handler = Handler { [handler] call in try await run(call, handler.run) }
+        return route
+    }
 }
 
 /// A declared response. Only a handler that has declared it can send it.
@@ -61,6 +68,11 @@ package struct RouteDeclaration: Sendable {
     private var blamedForArguments: String?
     /// Whether the route is served without a login.
     package var isPublic = false
+    /// Whether the route is one of Confluent's schema registry or REST Proxy v2. Their clients send parameters that we do not
+    /// know, and some refuse an error that has other members than `error_code` and `message`.
+    package var isConfluents = false
+    /// Whether `/contexts/NAME` may stand before its path.
+    package var takesContext = false
     /// Further text for the description.
     package var discussion: String?
 

@@ -6,7 +6,8 @@ package import Serving
 /// Finds the route of a request, checks its input, and runs its handler.
 ///
 /// Of several paths that match, the one that has a literal segment first wins. Literals are compared before decoding,
-/// so `%2D` names a topic "-" where `-` means all topics. Paths under `/v3` are also served under `/kafka/v3`.
+/// so `%2D` names a topic "-" where `-` means all topics. Paths under `/v3` are also served under `/kafka/v3`,
+/// and `/contexts/NAME` before a path stands for the parameter `context`.
 package struct Router: Sendable {
     private let node: APINode
     /// Sorted so that the first match is the best.
@@ -39,9 +40,16 @@ package struct Router: Sendable {
             .dropFirst().map { String(decoding: $0, as: UTF8.self) }
         if segments.last == "" { segments.removeLast() }
         if segments.starts(with: ["kafka", "v3"]) { segments.removeFirst() }
+        var query = exchange.query
+        let hasContext = segments.first == "contexts" && segments.count > 2
+        if hasContext {
+            query += "&context=" + segments[1].percentEncoded(keeping: "%")
+            segments.removeFirst(2)
+        }
         let resource = self.resources.first { resource in
             resource.segments.count == segments.count
                 && zip(resource.segments, segments).allSatisfy { $0 == nil ? !$1.isEmpty : $0 == $1 }
+                && (!hasContext || resource.routes.allSatisfy(\.declaration.takesContext))
         }
         guard let resource else {
             let start =
@@ -55,12 +63,13 @@ package struct Router: Sendable {
         }
         let call: Call
         do {
-            var arguments = try self.arguments(of: route, segments: segments, query: exchange.query)
-            try await Self.readBody(of: exchange, route, into: &arguments)
+            var arguments = try self.arguments(of: route, segments: segments, query: query)
+            let body = try await Self.readBody(of: exchange, route, into: &arguments)
             call = Call(
-                exchange, caller: caller, admin: admin, node: self.node, operation: route.id, arguments: arguments)
+                exchange, caller: caller, admin: admin, node: self.node, operation: route.id, arguments: arguments,
+                body: body)
         } catch {
-            return exchange.respond(error)
+            return exchange.respond(route.declaration.isConfluents ? error.plain : error)
         }
         do {
             try await route.handler.run(call)
@@ -69,7 +78,7 @@ package struct Router: Sendable {
             var error = APIError(thrown)
             error.field = error.field ?? route.declaration.field(blamedFor: error)
             if !(thrown is APIError), let remedy = self.remedy(for: error, of: caller) { error.reason += "; \(remedy)" }
-            call.finish(error)
+            call.finish(route.declaration.isConfluents ? error.plain : error)
         }
     }
 
@@ -109,7 +118,7 @@ package struct Router: Sendable {
             let name = String(percentEncoded: key, isQuery: true) ?? ""
             if let index = parameters.firstIndex(where: { !$0.isInPath && $0.property.name == name }) {
                 try add(pair.dropFirst(key.count + 1), to: index)
-            } else if segments.first != "v3" || route.method != .get {
+            } else if !route.declaration.isConfluents, segments.first != "v3" || route.method != .get {
                 // Reads of REST v3 may have parameters of Confluent's products. A change that ignored one could do
                 // more than was asked.
                 let names = parameters.filter { !$0.isInPath }.map(\.property.name)
@@ -125,11 +134,11 @@ package struct Router: Sendable {
 
     private static func readBody(
         of exchange: any APIExchange, _ route: Route, into arguments: inout Arguments
-    ) async throws(APIError) {
+    ) async throws(APIError) -> [UInt8] {
         let (declaration, readWhole) = (route.declaration, route.declaration.body?.read)
         // A change without members refuses a body that has some, because they may be meant to narrow it.
         let isStreamed = declaration.body != nil && readWhole == nil
-        guard !isStreamed, route.method != .get else { return }
+        guard !isStreamed, route.method != .get else { return [] }
         let bytes = try await exchange.readBody()
         var reader = BodyReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
         do {
@@ -142,6 +151,7 @@ package struct Router: Sendable {
         } catch {
             throw error.field == nil ? error.inside("body") : error
         }
+        return bytes
     }
 }
 

@@ -2,7 +2,7 @@ import ApusCore
 import KafkaPrimitives
 import KafkaRecords
 import ManagementAPI
-import SASL
+import SchemaLanguage
 
 /// A record in a produce request of REST v3.
 ///
@@ -20,12 +20,18 @@ struct NewRecord: Sendable {
     struct Payload: Sendable {
         var format: Format
         var bytes: [UInt8]
+        /// Set while the bytes are JSON that a schema has yet to encode.
+        var choice: SchemaChoice?
+        var schemaID: Int32?
     }
 
     enum Format: String, CaseIterable, Sendable {
         case binary = "BINARY"
         case string = "STRING"
         case json = "JSON"
+        case avro = "AVRO"
+        case protobuf = "PROTOBUF"
+        case jsonSchema = "JSONSCHEMA"
     }
 
     /// At least the size in a batch.
@@ -80,6 +86,9 @@ extension NewRecord {
     private static let partitionID = Input<PartitionIndex>.partition.orNull
     private static let time = Input<Timestamp>.time.orNull
     private static let format = Input<Format>.cases().orNull
+    private static let number = Input<Int32>.int32(0...Int32.max).orNull
+    private static let text = Input<String>.text(1...SchemaLimits.textBytesMax).map { ExactText($0) }.orNull
+    private static let strategy = Input<SchemaChoice.Strategy>.cases().orNull
     private static let headerList = Self.header.list(0...1000).orNull
 
     private static let base64 = Input(schema: .type("string", ["format": .string("byte")])) {
@@ -96,8 +105,18 @@ extension NewRecord {
         let payload = Schema.object(
             name: "ProduceData",
             [
-                .init("type", Self.format.schema, isRequired: false, summary: "Default: BINARY."),
+                .init(
+                    "type", Self.format.schema, isRequired: false,
+                    summary: "Default: that of the schema, or BINARY without one."),
                 .init("data", .anything, isRequired: false, summary: "Base64, a string, or any JSON; or null."),
+                .init("schema_id", Self.number.schema, isRequired: false),
+                .init(
+                    "subject", Self.text.schema, isRequired: false, summary: "Default: the topic with -key or -value."),
+                .init("schema_version", Self.number.schema, isRequired: false, summary: "Default: the latest."),
+                .init(
+                    "schema", Self.text.schema, isRequired: false, summary: "It is registered if the subject lacks it."),
+                .init("subject_name_strategy", Self.strategy.schema, isRequired: false),
+                .init("message", Self.text.schema, isRequired: false, summary: "Of Protobuf; default: the first."),
             ], isClosed: true)
         return [
             .init("partition_id", Self.partitionID.schema, isRequired: false, summary: "Default: by the key."),
@@ -128,6 +147,7 @@ extension NewRecord {
     private static func payload(_ reader: inout BodyReader) throws(APIError) -> Payload? {
         guard try !reader.takeNull() else { return nil }
         var (format, payload, early, seen) = (Format?.none, Payload?.none, [UInt8]?.none, SeenMembers())
+        var choice = SchemaChoice()
         try reader.members { name, reader throws(APIError) in
             switch name {
             case "type": format = try seen.once(0, try Self.format.read(&reader))
@@ -135,25 +155,39 @@ extension NewRecord {
                 try seen.once(1, ())
                 // Data before its type is kept as it is written.
                 if let format { payload = try Self.data(&reader, format) } else { early = try reader.raw() }
-            case "subject", "subject_name_strategy", "schema", "schema_id", "schema_version":
-                guard try reader.takeNull() else {
-                    throw .invalid(
-                        "needs a schema registry, which Apus does not use; send the encoded record as BINARY")
-                }
-            default: throw .invalid("is not a known field; the fields are type, data")
+            case "schema_id": choice.id = try seen.once(2, try Self.number.read(&reader))
+            case "subject": choice.subject = try seen.once(3, try Self.text.read(&reader))
+            case "schema_version": choice.version = try seen.once(4, try Self.number.read(&reader))
+            case "schema": choice.text = try seen.once(5, try Self.text.read(&reader))
+            case "subject_name_strategy": choice.strategy = try seen.once(6, try Self.strategy.read(&reader))
+            case "message": choice.message = try seen.once(7, try Self.text.read(&reader))
+            default:
+                throw .invalid(
+                    "is not a known field; the fields are type, data, schema_id, subject, schema_version, schema, "
+                        + "subject_name_strategy, message")
             }
         }
-        guard let early else { return payload }
-        var again = BodyReader(early)
-        do { return try Self.data(&again, format ?? .binary) } catch { throw error.inside("data") }
+        let namesSchema = choice != SchemaChoice()
+        guard !namesSchema || format == nil || format?.schemaFormat != nil else {
+            throw .invalid("must be AVRO, PROTOBUF or JSONSCHEMA with a schema", field: "type")
+        }
+        if let early {
+            var again = BodyReader(early)
+            do { payload = try Self.data(&again, format ?? (namesSchema ? .json : .binary)) } catch {
+                throw error.inside("data")
+            }
+        }
+        choice.format = format?.schemaFormat
+        if namesSchema || choice.format != nil { payload?.choice = choice }
+        return payload
     }
 
-    private static func data(_ reader: inout BodyReader, _ format: Format) throws(APIError) -> Payload? {
+    static func data(_ reader: inout BodyReader, _ format: Format) throws(APIError) -> Payload? {
         guard try !reader.takeNull() else { return nil }
         switch format {
         case .binary: return Payload(format: format, bytes: try Self.decoded(try reader.stringBytes()))
         case .string: return Payload(format: format, bytes: try reader.stringBytes())
-        case .json: return Payload(format: format, bytes: try reader.raw())
+        case .json, .avro, .protobuf, .jsonSchema: return Payload(format: format, bytes: try reader.raw())
         }
     }
 

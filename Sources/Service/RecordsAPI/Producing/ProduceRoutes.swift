@@ -1,9 +1,11 @@
 import ApusCore
 import ManagementAPI
+import SchemaAPI
 
 /// Produce of REST v3: a stream of records, and a batch.
 struct ProduceRoutes: Sendable {
-    private let pauses = WritePauses()
+    let schemas: RegistryAccess
+    let pauses: WritePauses
 
     var all: [Route] { [self.stream, self.batch] }
 
@@ -23,7 +25,9 @@ struct ProduceRoutes: Sendable {
             let reply = r.response(Receipt.output)
             return r.handles { call in
                 let leaders = TopicLeaders(try call.topic(named: call[name]), call, pauses: self.pauses)
-                try await ProduceStream(to: leaders, call, reply).run(call.values(body))
+                try await ProduceStream(
+                    to: leaders, PayloadEncoder(self.schemas, topic: leaders.name, call), call, reply
+                ).run(call.values(body))
             }
         }
     }
@@ -43,7 +47,9 @@ struct ProduceRoutes: Sendable {
                 if records.count > Receipt.unreservedMax {
                     try await Receipt.reserve(records.count, for: leaders, call)
                 }
-                let receipts = try await Receipt.write(records.map(\.record), to: leaders, call)
+                let encoded = try await PayloadEncoder(self.schemas, topic: leaders.name, call).encode(
+                    records.map(\.record))
+                let receipts = try await Receipt.write(encoded, to: leaders, call)
                 return zip(records, receipts).map { (id: $0.id, receipt: $1) }
             }
         }

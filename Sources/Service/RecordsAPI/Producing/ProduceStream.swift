@@ -1,3 +1,4 @@
+import ApusCore
 import ManagementAPI
 import Synchronization
 
@@ -9,13 +10,15 @@ final class ProduceStream: Sendable {
     private typealias Item = Result<NewRecord, APIError>
 
     private let leaders: TopicLeaders
+    private let encoder: PayloadEncoder
     private let call: Call
     private let reply: Reply<Receipt>
     /// The encoded receipts that are not sent yet.
     private let held = Mutex<[[UInt8]]>([])
 
-    init(to leaders: TopicLeaders, _ call: Call, _ reply: Reply<Receipt>) {
+    init(to leaders: TopicLeaders, _ encoder: PayloadEncoder, _ call: Call, _ reply: Reply<Receipt>) {
         self.leaders = leaders
+        self.encoder = encoder
         self.call = call
         self.reply = reply
     }
@@ -78,6 +81,7 @@ final class ProduceStream: Sendable {
     private func write(_ items: [Item], isContinued: Bool, isHolding: Bool) async throws {
         do {
             var writer = JSONWriter()
+            let items = try await self.encoder.encode(items)
             for receipt in try await Receipt.write(items, to: self.leaders, self.call, isContinued: isContinued) {
                 Receipt.output.write(receipt, &writer)
                 writer.endLine()

@@ -19,8 +19,13 @@ struct Receipt: Sendable {
     struct Size: Sendable {
         var format: NewRecord.Format
         var count: Int
+        var schemaID: Int32?
 
-        init(_ payload: NewRecord.Payload) { (self.format, self.count) = (payload.format, payload.bytes.count) }
+        init(_ payload: NewRecord.Payload) {
+            self.format = payload.format
+            self.count = payload.bytes.count
+            self.schemaID = payload.schemaID
+        }
     }
 
     var error: APIError? { if case .failure(let error) = self.outcome { error } else { nil } }
@@ -28,6 +33,7 @@ struct Receipt: Sendable {
     private static let size = Output<Size>.object("ProduceDataSize") { o in
         o.field("type", .cases()) { $0.format }
         o.field("size", .int) { $0.count }
+        o.optional("schema_id", .int32) { $0.schemaID }
     }
 
     private static let members = Output<Receipt>.object("ProduceOutcome") { o in

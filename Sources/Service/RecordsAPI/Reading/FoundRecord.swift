@@ -2,7 +2,9 @@ package import ApusCore
 import KafkaPrimitives
 import KafkaRecords
 import ManagementAPI
-import SASL
+import SchemaCatalog
+import SchemaFormats
+import SchemaLanguage
 
 /// A record that a read returns.
 package struct FoundRecord: Sendable {
@@ -24,6 +26,8 @@ package struct FoundRecord: Sendable {
         /// Longer ones are cut.
         var bytesMax = Int.max
         var isBase64 = false
+        /// Whether keys and values that name a schema are kept whole, to be decoded.
+        var decodes = false
 
         package init() {}
     }
@@ -33,6 +37,8 @@ package struct FoundRecord: Sendable {
         var shown: ByteSlice
         var size: Int
         var isBase64: Bool
+        var frame: SchemaFrame?
+        var decoded: DecodedPart?
     }
 
     /// A read ends when its records have this size.
@@ -50,10 +56,21 @@ package struct FoundRecord: Sendable {
         }
         (self.partition, self.offset, self.timestamp, self.epoch) = (partition, record.offset, record.timestamp, epoch)
         (self.key, self.value) = (record.key.map(bytes), record.value.map(bytes))
+        if form.decodes {
+            self.key?.frame = record.frame(isKey: true).map { copies ? $0.copied : $0 }
+            self.value?.frame = record.frame(isKey: false).map { copies ? $0.copied : $0 }
+        }
         self.headers = record.headers.prefix(Self.headersMax).map { (bytes($0.key), $0.value.map(bytes)) }
         self.omittedHeaders = record.headers.count - self.headers.count
         let headers = self.headers.reduce(0) { $0 + 100 + $1.name.encodedCount + ($1.value?.encodedCount ?? 0) }
         self.size = 200 + (self.key?.encodedCount ?? 0) + (self.value?.encodedCount ?? 0) + headers
+    }
+
+    /// Where a read begins that returns this record first.
+    func position(isBackward: Bool) -> ReadCursor.Position {
+        ReadCursor.Position(
+            partition: self.partition, offset: isBackward ? self.offset + 1 : self.offset,
+            epoch: isBackward ? .unknown : self.epoch)
     }
 
     static let output = Output<FoundRecord>.object("Record") { o in
@@ -83,6 +100,7 @@ extension FoundRecord.Bytes {
                 .init("data", Output<String>.string.schema),
                 .init("size", Output<Int>.int.schema, summary: "In bytes, before truncation."),
                 .init("truncated", Output<Bool>.bool.schema, isRequired: false),
+                .init("decoded", DecodedPart.output.schema, isRequired: false, summary: "If it names a schema."),
             ], isClosed: false)
     ) { bytes, writer in
         let text = bytes.text
@@ -101,13 +119,20 @@ extension FoundRecord.Bytes {
             writer.key("truncated")
             writer.boolean(true)
         }
+        if let decoded = bytes.decoded {
+            writer.key("decoded")
+            DecodedPart.output.write(decoded, &writer)
+        }
         writer.endObject()
     }
 
     /// The size of the data in a response.
     fileprivate var encodedCount: Int {
         let (count, isASCII) = self.shown.withUnsafeBytes { JSONWriter.measure(utf8: $0) }
-        return !self.isBase64 && (isASCII || self.text != nil) ? count : (self.shown.count + 2) / 3 * 4
+        // What waits to be decoded is in memory as a whole.
+        return max(
+            self.frame == nil ? 0 : self.size,
+            !self.isBase64 && (isASCII || self.text != nil) ? count : (self.shown.count + 2) / 3 * 4)
     }
 
     /// Nil unless the bytes are UTF-8. A character that the truncation has cut is left out.

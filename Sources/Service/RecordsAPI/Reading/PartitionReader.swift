@@ -40,12 +40,8 @@ package struct PartitionReader: Sendable {
 
     /// Where the next read continues.
     package var cursor: ReadCursor.Position {
-        guard let next = self.queue.first else {
-            return ReadCursor.Position(partition: self.partition, offset: self.position, epoch: self.epoch)
-        }
-        return ReadCursor.Position(
-            partition: self.partition, offset: self.isBackward ? next.offset + 1 : next.offset,
-            epoch: self.isBackward ? .unknown : next.epoch)
+        self.queue.first?.position(isBackward: self.isBackward)
+            ?? ReadCursor.Position(partition: self.partition, offset: self.position, epoch: self.epoch)
     }
 
     /// Whether everything that the read wants was scanned, so that waiting is useless.
@@ -187,7 +183,7 @@ private struct Matches {
 
     init(_ scan: BatchScan, _ partition: PartitionIndex) {
         (self.partition, self.form, self.limit, self.copies) = (
-            partition, scan.form, scan.limit, scan.filter.hasPattern
+            partition, scan.form, scan.limit, scan.filter.isSelective
         )
     }
 

@@ -1,7 +1,6 @@
 package import ApusCore
 import KafkaPrimitives
 package import ManagementAPI
-import SASL
 
 /// Where a read continues. Clients keep it, so it is untrusted; it grants nothing.
 ///

@@ -3,6 +3,10 @@ import Authorization
 import ClusterMetadata
 import KafkaClient
 import ManagementAPI
+import SchemaAPI
+import SchemaCatalog
+import SchemaLanguage
+import SchemaRegistry
 
 /// `GET /apus/v1/records`: reads, tails and searches.
 struct ReadRoute: Sendable {
@@ -14,6 +18,9 @@ struct ReadRoute: Sendable {
     private let offset, untilOffset: Parameter<Offset?>
     private let time, until: Parameter<Timestamp?>
     private let group, text, regex: Parameter<String?>
+    private let key: Parameter<String?>
+    private let valueTests, keyTests: Parameter<[FieldTest]>
+    private let decoding: Parameter<DecodedPart.Form>
     private let parts: Parameter<[RecordFilter.Part]>
     private let isOrdered, ignoresCase, readsCommitted, isBase64: Parameter<Bool>
     private let limit, waitMs, truncation: Parameter<Int>
@@ -24,16 +31,27 @@ struct ReadRoute: Sendable {
         var stop: TopicRead.Stop
         var scan: BatchScan
         var readers: [PartitionReader]
+
+        /// Replaces the records by their first ones, and moves the cursor back to the others.
+        mutating func keep(only first: [FoundRecord]) {
+            let dropped = Dictionary(self.records.dropFirst(first.count).map { ($0.partition, $0) }) { first, _ in first
+            }
+            self.cursor.positions = self.cursor.positions.map { position in
+                dropped[position.partition]?.position(isBackward: self.scan.isBackward) ?? position
+            }
+            if !dropped.isEmpty { self.stop = .bytes }
+            self.records = first
+        }
     }
 
-    static func route(threads: SearchThreads) -> Route {
+    static func route(threads: SearchThreads, schemas: RegistryAccess) -> Route {
         Route(.get, "/apus/v1/records", id: "readRecords", tag: "Records", "Read, tail or search records.") { r in
             r.discussion = """
                 To continue, repeat the request with the cursor of its response. A call scans at most about 64 MiB or \
                 2 seconds, so it may return no record although done is false.
                 """
             let route = ReadRoute(&r)
-            return r.returns(Self.output) { try await route.read($0, threads) }
+            return r.returns(Self.output) { try await route.read($0, threads, schemas) }
         }
     }
 
@@ -54,6 +72,16 @@ struct ReadRoute: Sendable {
         self.group = r.query("group", optional: .string, "Start at the committed offsets of this group.")
         self.text = r.query("text", optional: .text(1...1000), "Only records that contain this text.")
         self.regex = r.query("regex", optional: .text(1...1000), "Only records in which this RE2 expression matches.")
+        self.key = r.query("key", optional: .text(0...4000), "Only records whose key is this text, or decodes to it.")
+        let tests = Input<String>.text(1...1000).map { text throws(APIError) in
+            do throws(SchemaError) { return try FieldTest(text) } catch { throw .invalid(error.message) }
+        }
+        self.valueTests = r.query(
+            "where", tests.list(1...10), default: [],
+            "Only records whose value fulfils this, such as customer.id == 42.")
+        self.keyTests = r.query("key_where", tests.list(1...10), default: [], "The same for the key.")
+        self.decoding = r.query(
+            "decode", .cases(), default: .json, "How data with a schema is returned; default: json.")
         self.parts = r.query(
             "in", Input.cases().list(1...3), default: RecordFilter.Part.allCases, "Where to search; default: all.")
         self.ignoresCase = r.query("ignore_case", .bool, default: false)
@@ -68,7 +96,7 @@ struct ReadRoute: Sendable {
             "truncate", .int(0...Int(Int32.max)), default: .max, "The most bytes of a key, a value or a header.")
     }
 
-    private func read(_ call: Call, _ threads: SearchThreads) async throws -> Outcome {
+    private func read(_ call: Call, _ threads: SearchThreads, _ schemas: RegistryAccess) async throws -> Outcome {
         let topic = try call.topic(named: call[self.topic])
         // A read that ends before its first fetch must be refused too.
         try call.require(.read, on: .topic, topic.name)
@@ -80,12 +108,20 @@ struct ReadRoute: Sendable {
             text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
         )
         (filter.since, filter.until, filter.firstOffset) = (call[self.time], call[self.until], call[self.offset] ?? 0)
+
+        let needsFields = call[self.key] != nil || !call[self.keyTests].isEmpty || !call[self.valueTests].isEmpty
+        if needsFields { await schemas.catchUp() }
+        filter.decoder = call[self.decoding] != .none || needsFields ? schemas.decoder(for: topic.name, call) : nil
+        filter.key = call[self.key].map { Array($0.utf8) }
+        filter.keyConditions = call[self.keyTests].isEmpty ? nil : .init(call[self.keyTests])
+        filter.valueConditions = call[self.valueTests].isEmpty ? nil : .init(call[self.valueTests])
         var form = FoundRecord.Form()
+        form.decodes = filter.decoder != nil && call[self.decoding] != .none
         (form.bytesMax, form.isBase64) = (call[self.truncation], call[self.isBase64])
         let scan = BatchScan(
             filter: filter, form: form, isBackward: cursor.isBackward, readsCommitted: call[self.readsCommitted],
             limit: call[self.limit])
-        let wanted = filter.hasPattern ? PartitionReader.fetchBytesMax : min(scan.limit << 10, 4 << 20)
+        let wanted = filter.isSelective ? PartitionReader.fetchBytesMax : min(scan.limit << 10, 4 << 20)
         let fetchBytes = max(32 << 10, wanted / max(1, cursor.positions.count))
         var read = TopicRead(
             leaders: TopicLeaders(topic, call), threads: threads, scan: scan,
@@ -98,7 +134,19 @@ struct ReadRoute: Sendable {
         let failures = read.readers.compactMap(\.failure)
         if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }
         cursor.positions = read.readers.map(\.cursor)
-        return Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
+        var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
+        if let decoder = filter.decoder,
+            read.records.contains(where: { $0.key?.frame != nil || $0.value?.frame != nil })
+        {
+            await schemas.catchUp(with: read.records)
+            let decoded = try await read.compute { [records = read.records, bytesMax = form.bytesMax] in
+                DecodedPart.decoded(records, with: decoder, call[self.decoding], bytesMax: bytesMax) {
+                    call.admin.cluster.now
+                }
+            }
+            outcome.keep(only: decoded)
+        }
+        return outcome
     }
 
     /// The given cursor with the partitions that were added since, or a new one.

@@ -3,8 +3,11 @@ import KafkaPrimitives
 import KafkaRecords
 package import ManagementAPI
 import RegularExpressions
+import SchemaCatalog
+import SchemaFormats
 
-/// Which records a read returns. It looks at the bytes in the batch and allocates nothing.
+/// Which records a read returns. A pattern is sought in the stored bytes, in the JSON to which they decode, and in JSON
+/// without its escapes.
 package struct RecordFilter: Sendable {
     package enum Part: String, CaseIterable, Sendable {
         case key, value, headers
@@ -20,6 +23,11 @@ package struct RecordFilter: Sendable {
     var until: Timestamp?
     /// A read that is to begin beyond the end of a log stands at that end, so it scans lower offsets as they arrive.
     var firstOffset: Offset = 0
+    /// Nil if no record is decoded.
+    var decoder: RecordDecoder?
+    var key: [UInt8]?
+    var keyConditions: RecordDecoder.Conditions?
+    var valueConditions: RecordDecoder.Conditions?
     private var pattern: Pattern?
     private var (inKey, inValue, inHeaders) = (true, true, true)
 
@@ -54,33 +62,68 @@ package struct RecordFilter: Sendable {
         }
     }
 
-    var hasPattern: Bool { self.pattern != nil }
+    /// Whether few records may match.
+    var isSelective: Bool {
+        self.pattern != nil || self.key != nil || self.keyConditions != nil || self.valueConditions != nil
+    }
 
     /// Whether one record can take seconds.
-    var mayBeSlow: Bool { if case .expression = self.pattern { true } else { false } }
+    var mayBeSlow: Bool {
+        if case .expression = self.pattern { return true }
+        return self.keyConditions != nil || self.valueConditions != nil || self.decoder != nil && self.isSelective
+    }
 
     /// False if none of the decompressed records of a batch can match.
     func mayMatch(records: ByteSlice) -> Bool {
-        if case .literal = self.pattern { self.occurs(in: records) } else { true }
+        guard case .literal = self.pattern, !records.withUnsafeBytes({ self.occurs(in: $0) }) else { return true }
+        let hasEscapes = records.withUnsafeBytes { RegularExpression.literal([JSONEscapes.backslash], occursIn: $0) }
+        let decodes = self.decoder != nil
+        guard hasEscapes || decodes else { return false }
+        func hasOtherForm(_ bytes: UnsafeRawBufferPointer?) -> Bool {
+            bytes.map { decodes && $0.first == 0 || hasEscapes && JSONEscapes.mayBeJSON($0) } ?? false
+        }
+        var mayMatch = false
+        RawRecord.forEach(in: records) { _, record in
+            mayMatch = hasOtherForm(record.key) || hasOtherForm(record.value) || record.hasHeaders
+            return !mayMatch
+        }
+        return mayMatch
     }
 
     func matches(_ record: Record) -> Bool {
         if record.offset < self.firstOffset { return false }
         if let since = self.since, record.timestamp < since { return false }
         if let until = self.until, record.timestamp >= until { return false }
+        if let key = self.key, !record.hasKey(key, self.decoder) { return false }
+        if self.keyConditions?.hold(in: record, isKey: true, self.decoder) == false { return false }
+        if self.valueConditions?.hold(in: record, isKey: false, self.decoder) == false { return false }
         guard self.pattern != nil else { return true }
-        return (self.inKey && self.occurs(in: record.key)) || (self.inValue && self.occurs(in: record.value))
-            || (self.inHeaders && record.headers.contains { self.occurs(in: $0.key) || self.occurs(in: $0.value) })
+        return (self.inKey && self.occurs(in: record, isKey: true))
+            || (self.inValue && self.occurs(in: record, isKey: false))
+            || (self.inHeaders
+                && record.headers.contains {
+                    $0.key.withUnsafeBytes({ self.occurs(in: $0) })
+                        || $0.value?.withUnsafeBytes(self.occursInText) == true
+                })
     }
 
-    private func occurs(in bytes: ByteSlice?) -> Bool {
-        bytes?.withUnsafeBytes { bytes in
-            switch self.pattern {
-            case nil: true
-            case .literal(let literal): RegularExpression.literal(literal, occursIn: bytes)
-            case .expression(let expression): expression.occurs(in: bytes)
-            }
-        } ?? false
+    private func occurs(in record: Record, isKey: Bool) -> Bool {
+        if (isKey ? record.key : record.value)?.withUnsafeBytes(self.occursInText) == true { return true }
+        guard let decoder = self.decoder, case .success(let json) = record.frame(isKey: isKey).map(decoder.decode)?.json
+        else { return false }
+        return json.withUnsafeBytes(self.occursInText)
+    }
+
+    private func occursInText(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        self.occurs(in: bytes) || JSONEscapes.resolved(bytes)?.withUnsafeBytes({ self.occurs(in: $0) }) == true
+    }
+
+    private func occurs(in bytes: UnsafeRawBufferPointer) -> Bool {
+        switch self.pattern {
+        case nil: true
+        case .literal(let literal): RegularExpression.literal(literal, occursIn: bytes)
+        case .expression(let expression): expression.occurs(in: bytes)
+        }
     }
 
     /// The expression that matches `text`.

@@ -17,6 +17,8 @@ struct TopicRead {
     let threads: SearchThreads
     var scan: BatchScan
     var readers: [PartitionReader]
+    /// The read ends when its records have this size.
+    var bytesMax = FoundRecord.responseBytesMax
     private(set) var records: [FoundRecord] = []
     private var recordBytes = 0
     private var isThrottled = false
@@ -97,7 +99,7 @@ struct TopicRead {
         var filled = self.readers.indices.filter { !self.readers[$0].queue.isEmpty }
         while !isBlocked, let place = self.next(among: filled) {
             guard self.records.count < self.scan.limit else { return .limit }
-            guard self.recordBytes < FoundRecord.responseBytesMax else { return .bytes }
+            guard self.recordBytes < self.bytesMax else { return .bytes }
             let index = filled[place]
             let record = self.readers[index].queue.removeFirst()
             self.records.append(record)
@@ -108,7 +110,7 @@ struct TopicRead {
         }
         guard isBlocked || isFinal else { return nil }
         if self.records.count >= self.scan.limit { return .limit }
-        return self.recordBytes >= FoundRecord.responseBytesMax ? .bytes : nil
+        return self.recordBytes >= self.bytesMax ? .bytes : nil
     }
 
     /// The place in `filled` of the reader with the oldest match, or with the newest if the read goes backward.
@@ -187,16 +189,14 @@ struct TopicRead {
             for (index, answer) in answers { readers[index].take(answer, &scan, scratch) }
             return (scan, readers)
         }
-        guard self.scan.filter.mayBeSlow else {
-            (self.scan, self.readers) = work()
-            return
-        }
+        (self.scan, self.readers) = self.scan.filter.mayBeSlow ? try await self.compute(work) : work()
+    }
+
+    /// Runs work that may take seconds on the threads for searches.
+    func compute<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async throws -> Value {
         let deadline = self.leaders.now + Self.timeout
         while self.leaders.now < deadline {
-            if let result = try await self.threads.run(for: self.leaders.account, work) {
-                (self.scan, self.readers) = result
-                return
-            }
+            if let result = try await self.threads.run(for: self.leaders.account, work) { return result }
             try await self.leaders.pause(Self.retryPause)
         }
         throw APIError(status: 429, "too many searches are running; try again later")

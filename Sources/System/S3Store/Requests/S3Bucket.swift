@@ -1,5 +1,6 @@
 package import ApusCore
 package import ByteSlices
+import Digests
 package import WebClient
 
 /// What an operator has configured. What is nil comes from the environment, as in AWS's libraries.

@@ -1,5 +1,6 @@
 package import ApusCore
 import ByteSlices
+import Digests
 
 /// An access key.
 package struct Credentials: Equatable, Sendable {

@@ -1,0 +1,311 @@
+package import ApusCore
+
+/// A schema that was checked against a state of the registry, and is to be registered.
+package struct Registration: Sendable {
+    package var subject: Subject
+    package var schema: StoredSchema
+    /// Only in the mode IMPORT.
+    package var id: Int32?
+    package var version: Int32?
+    /// The account for whose share it counts; empty for an operator.
+    package var owner = ""
+    /// Why no new id may be handed out, unless an operator has forced that.
+    package var obstacle: String?
+    fileprivate let basis: Basis
+
+    /// What the checks have depended on.
+    fileprivate struct Basis: Equatable {
+        let revision: Offset
+        let level: RegistrySettings.Level
+        let mode: RegistrySettings.Mode
+        let referencedIDs: [Int32?]
+
+        init(_ subject: Subject, _ schema: StoredSchema, _ registry: Registry) {
+            self.revision = registry.revision(of: subject)
+            self.level = registry.level(of: subject)
+            self.mode = registry.mode(of: subject)
+            self.referencedIDs = schema.references.map { reference in
+                registry[reference.target(in: subject.context)].flatMap { $0.isDeleted ? nil : $0.id }
+            }
+        }
+    }
+
+    package init(_ schema: StoredSchema, under subject: Subject, checkedAgainst registry: Registry) {
+        self.subject = subject
+        self.schema = schema
+        self.basis = Basis(subject, schema, registry)
+    }
+}
+
+// Each function decides a change, and returns its records. A copy of the registry gives a preview.
+extension Registry {
+    package typealias Change<Value> = (records: [RegistryRecord], value: Value)
+
+    package typealias Imported = (key: VersionKey, version: SubjectVersion, schema: StoredSchema)
+
+    package static let contextsMax = 1000
+    /// Of an id that is imported, so that new schemas always find a higher one.
+    package static let givenIDMax: Int32 = 1 << 30
+
+    /// - Returns: nil as the value if the registry has changed since the checks, which must then be repeated.
+    package func register(_ registration: Registration) throws(RegistryError) -> Change<SubjectVersion?> {
+        let subject = registration.subject
+        if let known = self.version(withFingerprint: registration.schema.fingerprint, of: subject),
+            registration.id ?? known.id == known.id, registration.version ?? known.number == known.number
+        {
+            return ([], known)
+        }
+        try self.checkMayRegister(under: subject, withID: registration.id != nil)
+        guard registration.basis == Registration.Basis(subject, registration.schema, self) else { return ([], nil) }
+        let key = SchemaKey(try self.id(for: registration), in: subject.context)
+        let version = SubjectVersion(try self.number(for: registration, id: key.id), id: key.id)
+        var records =
+            self[key] == nil
+            ? [try self.reservation(of: key), .schema(key, registration.schema, owner: registration.owner)] : []
+        records.append(.version(VersionKey(subject, version.number), (key.id, false), owner: registration.owner))
+        if self.has(id: key.id, under: subject) {
+            let replaced = self.versions(of: subject).filter {
+                $0.isDeleted && $0.id == key.id && $0.number < version.number
+            }
+            records += replaced.map { VersionKey(subject, $0.number) }.filter { !self.isReferenced($0, byLive: false) }
+                .map { .version($0, nil) }
+        }
+        try self.usage.checkRoom(for: records)
+        return (records, version)
+    }
+
+    /// Throws if the mode of a subject refuses a new version.
+    package func checkMayRegister(under subject: Subject, withID: Bool) throws(RegistryError) {
+        try subject.checkName()
+        guard !subject.isWholeContext else { throw RegistryError(.invalidSubject, "The subject must not be empty.") }
+        try self.checkIsWritable(subject)
+        guard withID != (self.mode(of: subject) == .importing) else { return }
+        throw RegistryError(
+            .notPermitted,
+            withID
+                ? "Subject '\(subject)' is not in the mode IMPORT, so the registry chooses the id."
+                : "Subject '\(subject)' is in the mode IMPORT, so the request needs an id.")
+    }
+
+    /// Whether a new id of the subject could be one of another registry.
+    package func mayCollide(_ subject: Subject) -> Bool {
+        ![subject.wholeContext, Subject(name: "")].contains { self.ownSettings(of: $0).isForced }
+    }
+
+    private func id(for registration: Registration) throws(RegistryError) -> Int32 {
+        let context = registration.subject.context
+        if let id = registration.id {
+            try self.checkIsFree(SchemaKey(id, in: context), for: registration.schema)
+            return id
+        }
+        if let known = self.ids(withFingerprint: registration.schema.fingerprint, in: context).first { return known }
+        if let obstacle = registration.obstacle, self.mayCollide(registration.subject) {
+            throw RegistryError(.notPermitted, obstacle)
+        }
+        guard self.nextID(in: context) < .max else { throw RegistryError(.tooLarge, "The context has used all ids.") }
+        return self.nextID(in: context)
+    }
+
+    private func number(for registration: Registration, id: Int32) throws(RegistryError) -> Int32 {
+        let highest = self.versions(of: registration.subject).last?.number ?? 0
+        guard let number = registration.version else {
+            guard highest < .max else {
+                throw RegistryError(.invalidVersion, "The subject has used all version numbers.")
+            }
+            return highest + 1
+        }
+        guard registration.id != nil || Int64(number) == Int64(highest) + 1 else {
+            throw RegistryError(
+                .invalidSchema, "Version \(number) is not the next one of the subject, which has \(highest).")
+        }
+        try self.checkIsFree(VersionKey(registration.subject, number), for: id)
+        return number
+    }
+
+    private func checkIsFree(_ key: SchemaKey, for schema: StoredSchema) throws(RegistryError) {
+        guard key.id <= Self.givenIDMax else {
+            throw RegistryError(.notPermitted, "An imported id may be \(Self.givenIDMax) at most.")
+        }
+        guard let known = self[key], known.fingerprint != schema.fingerprint, known.guid != schema.guid else { return }
+        throw RegistryError(
+            .notPermitted,
+            "Id \(key.id) belongs to another schema here. Two registries with the same ids cannot be merged.")
+    }
+
+    private func checkIsFree(_ key: VersionKey, for id: Int32) throws(RegistryError) {
+        guard let known = self[key], known.id != id else { return }
+        throw RegistryError(
+            .notPermitted, "Version \(key.number) of subject '\(key.subject)' has id \(known.id), and not \(id).")
+    }
+
+    /// The record that keeps an id and all lower ones from new schemas.
+    private func reservation(of key: SchemaKey) throws(RegistryError) -> RegistryRecord {
+        guard self.nextIDs[key.context] != nil || self.nextIDs.count < Self.contextsMax else {
+            throw RegistryError(.tooLarge, "The registry may have \(Self.contextsMax) contexts at most.")
+        }
+        return .nextID(context: key.context, max(self.nextIDs[key.context] ?? 1, key.id.addingClamped(1)))
+    }
+
+    private func checkIsWritable(_ subject: Subject) throws(RegistryError) {
+        guard self.mode(of: subject) == .readOnly else { return }
+        let name = subject.isWholeContext ? "The registry" : "Subject '\(subject)'"
+        throw RegistryError(.notPermitted, "\(name) is in the mode READONLY.")
+    }
+
+    // MARK: - Deleting
+
+    /// - Parameter number: nil for the latest version.
+    package func delete(_ number: Int32?, of subject: Subject, permanently: Bool) throws(RegistryError) -> Change<Int32>
+    {
+        let version = try self.version(number, of: subject, orDeleted: number != nil || permanently)
+        let name = "Version \(version.number) of subject '\(subject)'"
+        guard version.isDeleted == permanently else {
+            throw permanently
+                ? RegistryError(.versionNotDeleted, "\(name) must be deleted softly first.")
+                : RegistryError(.versionDeleted, "\(name) is already deleted softly. Use permanent=true to remove it.")
+        }
+        return (try self.deletion(of: [version], subject, permanently: permanently), version.number)
+    }
+
+    package func delete(_ subject: Subject, permanently: Bool) throws(RegistryError) -> Change<[Int32]> {
+        let all = self.versions(of: subject)
+        let live = all.filter { !$0.isDeleted }
+        guard !all.isEmpty else { throw .missing(subject) }
+        guard live.isEmpty == permanently else {
+            throw permanently
+                ? RegistryError(.subjectNotDeleted, "Subject '\(subject)' must be deleted softly first.")
+                : RegistryError(
+                    .subjectDeleted, "Subject '\(subject)' is already deleted softly. Use permanent=true to remove it.")
+        }
+        let versions = permanently ? all : live
+        return (try self.deletion(of: versions, subject, permanently: permanently), versions.map(\.number))
+    }
+
+    private func deletion(of versions: [SubjectVersion], _ subject: Subject, permanently: Bool) throws(RegistryError)
+        -> [RegistryRecord]
+    {
+        try self.checkIsWritable(subject)
+        let keys = versions.map { VersionKey(subject, $0.number) }
+        let leaving = Set(keys)
+        if let needed = keys.first(where: { self.isReferenced($0, byLive: !permanently, except: leaving) }) {
+            throw RegistryError(
+                .referenced,
+                "Other schemas refer to version \(needed.number) of subject '\(subject)'. Delete them first.")
+        }
+        // The last version of an array is the cheapest to remove.
+        var records = zip(keys, versions).reversed().map { key, version in
+            RegistryRecord.version(
+                key, permanently ? nil : (version.id, true), owner: self.usage.owner(of: .version(key)))
+        }
+        if permanently {
+            let ids = Set(versions.map { SchemaKey($0.id, in: subject.context) }).sorted()
+            records += ids.filter { self.uses(of: $0).allSatisfy(leaving.contains) }.map { .schema($0, nil) }
+        }
+        let isLast = permanently && self.versions(of: subject).count == versions.count
+        if isLast, self.settings[subject] != nil { records.append(.settings(subject, nil)) }
+        return records
+    }
+
+    private func isReferenced(_ key: VersionKey, byLive: Bool, except leaving: Set<VersionKey> = []) -> Bool {
+        self.referrers(of: key).contains { referrer in
+            self.uses(of: referrer).contains { !leaving.contains($0) && !(byLive && self[$0]?.isDeleted == true) }
+        }
+    }
+
+    // MARK: - Settings
+
+    /// Sets the given values, and keeps the others.
+    package func configure(_ scope: Subject, level: RegistrySettings.Level?, normalizes: Bool?, owner: String)
+        throws(RegistryError) -> [RegistryRecord]
+    {
+        try self.checkIsWritable(scope)
+        return try self.change(scope, owner) {
+            $0.level = level ?? $0.level
+            $0.normalizes = normalizes ?? $0.normalizes
+        }
+    }
+
+    package func removeConfig(of scope: Subject) throws(RegistryError) -> [RegistryRecord] {
+        guard scope.isWholeContext || self.ownSettings(of: scope).hasConfig else { throw .missing(scope) }
+        try self.checkIsWritable(scope)
+        return try self.change(scope, "") {
+            $0.level = nil
+            $0.normalizes = nil
+        }
+    }
+
+    /// - Parameter mode: nil removes the scope's own mode.
+    package func setMode(_ mode: RegistrySettings.Mode?, of scope: Subject, force: Bool, owner: String)
+        throws(RegistryError) -> [RegistryRecord]
+    {
+        guard mode != nil || scope.isWholeContext || self.ownSettings(of: scope).mode != nil else {
+            throw .missing(scope)
+        }
+        if mode == .importing, !force, self.mode(of: scope) != .importing, self.hasLiveVersions(in: scope) {
+            throw RegistryError(.notPermitted, "There are live subjects. Use force=true to enter the mode IMPORT.")
+        }
+        return try self.change(scope, owner) {
+            $0.mode = mode
+            $0.isForced = mode == .readWrite && (force || $0.isForced)
+        }
+    }
+
+    private func hasLiveVersions(in scope: Subject) -> Bool {
+        guard scope.isWholeContext else { return self.versions(of: scope).contains { !$0.isDeleted } }
+        return self.states.contains { $0.key.context == scope.context && $0.value.versions.contains { !$0.isDeleted } }
+    }
+
+    private func change(_ scope: Subject, _ owner: String, _ body: (inout RegistrySettings) -> Void)
+        throws(RegistryError)
+        -> [RegistryRecord]
+    {
+        try scope.checkName()
+        var settings = self.ownSettings(of: scope)
+        body(&settings)
+        guard settings != self.ownSettings(of: scope) else { return [] }
+        let owner = self.settings[scope] == nil ? owner : self.usage.owner(of: .settings(scope))
+        let records = [RegistryRecord.settings(scope, settings == RegistrySettings() ? nil : settings, owner: owner)]
+        try self.usage.checkRoom(for: records)
+        return records
+    }
+
+    // MARK: - Importing
+
+    /// Takes over parts of another registry as they are, whatever the modes and levels are. All are taken, or none.
+    ///
+    /// - Parameter highestIDs: by context, the highest id that the other registry has handed out.
+    /// - Returns: as the value, how many versions and configs are new or have changed.
+    package func take(
+        _ versions: [Imported], configs: [Subject: RegistrySettings] = [:], highestIDs: [ExactText: Int32] = [:]
+    ) throws(RegistryError) -> Change<(versions: Int, configs: Int)> {
+        var draft = self
+        var records: [RegistryRecord] = []
+        func add(_ more: [RegistryRecord]) throws(RegistryError) -> Int {
+            try draft.usage.checkRoom(for: more)
+            for record in more { draft.apply(record, at: draft.endOffset) }
+            records += more
+            return more.isEmpty ? 0 : 1
+        }
+        var counts = (versions: 0, configs: 0)
+        for (context, id) in highestIDs.sorted(by: { $0.key < $1.key }) where id > draft.highestID(in: context) {
+            _ = try add([try draft.reservation(of: SchemaKey(id, in: context))])
+        }
+        for (key, version, schema) in versions {
+            let id = SchemaKey(version.id, in: key.subject.context)
+            try key.subject.checkName()
+            try draft.checkIsFree(id, for: schema)
+            try draft.checkIsFree(key, for: version.id)
+            let new = draft[id] == nil ? [try draft.reservation(of: id), .schema(id, schema)] : []
+            counts.versions += try add(
+                new + (draft[key] == version ? [] : [.version(key, (version.id, version.isDeleted))]))
+        }
+        for (scope, config) in configs.sorted(by: { $0.key < $1.key }) {
+            let change = try draft.change(scope, "") {
+                $0.level = config.level
+                $0.normalizes = config.normalizes
+            }
+            counts.configs += try add(change)
+        }
+        return (records, counts)
+    }
+}

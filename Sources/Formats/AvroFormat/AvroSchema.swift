@@ -1,0 +1,92 @@
+package import ApusCore
+package import KafkaPrimitives
+package import SchemaLanguage
+
+/// An Avro schema with the named types of all its imports.
+///
+/// Source: Avro 1.12 specification.
+package struct AvroSchema: ParsedSchema {
+    let table: TypeTable
+    let root: Int
+    /// The types before this index come from imports.
+    private let importedCount: Int
+
+    /// Parses a schema. The imports supply all their named types, whatever the names of the references are.
+    ///
+    /// - Throws: `invalidSchema` or `tooLarge`. The syntax of names and the defaults are checked only if `isNew`.
+    package init(_ text: String, imports: [SchemaImport<AvroSchema>], isNew: Bool) throws(SchemaError) {
+        try Self.checkSize(of: text)
+        guard imports.count <= SchemaLimits.referencesMax else {
+            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
+        }
+        var imported = imports.first?.schema.table ?? TypeTable()
+        for other in imports.dropFirst() { try imported.merge(other.schema.table) }
+        self.importedCount = imported.types.count
+
+        var parser = AvroParser(table: imported, checksNames: isNew)
+        self.root = try parser.parse(ExactJSON(Array(text.utf8), else: .invalidSchema), in: "", depth: 1)
+        self.table = parser.table
+        guard isNew else { return }
+
+        var encoder = AvroEncoder(types: self.table.types)
+        for type in self.table.types[self.importedCount...] { try encoder.checkDefaults(of: type) }
+        // Printing can make a text longer, and the registry must be able to parse what it stores.
+        try Self.checkSize(of: self.text(normalized: false))
+        try Self.checkSize(of: self.text(normalized: true))
+    }
+
+    /// The schema as Avro's Java library prints it, with imported types by name only. The normalized text has full
+    /// names, and sorted properties and aliases.
+    package func text(normalized: Bool) -> String {
+        AvroPrinter.text(of: self.root, in: self.table, normalized: normalized, defining: self.importedCount...)
+    }
+
+    /// The text that is not normalized, with each imported type written out at its first use.
+    package var inlinedText: String {
+        AvroPrinter.text(of: self.root, in: self.table, normalized: false, defining: 0...)
+    }
+
+    /// Why this schema cannot read all data of `writer`. A pair of types is reported once, with its first path.
+    ///
+    /// - Throws: `tooLarge` if the budget is used up, or if the types lead too deep.
+    package func conflicts(reading writer: AvroSchema, _ budget: inout Budget) throws(SchemaError) -> [String] {
+        var check = CompatibilityCheck(reader: self.table.types, writer: writer.table.types, budget: budget)
+        defer { budget = check.budget }
+        return try check.conflicts(of: CompatibilityCheck.Pair(reader: self.root, writer: writer.root))
+    }
+
+    /// The full name of the outermost type; nil unless it is a record, an enum or a fixed.
+    package func recordName(of message: MessagePath) -> String? { self.table.types[self.root].name?.full.text }
+
+    /// Writes a payload in Avro's JSON encoding, with "NaN", "Infinity" and "-Infinity" as strings.
+    ///
+    /// - Throws: `invalidData` or `tooLarge`.
+    package func decode(
+        _ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter
+    ) throws(SchemaError) {
+        try payload.withUnsafeBytes { bytes throws(SchemaError) in
+            var decoder = AvroDecoder(types: self.table.types, payload: bytes, outputStart: writer.bytes.count)
+            try decoder.decode(root: self.root, into: &writer)
+        }
+    }
+
+    /// The payload for a value in Avro's JSON encoding. The value of a union may lack its wrapper, and a field with a
+    /// default may be missing.
+    ///
+    /// - Throws: `invalidData` or `tooLarge`.
+    package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
+        var encoder = AvroEncoder(types: self.table.types)
+        return try encoder.payload(of: value, root: self.root)
+    }
+
+    /// Prepares a test for many payloads of this schema.
+    package func search(for test: FieldTest) -> AvroSearch {
+        AvroSearch(test, types: self.table.types, root: self.root)
+    }
+
+    private static func checkSize(of text: String) throws(SchemaError) {
+        guard text.utf8.count <= SchemaLimits.textBytesMax else {
+            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.textBytesMax) bytes")
+        }
+    }
+}

@@ -1,0 +1,56 @@
+package import ApusCore
+package import KafkaPrimitives
+package import SchemaLanguage
+
+/// A JSON Schema of draft 4, 6, 7, 2019-09 or 2020-12, with all that it refers to.
+package struct JSONSchema: ParsedSchema {
+    private let document: Document
+
+    /// - Throws: `invalidSchema` or `tooLarge`.
+    package init(_ text: String, imports: [SchemaImport<JSONSchema>], isNew: Bool) throws(SchemaError) {
+        guard text.utf8.count <= SchemaLimits.textBytesMax else {
+            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.textBytesMax) bytes")
+        }
+        guard imports.count <= SchemaLimits.referencesMax else {
+            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
+        }
+        var budget = Budget.steps
+        let json = try ExactJSON(Array(text.utf8), else: .invalidSchema)
+        let documents = imports.map { SchemaImport(name: $0.name, schema: $0.schema.document) }
+        let index = try DocumentIndex(json, imports: documents, &budget)
+        self.document = try DocumentParser(index, isNew: isNew, budget: budget).parse()
+    }
+
+    /// JSON without space. Normalizing sorts the members of all objects.
+    package func text(normalized: Bool) -> String {
+        (normalized ? self.document.index.root.sorted : self.document.index.root).compact
+    }
+
+    /// Each reason begins with a JSON pointer into the schemas, in which references are written out.
+    package func conflicts(reading writer: JSONSchema, _ budget: inout Budget) throws(SchemaError) -> [String] {
+        let comparison = Comparison(budget: budget)
+        defer { budget = comparison.budget }
+        return try comparison.conflicts(reader: self.document.root, writer: writer.document.root)
+    }
+
+    /// The `title`.
+    package func recordName(of message: MessagePath) -> String? { self.document.index.root["title"]?.string }
+
+    /// Copies one JSON value without its space. It does not validate the value.
+    package func decode(_ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter)
+        throws(SchemaError)
+    {
+        try Payload.checkSize(payload.count)
+        try Payload.copy(payload.withUnsafeBytes { Array($0) }, into: &writer)
+    }
+
+    /// Validates the value and returns it as JSON without space.
+    ///
+    /// - Throws: `invalidData` with the path and the keyword; `tooLarge`; `invalidSchema` if validation reaches a cycle
+    ///   of references or a pattern that RE2 cannot compile.
+    package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
+        let bytes = try Payload.bytes(of: value)
+        try Validator().validate(value, against: self.document.root)
+        return bytes
+    }
+}

@@ -1,0 +1,113 @@
+package import ApusCore
+package import KafkaPrimitives
+package import SchemaLanguage
+
+/// A Protobuf file in the syntax proto2 or proto3, with all that it imports.
+package struct ProtobufSchema: ParsedSchema {
+    private let linked: LinkedFile
+    /// The names of its references, direct or not.
+    private let references: Set<ExactText>
+
+    /// - Parameter text: `.proto` text, or a FileDescriptorProto in Base64.
+    package init(_ text: String, imports: [SchemaImport<ProtobufSchema>], isNew: Bool) throws(SchemaError) {
+        // Printing can make a text longer, so a stored one may exceed the limit.
+        guard !isNew || text.utf8.count <= SchemaLimits.textBytesMax else {
+            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.textBytesMax) bytes")
+        }
+        self.references = imports.reduce(into: Set(imports.map { ExactText($0.name) })) { names, entry in
+            names.formUnion(entry.schema.references)
+        }
+        guard self.references.count <= SchemaLimits.referencesMax else {
+            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
+        }
+        let files = Dictionary(imports.map { (ExactText($0.name), $0.schema.linked) }) { first, _ in first }
+        self.linked = try Linker.link(try Self.read(Array(text.utf8)), isNew: isNew) { path in
+            files[ExactText(path)] ?? BuiltInImports.file(at: path)
+        }
+    }
+
+    /// Every statement has a semicolon or a brace, so only a comment can be both text and Base64.
+    private static func read(_ bytes: [UInt8]) throws(SchemaError) -> ProtoFile {
+        var trimmed = bytes.drop(while: \.isSpace)
+        while trimmed.last?.isSpace == true { trimmed.removeLast() }
+        guard trimmed.first != UInt8(ascii: "/"), let descriptor = Base64.decode(trimmed) else {
+            return try Parser.file(bytes)
+        }
+        return try DescriptorReader.file(descriptor)
+    }
+
+    package func text(normalized: Bool) -> String { Printer.text(of: self.linked.file, normalized: normalized) }
+
+    /// The FileDescriptorProto in Base64, for `format=serialized`. Its file name is `default`.
+    package var serialized: String {
+        String(decoding: Base64.encode(DescriptorWriter.bytes(of: self.linked.file)), as: UTF8.self)
+    }
+
+    package func conflicts(reading writer: ProtobufSchema, _ budget: inout Budget) throws(SchemaError) -> [String] {
+        try Compatibility.conflicts(reader: self.linked, writer: writer.linked, &budget)
+    }
+
+    /// The indexes of a message of this file, by its full name or by its name within the package.
+    package func path(ofMessage name: String) -> MessagePath? {
+        guard name.isASCII else { return nil }
+        let package = self.linked.file.package
+        let parts = name.nameParts
+        let prefix = (parts.first == "" ? [""] : []) + (package.isEmpty ? [] : package.nameParts)
+        if parts.starts(with: prefix), let path = self.path(of: parts.dropFirst(prefix.count)) { return path }
+        return self.path(of: parts[...])
+    }
+
+    private func path(of names: ArraySlice<String>) -> MessagePath? {
+        var messages = self.linked.file.members.messages
+        var indexes: [Int] = []
+        for name in names {
+            guard let index = messages.firstIndex(where: { $0.name == name && !$0.isImplicit }) else { return nil }
+            indexes.append(index)
+            messages = messages[index].members.messages
+        }
+        return indexes.isEmpty ? nil : MessagePath(indexes)
+    }
+
+    package func recordName(of message: MessagePath) -> String? {
+        var messages = self.linked.file.members.messages
+        var name = self.linked.file.package
+        for index in message.indexes {
+            guard messages.indices.contains(index), !messages[index].isImplicit else { return nil }
+            name = name.qualifying(messages[index].name)
+            messages = messages[index].members.messages
+        }
+        return message.indexes.isEmpty ? nil : name
+    }
+
+    package func decode(_ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter)
+        throws(SchemaError)
+    {
+        var decoder = RecordDecoder(pool: self.makeRecordPool(), outputStart: writer.bytes.count)
+        try decoder.decode(payload, as: try self.type(at: message), into: &writer)
+    }
+
+    /// Whether all conditions hold for a payload. A field of proto3 that it lacks has its default value.
+    package func holds(_ tests: [FieldTest], in payload: ByteSlice, as message: MessagePath) throws(SchemaError) -> Bool
+    {
+        var writer = JSONWriter()
+        var decoder = RecordDecoder(pool: self.makeRecordPool(), outputStart: 0)
+        decoder.shownWithDefault = tests.compactMap { $0.path.last.map { ExactText($0) } }
+        try decoder.decode(payload, as: try self.type(at: message), into: &writer)
+        return tests.allSatisfy { $0.holds(inJSON: writer.bytes) }
+    }
+
+    package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
+        var encoder = RecordEncoder(pool: self.makeRecordPool())
+        return try encoder.message(value, as: try self.type(at: message))
+    }
+
+    private func makeRecordPool() -> TypePool { self.linked.makePool(adding: BuiltInImports.wellKnownTypes) }
+
+    private func type(at path: MessagePath) throws(SchemaError) -> MessageType {
+        guard let type = self.recordName(of: path).flatMap({ self.linked.types.messages[$0] }) else {
+            throw SchemaError(
+                .invalidData, "the schema has no message at the indexes \(path.indexes.description.excerpt)")
+        }
+        return type
+    }
+}

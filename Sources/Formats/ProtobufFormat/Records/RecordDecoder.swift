@@ -1,0 +1,209 @@
+import ApusCore
+import KafkaPrimitives
+import Protobuf
+import SchemaLanguage
+
+/// Writes one payload as Protobuf's standard JSON. Members are in the order of their field numbers.
+///
+/// Source: protobuf.dev, "ProtoJSON Format".
+struct RecordDecoder {
+    private typealias Value = ProtobufField.Value
+    private typealias Slot = TypePool.Slot
+
+    private let pool: TypePool
+    /// The bytes that the writer had before this record.
+    private let outputStart: Int
+    private var budget = Budget.values
+    private var depth = 0
+    /// The names of fields that are written also with their default value, which a payload of proto3 leaves out.
+    var shownWithDefault: [ExactText] = []
+
+    init(pool: TypePool, outputStart: Int) {
+        self.pool = pool
+        self.outputStart = outputStart
+    }
+
+    mutating func decode(_ payload: ByteSlice, as type: MessageType, into writer: inout JSONWriter) throws(SchemaError)
+    {
+        try self.message([.bytes(payload)], as: type, &writer)
+        try self.checkOutput(writer)
+    }
+
+    private func checkOutput(_ writer: JSONWriter, adding count: Int = 0) throws(SchemaError) {
+        guard writer.bytes.count - self.outputStart + count <= SchemaLimits.outputBytesMax else {
+            throw SchemaError(.tooLarge, "the JSON has more than \(SchemaLimits.outputBytesMax) bytes")
+        }
+    }
+
+    /// - Parameter typeURL: is written as the first member, for a message in an `Any`.
+    private mutating func message(
+        _ parts: [Value], as type: MessageType, typeURL: String? = nil, _ writer: inout JSONWriter
+    ) throws(SchemaError) {
+        guard self.depth < SchemaLimits.depthMax else {
+            throw SchemaError(.tooLarge, "the record is nested more than \(SchemaLimits.depthMax) levels deep")
+        }
+        self.depth += 1
+        defer { self.depth -= 1 }
+        let slots = try self.pool.slots(of: parts, as: type, &self.budget)
+        if let wellKnown = type.wellKnown, typeURL == nil { return try self.write(wellKnown, slots, as: type, &writer) }
+        writer.beginObject()
+        if let typeURL {
+            writer.key("@type")
+            writer.string(typeURL)
+        }
+        if let wellKnown = type.wellKnown {
+            writer.key("value")
+            try self.write(wellKnown, slots, as: type, &writer)
+        } else {
+            for slot in slots {
+                writer.key(slot.field.jsonName)
+                try self.field(slot, &writer)
+            }
+            for name in self.shownWithDefault {
+                guard let field = type.byName[name], ExactText(field.jsonName) == name, !field.hasPresence,
+                    !field.isRepeated,
+                    !slots.contains(where: { $0.field === field })
+                else { continue }
+                writer.key(field.jsonName)
+                try self.element([], of: field, &writer)
+            }
+        }
+        writer.endObject()
+    }
+
+    private mutating func field(_ slot: Slot, _ writer: inout JSONWriter) throws(SchemaError) {
+        guard slot.field.isRepeated else { return try self.element(slot.values, of: slot.field, &writer) }
+        if let entry = self.pool.entry(of: slot.field) { return try self.map(slot.values, of: entry, &writer) }
+        writer.beginArray()
+        for value in slot.values { try self.element([value], of: slot.field, &writer) }
+        writer.endArray()
+    }
+
+    /// The last entry of a key wins, and takes the place of the first.
+    private mutating func map(_ entries: [Value], of type: MessageType, _ writer: inout JSONWriter) throws(SchemaError)
+    {
+        var keys: [ExactText] = []
+        var values: [ExactText: [Value]] = [:]
+        for entry in entries {
+            let slots = try self.pool.slots(of: [entry], as: type, &self.budget)
+            let key = ExactText(try Self.key(Self.last(type.fields[0], in: slots), of: type.fields[0]))
+            if values.updateValue(Self.slot(type.fields[1], in: slots).values, forKey: key) == nil { keys.append(key) }
+        }
+        writer.beginObject()
+        for key in keys {
+            try self.checkOutput(writer, adding: key.text.utf8.count)
+            writer.key(key.text)
+            try self.element(values[key] ?? [], of: type.fields[1], &writer)
+        }
+        writer.endObject()
+    }
+
+    private static func key(_ value: Value, of field: LinkedField) throws(SchemaError) -> String {
+        switch field.kind.scalar {
+        case .string, nil: try Self.text(value, of: field)
+        case .bool: value.bits == 0 ? "false" : "true"
+        case let scalar?: String(scalar.integer(of: value))
+        }
+    }
+
+    /// - Parameter values: one scalar, the parts of one message, or none for the default.
+    private mutating func element(_ values: [Value], of field: LinkedField, _ writer: inout JSONWriter)
+        throws(SchemaError)
+    {
+        try self.checkOutput(writer)
+        guard let scalar = field.kind.scalar else {
+            return try self.message(values, as: try self.pool.message(of: field), &writer)
+        }
+        let value = values.last ?? scalar.zero
+        try self.checkOutput(writer, adding: value.content.count)
+        switch scalar {
+        case .string: writer.string(try Self.text(value, of: field))
+        case .bytes: Self.base64(value, &writer)
+        case .bool: writer.boolean(value.bits != 0)
+        case .double: Self.number(value.double, &writer)
+        case .float: Self.number(value.float, &writer)
+        case .int64, .uint64, .sint64, .fixed64, .sfixed64: writer.string(String(scalar.integer(of: value)))
+        case .int32, .uint32, .sint32, .fixed32, .sfixed32:
+            let number = Int(scalar.integer(of: value))
+            if field.isNullValue {
+                writer.null()
+            } else if field.kind == .enumeration, let name = self.pool.enumeration(named: field.typeName)?.names[number]
+            {
+                writer.string(name)
+            } else {
+                writer.integer(Int64(number))
+            }
+        }
+    }
+
+    private static func text(_ value: Value, of field: LinkedField) throws(SchemaError) -> String {
+        if let text = value.text { return text }
+        guard !field.requiresUTF8 else {
+            throw SchemaError(.invalidData, "the field '\(field.name.excerpt)' is not UTF-8")
+        }
+        return String(decoding: value.content.array, as: UTF8.self)
+    }
+
+    private static func base64(_ value: Value, _ writer: inout JSONWriter) {
+        Base64.encode(value.content.array).withUnsafeBytes { writer.string(utf8: $0) }
+    }
+
+    private static func number(_ value: some FloatingPoint & CustomStringConvertible, _ writer: inout JSONWriter) {
+        if value.isFinite {
+            writer.raw(value.description.utf8)
+        } else {
+            writer.string(value.isNaN ? "NaN" : value.sign == .minus ? "-Infinity" : "Infinity")
+        }
+    }
+
+    // MARK: - Well-known types
+
+    private static func slot(_ field: LinkedField, in slots: [Slot]) -> Slot {
+        slots.first { $0.field === field } ?? Slot(field: field)
+    }
+
+    private static func last(_ field: LinkedField, in slots: [Slot]) -> Value {
+        Self.slot(field, in: slots).values.last ?? field.zero
+    }
+
+    private mutating func write(
+        _ wellKnown: WellKnownType, _ slots: [Slot], as type: MessageType, _ writer: inout JSONWriter
+    ) throws(SchemaError) {
+        switch wellKnown {
+        case .singleField: try self.field(Self.slot(type.fields[0], in: slots), &writer)
+        case .value: if let slot = slots.last { try self.field(slot, &writer) } else { writer.null() }
+        case .any:
+            let typeURL = try Self.text(Self.last(type.fields[0], in: slots), of: type.fields[0])
+            try self.any(typeURL, Self.last(type.fields[1], in: slots), &writer)
+        case .fieldMask:
+            var paths: [String] = []
+            for path in Self.slot(type.fields[0], in: slots).values {
+                paths.append(try Self.text(path, of: type.fields[0]).camelCased(startsUpper: false))
+            }
+            writer.string(paths.joined(separator: ","))
+        case .timestamp, .duration:
+            let time = SecondsAndNanos(
+                seconds: Int64(truncatingIfNeeded: Self.last(type.fields[0], in: slots).bits),
+                nanos: Int64(Int32(truncatingIfNeeded: Self.last(type.fields[1], in: slots).bits)))
+            guard let text = wellKnown == .timestamp ? time.timestamp : time.duration else {
+                throw SchemaError(.invalidData, "a \(type.name) is out of range")
+            }
+            writer.string(text)
+        }
+    }
+
+    private mutating func any(_ typeURL: String, _ value: Value, _ writer: inout JSONWriter) throws(SchemaError) {
+        if let type = self.pool.message(at: typeURL) {
+            return try self.message([value], as: type, typeURL: typeURL, &writer)
+        }
+        try self.checkOutput(writer, adding: typeURL.utf8.count + value.content.count)
+        writer.beginObject()
+        if !typeURL.isEmpty || !value.content.isEmpty {
+            writer.key("@type")
+            writer.string(typeURL)
+            writer.key("value")
+            Self.base64(value, &writer)
+        }
+        writer.endObject()
+    }
+}

@@ -1,0 +1,184 @@
+package import ApusCore
+package import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import KafkaProtocol
+package import SchemaRegistry
+package import Serving
+import StateMachine
+import Synchronization
+package import Telemetry
+
+/// The schema registry on a broker: the machine while it leads `__apus_schemas`, and a copy of the committed state. Thread-safe.
+///
+/// Completions are called once, on any thread.
+package final class RegistryService: NodeComponent {
+    package typealias Completion<Value> = @Sendable (Result<Value, RegistryError>) -> Void
+
+    /// `apus.schema.registry.enable`
+    package let isEnabled: Bool
+    package let shards: CoordinatorShards<RegistryCoordinator>
+    private let follower: RegistryFollower
+    private let services: CoordinatorServices
+    private let creation: AutoTopicCreation
+    private let isStopped = Atomic(false)
+
+    private static let creationPause = Interval.milliseconds(500)
+
+    package init(
+        _ services: CoordinatorServices, calls: NodeCalls, access: PeerAccess, creation: AutoTopicCreation,
+        metrics: MetricRegistry
+    ) {
+        self.isEnabled = services.configuration.settings.boolean("apus.schema.registry.enable")
+        self.services = services
+        self.creation = creation
+        self.follower = RegistryFollower(services, calls: calls, access: access)
+        self.shards = CoordinatorShards(topic: InternalTopic.schemas, services: services) { _ in
+            var machine = RegistryCoordinator()
+            machine.metadataChanged(services.metadata.current.image)
+            return machine
+        } noteMetadata: { machine, publication in
+            machine.metadataChanged(publication.image)
+        }
+        calls.serve(.registryPosition) { [weak self] question, reply in
+            self?.committed(isConfirmed: question.array.last == 1) { result in
+                reply(result.map { RegistryPosition($0).payload }.mapError { _ in .refused(.notCoordinator) })
+            }
+        }
+        guard self.isEnabled else { return }
+        metrics.gauge("apus_schema_registry_versions", "Versions and settings in this broker's copy of the registry.") {
+            [follower] in Double(follower.registry.size.count)
+        }
+        metrics.gauge("apus_schema_registry_bytes", "Bytes of the schemas in that copy.") { [follower] in
+            Double(follower.registry.size.bytes)
+        }
+    }
+
+    /// What this broker knows to be committed. It outlives an election, and may lack the latest changes.
+    package var copy: Registry { self.follower.registry }
+
+    /// The broker that makes changes; `none` if there is none.
+    package var leader: NodeID { self.services.metadata.current.image.registryLeader }
+
+    /// The registry with all changes that were answered before this call.
+    ///
+    /// - Parameter isConfirmed: also rules out a leader that does not know yet that it was replaced, at the cost of a write.
+    ///   Use it before you say that an id does not exist.
+    package func current(isConfirmed: Bool = false, completion: @escaping Completion<Registry>) {
+        // Callers of the follower share one confirmation.
+        guard self.leader == self.services.configuration.nodeID, !isConfirmed else {
+            return self.follower.catchUp(isConfirmed: isConfirmed, completion: completion)
+        }
+        self.committed(isConfirmed: isConfirmed, completion)
+    }
+
+    /// Brings `copy` up to the state of the leader, and tells whether that has worked.
+    package func catchUp(isConfirmed: Bool, completion: @escaping @Sendable (Bool) -> Void) {
+        self.follower.catchUp(isConfirmed: isConfirmed) {
+            if case .success = $0 { completion(true) } else { completion(false) }
+        }
+    }
+
+    private func committed(isConfirmed: Bool, _ completion: @escaping Completion<Registry>) {
+        self.change({ (isConfirmed ? $0.confirmation : [], $0) }, completion: completion)
+    }
+
+    /// Makes a change on the leader, and completes when it is committed. `decide` runs on a data loop.
+    ///
+    /// After `noLeader` nothing has changed. After `timeout` the change may still take effect.
+    package func change<Value: Sendable>(
+        _ decide: @escaping @Sendable (Registry) throws(RegistryError) -> Registry.Change<Value>,
+        completion: @escaping Completion<Value>
+    ) {
+        let decision = Decision<Value>()
+        self.shards.run(0) { machine, call, context in
+            let result = machine.run(context, decide)
+            decision.outcome.withLock { $0 = (result.response, !result.records.isEmpty) }
+            return result.replacing(response: [RegistryCoordinator.Effect(call)])
+        } reply: { reply in
+            switch (reply, decision.outcome.withLock { $0 }) {
+            case (.answer, let outcome?): completion(outcome.result)
+            case (.refused(let code), (_, true)?): completion(.failure(Self.failure(ofWrite: code)))
+            case (_, _): completion(.failure(.noLeader))
+            }
+        }
+    }
+
+    private final class Decision<Value: Sendable>: Sendable {
+        let outcome = Mutex<(result: Result<Value, RegistryError>, writes: Bool)?>(nil)
+    }
+
+    private static func failure(ofWrite code: ErrorCode) -> RegistryError {
+        switch code {
+        case .recordListTooLarge, .messageTooLarge:
+            RegistryError(.tooLarge, "The change is too large. Make it in parts.")
+        case .notEnoughReplicas:
+            RegistryError(
+                .store, "\(InternalTopic.schemas) has too few replicas in sync. Start its brokers, and try again.")
+        default: RegistryError(.timeout, "The change was not committed in time (\(code)), and may still take effect.")
+        }
+    }
+
+    // MARK: - The component
+
+    package func brokerServes() {
+        guard self.isEnabled else { return }
+        self.follower.start()
+        self.createTopic()
+    }
+
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        if self.isEnabled { self.follower.follow(publication.image.registryLeader) }
+    }
+
+    /// It exists before the first schema does, so that each backup of the metadata that matters has it.
+    private func createTopic() {
+        let image = self.services.metadata.current.image
+        guard image.topic(named: InternalTopic.schemas) == nil, !self.isStopped.load(ordering: .relaxed) else { return }
+        let replicas = self.services.configuration.offsetsTopic.replicationFactor
+        if image.brokerIDs.count(where: image.isActive) >= replicas {
+            var topic = CreateTopicsRequest.CreatableTopic(own: InternalTopic.schemas, replicationFactor: replicas)
+            topic.configs += [
+                .init("cleanup.policy", "compact"), .init("flush.messages", "1"),
+                .init("delete.retention.ms", "86400000"), .init("unclean.leader.election.enable", "false"),
+                .init("min.insync.replicas", replicas > 2 ? "2" : "1"),
+            ]
+            self.creation.create(own: topic)
+        }
+        let loop = self.services.loops.largeRequests.loop
+        loop.execute { _ = loop.schedule(after: Self.creationPause) { [weak self] in self?.createTopic() } }
+    }
+
+    /// Why there is no leader, for an error message.
+    package var absence: String {
+        guard self.services.metadata.current.image.topic(named: InternalTopic.schemas) == nil else {
+            return "\(InternalTopic.schemas) has no leader that responds"
+        }
+        return "\(InternalTopic.schemas) is created when offsets.topic.replication.factor brokers run"
+    }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.isStopped.store(true, ordering: .relaxed)
+        self.follower.stop(completion: completion)
+    }
+
+    package func abandon() {
+        self.shards.abandon()
+        self.follower.abandon()
+    }
+}
+
+extension RegistryError {
+    static let noLeader = RegistryError(.noLeader, "The registry has no leader. Try again.")
+}
+
+extension MetadataImage {
+    var registryLeader: NodeID { self.topic(named: InternalTopic.schemas)?.partitions.first?.leader ?? .none }
+}
+
+extension NodeCallKind {
+    /// The question is version 0 and a byte that is 1 if the leader must confirm its leadership. The answer is a
+    /// `RegistryPosition`.
+    static let registryPosition = NodeCallKind(81, "registry-position")
+}

@@ -1,0 +1,135 @@
+import ApusCore
+import AvroFormat
+import SchemaFormats
+import SchemaLanguage
+package import SchemaRegistry
+
+/// A schema from a request, in relation to one subject in one state of the registry.
+package struct Candidate: Sendable {
+    /// As it would be stored, with the metadata and rules that it inherits.
+    package private(set) var stored: StoredSchema
+    private let parsed: AnySchema
+    /// The fingerprints without and with what it inherits.
+    private var fingerprints: [KafkaUUID] = []
+    private let subject: Subject
+    private let registry: Registry
+    private let catalog: SchemaCatalog
+
+    /// How many versions are written out in search of an Avro schema that has its references inline.
+    private static let inlinedMax = 20
+
+    /// A reference to version -1 gets the latest one.
+    package init(
+        _ given: StoredSchema, for subject: Subject, normalizes: Bool, _ registry: Registry, _ catalog: SchemaCatalog
+    )
+        throws(RegistryError)
+    {
+        guard given.text.utf8.count <= SchemaLimits.textBytesMax, given.size <= 2 * SchemaLimits.textBytesMax else {
+            throw RegistryError(.tooLarge, "A schema may have \(SchemaLimits.textBytesMax) bytes at most.")
+        }
+        var stored = given
+        for (index, reference) in given.references.enumerated() where reference.version == -1 {
+            let versions = registry.versions(of: reference.target(in: subject.context).subject)
+            stored.references[index].version = versions.last { !$0.isDeleted }?.number ?? -1
+        }
+        func parse(_ schema: StoredSchema) throws(RegistryError) -> AnySchema {
+            do { return try catalog.parse(schema, in: subject.context, registry, isNew: false) } catch {
+                throw RegistryError(error)
+            }
+        }
+        let parsed = try parse(stored)
+        let isImport = registry.mode(of: subject) == .importing
+        let isNormalized = !isImport && (normalizes || registry.normalizes(subject))
+        let printed = parsed.parsed.text(normalized: isNormalized)
+        if isNormalized { stored.references.sort { ExactText($0.name) < ExactText($1.name) } }
+        // An imported text keeps its GUID, unless it is a descriptor in Base64.
+        if !isImport || given.format == .protobuf && !given.text.utf8.contains(UInt8(ascii: ";")) {
+            stored.text = printed
+        }
+        // Of two equal names in a JSON Schema the first counts, so sorting can change what it means.
+        self.parsed = isNormalized ? try parse(stored) : parsed
+        stored.identify(printed: printed)
+        self.fingerprints = [stored.fingerprint]
+        let latest = registry.versions(of: subject).last { !$0.isDeleted }
+        if !isImport, let previous = latest.flatMap({ registry[SchemaKey($0.id, in: subject.context)] }),
+            previous.metadata != nil || previous.ruleSet != nil
+        {
+            stored.metadata = stored.metadata ?? previous.metadata
+            stored.ruleSet = stored.ruleSet ?? previous.ruleSet
+            stored.identify(printed: printed)
+            self.fingerprints.append(stored.fingerprint)
+        }
+        self.stored = stored
+        self.subject = subject
+        self.registry = registry
+        self.catalog = catalog
+    }
+
+    /// The version of the subject that has the same schema.
+    package func match(orDeleted: Bool = false) -> SubjectVersion? {
+        for fingerprint in self.fingerprints {
+            if let version = self.registry.version(withFingerprint: fingerprint, of: self.subject, orDeleted: orDeleted)
+            {
+                return version
+            }
+        }
+        guard case .avro(let own) = self.parsed, self.stored.references.isEmpty else { return nil }
+        let newest = self.registry.versions(of: self.subject).suffix(Self.inlinedMax)
+        var inlined: ExactText?
+        return newest.last { version in
+            let key = SchemaKey(version.id, in: self.subject.context)
+            guard orDeleted || !version.isDeleted, let other = self.registry[key], !other.references.isEmpty,
+                other.metadata == self.stored.metadata, other.ruleSet == self.stored.ruleSet,
+                case .success(.avro(let schema)) = Result(catching: { try self.catalog.schema(key, in: self.registry) })
+            else { return false }
+            inlined = inlined ?? ExactText(own.inlinedText)
+            return ExactText(schema.inlinedText) == inlined
+        }
+    }
+
+    /// Throws for faults that are refused only in new schemas, and if the text would be too large to store.
+    package func validate() throws(RegistryError) {
+        guard self.stored.size <= 3 * SchemaLimits.textBytesMax else {
+            throw RegistryError(.tooLarge, "A schema may have \(SchemaLimits.textBytesMax) bytes at most.")
+        }
+        do {
+            _ = try self.catalog.parse(self.stored, in: self.subject.context, self.registry, isNew: true)
+        } catch {
+            throw RegistryError(error)
+        }
+    }
+
+    /// Why the subject's level does not allow the schema; empty if it does.
+    ///
+    /// - Parameter only: the version to compare with; nil for those that the level names.
+    package func conflicts(with only: SubjectVersion? = nil) throws(RegistryError) -> [String] {
+        let level = self.registry.level(of: self.subject)
+        let versions = self.registry.versions(of: self.subject)
+        let others =
+            only.map { [$0] }
+            ?? (level.isTransitive
+                ? versions.filter { !$0.isDeleted } : versions.last { !$0.isDeleted }.map { [$0] } ?? [])
+        var budget = Budget.steps
+        for version in others.reversed() where level != .none {
+            let key = SchemaKey(version.id, in: self.subject.context)
+            do throws(SchemaError) {
+                // Parsing counts too, or a long history would have no limit.
+                try budget.spend((self.registry[key]?.size ?? 0) / 64)
+                let old = try self.catalog.schema(key, in: self.registry)
+                let backward = level.isBackward ? try self.parsed.conflicts(reading: old, &budget) : []
+                let forward = level.isForward ? try old.conflicts(reading: self.parsed, &budget) : []
+                guard !backward.isEmpty || !forward.isEmpty else { continue }
+                return backward.map { "The new schema cannot read the data of version \(version.number): \($0)" }
+                    + forward.map { "Version \(version.number) cannot read the data of the new schema: \($0)" }
+            } catch {
+                throw RegistryError(
+                    .invalidSchema, "The schema cannot be compared with version \(version.number): \(error).")
+            }
+        }
+        return []
+    }
+}
+
+extension RegistryError {
+    init(_ error: SchemaError) { self.init(.invalidSchema, "Invalid schema: \(error).") }
+}

@@ -1,0 +1,160 @@
+package import ApusCore
+package import SchemaFormats
+package import SchemaLanguage
+package import SchemaRegistry
+import Synchronization
+
+/// Parses the schemas of a registry, and keeps those that were used recently. Thread-safe.
+package final class SchemaCatalog: Sendable {
+    /// With the GUID, an entry cannot outlive its schema.
+    private struct Key: Hashable {
+        let schema: SchemaKey
+        let guid: KafkaUUID
+    }
+
+    private struct Entry: Sendable {
+        let schema: Result<AnySchema, SchemaError>
+        /// The schemas that it refers to, directly or not, each with its `size`.
+        var referenced: [SchemaKey: Int] = [:]
+        /// Of its text and theirs.
+        var size: Int
+    }
+
+    /// When the young generation is full, it replaces the old one.
+    private struct Generations {
+        var young: [Key: Entry] = [:]
+        var old: [Key: Entry] = [:]
+        var youngSize = 0
+    }
+
+    private let cache = Mutex(Generations())
+
+    /// Of a schema with all that it refers to.
+    private static let sizeMax = 4 << 20
+    /// In Avro and JSON Schema, each importer may have a copy of its imports. This limits the sum of their sizes.
+    private static let copiesMax = 8 << 20
+    /// A parsed schema takes ten to thirty times the memory of its text.
+    private static let generationSizeMax = 4 << 20
+
+    package init() {}
+
+    /// The schema with an id of the registry.
+    package func schema(_ key: SchemaKey, in registry: Registry) throws(SchemaError) -> AnySchema {
+        var parsed: [SchemaKey: Entry] = [:]
+        return try self.entry(key, registry, depth: 0, &parsed).schema.get()
+    }
+
+    /// Whether that takes no work now.
+    package func hasParsed(_ key: SchemaKey, in registry: Registry) -> Bool {
+        registry[key].flatMap { self.cached(Key(schema: key, guid: $0.guid)) } != nil
+    }
+
+    /// Parses a schema that need not be in the registry. Its references must be.
+    package func parse(_ stored: StoredSchema, in context: ExactText, _ registry: Registry, isNew: Bool)
+        throws(SchemaError) -> AnySchema
+    {
+        var parsed: [SchemaKey: Entry] = [:]
+        return try self.parse(stored, in: context, registry, isNew: isNew, depth: 0, &parsed).schema.get()
+    }
+
+    /// - Parameter parsed: the entries of this call. The cache may drop one that many paths lead to.
+    private func entry(_ key: SchemaKey, _ registry: Registry, depth: Int, _ parsed: inout [SchemaKey: Entry])
+        throws(SchemaError) -> Entry
+    {
+        guard let stored = registry[key] else { throw SchemaError(.invalidSchema, "schema \(key.id) does not exist") }
+        let name = Key(schema: key, guid: stored.guid)
+        if let entry = parsed[key] ?? self.cached(name) {
+            parsed[key] = entry
+            return entry
+        }
+        let entry = try self.parse(stored, in: key.context, registry, isNew: false, depth: depth, &parsed)
+        parsed[key] = entry
+        self.cache.withLock { Self.add(entry, as: name, to: &$0) }
+        return entry
+    }
+
+    /// Throws for faults of the references, which may be mended later. The entry has those of the text.
+    private func parse(
+        _ stored: StoredSchema, in context: ExactText, _ registry: Registry, isNew: Bool, depth: Int,
+        _ parsed: inout [SchemaKey: Entry]
+    ) throws(SchemaError) -> Entry {
+        let excess = SchemaError(
+            .tooLarge, "a schema may refer to \(SchemaLimits.referencesMax) others at most, and not to itself")
+        guard depth <= SchemaLimits.referencesMax, stored.references.count <= SchemaLimits.referencesMax else {
+            throw excess
+        }
+        var imports: [SchemaImport<AnySchema>] = []
+        var referenced: [SchemaKey: Int] = [:]
+        var size = stored.size
+        for reference in stored.references {
+            let target = reference.target(in: context)
+            guard let version = registry[target], !(isNew && version.isDeleted) else {
+                let version = target.number == -1 ? "" : "version \(target.number) of "
+                throw SchemaError(
+                    .invalidSchema,
+                    "it refers to \(version)subject '\(target.subject.description.excerpt)', which does not exist")
+            }
+            let key = SchemaKey(version.id, in: target.subject.context)
+            let entry = try self.entry(key, registry, depth: depth + 1, &parsed)
+            imports.append(SchemaImport(name: reference.name, schema: try entry.schema.get()))
+            referenced.merge(entry.referenced) { first, _ in first }
+            referenced[key] = entry.size
+            guard referenced.count <= SchemaLimits.referencesMax else { throw excess }
+            size = referenced.keys.reduce(stored.size) { $0 + (registry[$1]?.size ?? 0) }
+            guard size <= Self.sizeMax,
+                stored.format == .protobuf || referenced.values.reduce(size, +) <= Self.copiesMax
+            else {
+                throw SchemaError(
+                    .tooLarge, "with all that it refers to, the schema is too large; refer to fewer or smaller ones")
+            }
+        }
+        return Entry(
+            schema: Result { () throws(SchemaError) in
+                try AnySchema(stored.format, stored.text, imports: imports, isNew: isNew)
+            },
+            referenced: referenced, size: size)
+    }
+
+    private func cached(_ name: Key) -> Entry? {
+        self.cache.withLock { cache in
+            if let entry = cache.young[name] { return entry }
+            guard let entry = cache.old.removeValue(forKey: name) else { return nil }
+            Self.add(entry, as: name, to: &cache)
+            return entry
+        }
+    }
+
+    private static func add(_ entry: Entry, as name: Key, to cache: inout Generations) {
+        if cache.youngSize > Self.generationSizeMax { cache = Generations(old: cache.young) }
+        cache.young[name] = entry
+        cache.youngSize += entry.referenced.values.reduce(entry.size + 256, +)
+    }
+}
+
+extension Registry {
+    /// The schema that a record names. Its GUID may have several ids, in any context.
+    package func key(
+        of name: SchemaFrame.Name, in context: ExactText = Subject.defaultContext,
+        preferring isUsable: (SchemaKey) -> Bool = { _ in true }
+    ) -> SchemaKey? {
+        switch name {
+        case .id(let id): return self[SchemaKey(id, in: context)] == nil ? nil : SchemaKey(id, in: context)
+        case .guid(let guid):
+            let keys = self.keys(withGUID: guid)
+            return keys.first { $0.context == context && isUsable($0) } ?? keys.first(where: isUsable) ?? keys.first
+        }
+    }
+
+    /// Whether a user may read a schema: one of its subjects, or a schema that refers to it.
+    package func mayRead(_ key: SchemaKey, allows: (Subject) -> Bool) -> Bool {
+        var seen: Set<SchemaKey> = [key]
+        var waiting = [key]
+        while let next = waiting.popLast() {
+            for use in self.uses(of: next) {
+                if allows(use.subject) { return true }
+                waiting += self.referrers(of: use).filter { seen.insert($0).inserted }
+            }
+        }
+        return false
+    }
+}

@@ -1,0 +1,96 @@
+import ApusCore
+import CommandLineArguments
+import EventLoop
+import KafkaClient
+import KafkaPrimitives
+import ManagementAPI
+import RecordTools
+import SchemaCatalog
+import SchemaFormats
+import SchemaLanguage
+import SchemaRegistry
+import Serving
+import Synchronization
+
+/// Calls the routes of the schema registry over the Kafka connection of a command, as its user.
+struct RegistryCall: Sendable {
+    let admin: Admin
+
+    /// Runs `body` in the session that the options describe.
+    static func run<Value: Sendable>(
+        _ parsed: ParsedCommand, _ body: @escaping @Sendable (RegistryCall) async throws -> Value
+    ) throws -> Value {
+        try ClientSession.administer(parsed) { try await body(RegistryCall(admin: $0)) }
+    }
+
+    /// - Parameter path: percent-encoded, optionally with a query.
+    /// - Throws: a `Refusal` with the broker's message if the status is not 200.
+    func json(_ method: String, _ path: String, _ body: ExactJSON? = nil) async throws -> ExactJSON {
+        var request = CommandRequest()
+        request.method = method
+        request.path = String(path.prefix { $0 != "?" })
+        request.query = String(path.drop { $0 != "?" }.dropFirst())
+        request.body = ByteSlice(Array((body?.compact ?? "").utf8))
+        let response = try await RouteCall(admin: self.admin).send(
+            request,
+            absence: "this broker has no schema registry; it must be one of Apus with apus.schema.registry.enable=true")
+        let json = try ExactJSON(response.body.array, else: .invalidData)
+        guard response.status != 200 else { return json }
+        throw Refusal(
+            status: Int(response.status), description: json["message"]?.string ?? "status \(response.status)")
+    }
+
+    struct Refusal: Error, CustomStringConvertible {
+        let status: Int
+        let description: String
+    }
+
+    /// A registry with one schema and all that it refers to.
+    func bundle(_ name: SchemaFrame.Name, _ catalog: SchemaCatalog) async throws -> (key: SchemaKey, registry: Registry)
+    {
+        let segment =
+            switch name {
+            case .id(let id): "\(id)"
+            case .guid(let guid): guid.hyphenated
+            }
+        let documents = (try await self.json("GET", "/apus/v1/schemas/bundles/\(segment)")["data"]?.elements ?? [])
+            .compactMap(VersionDocument.init)
+        guard let last = documents.last else {
+            throw Refusal(status: 404, description: "the schema with \(name) was not found")
+        }
+        var registry = Registry()
+        for record in try registry.take(try catalog.identified(documents, after: registry)).records {
+            registry.apply(record, at: registry.endOffset)
+        }
+        return (SchemaKey(last.version.id, in: last.key.subject.context), registry)
+    }
+
+    /// A source that blocks while it fetches a schema, so it must not run on the loop of this client.
+    var schemas: RecordContent.Schemas {
+        let catalog = SchemaCatalog()
+        let failures = Failures()
+        let decoder = RecordDecoder(catalog) { name throws(SchemaError) in
+            if let error = failures.byName.withLock({ $0[name] }) { throw error }
+            do {
+                return try OneShot.run { try await self.bundle(name, catalog) }
+            } catch {
+                let failure = SchemaError(.invalidData, "\(error)")
+                let isFinal = (error as? Refusal).map { [403, 404].contains($0.status) } ?? false
+                if !isFinal { failures.outage.withLock { $0 = "cannot get the schema with \(name): \(error)" } }
+                failures.byName.withLock { known in
+                    if known.count >= Failures.countMax { known = [:] }
+                    known[name] = failure
+                }
+                throw failure
+            }
+        }
+        return RecordContent.Schemas(decoder: decoder) { failures.outage.withLock { $0 } }
+    }
+
+    private final class Failures: Sendable {
+        static let countMax = 10_000
+        /// Keys of 64 bits begin like a schema id, and would each cost a request.
+        let byName = Mutex<[SchemaFrame.Name: SchemaError]>([:])
+        let outage = Mutex<String?>(nil)
+    }
+}

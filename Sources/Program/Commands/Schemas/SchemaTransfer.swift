@@ -1,0 +1,258 @@
+import ApusCore
+import CommandLineArguments
+import EventLoop
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import ManagementAPI
+import SchemaCatalog
+import SchemaLanguage
+import SchemaRegistry
+import WebClient
+
+/// `apus schemas import` and `export`: moving from another registry, and back.
+enum SchemaTransfer {
+    static let importDeclaration = CommandDeclaration(
+        "import", "Take over another registry with its ids. Shows what would change; --execute changes it.",
+        discussion: """
+            Versions, deletions, configs and texts stay as they are; modes are not copied. It can be repeated. It changes \
+            nothing if an id or a version means another schema here.
+            """,
+        options: [
+            OptionDeclaration(
+                "--topic", short: "-t", value: "NAME", "The other registry's topic in this cluster; default: _schemas."),
+            OptionDeclaration("--from-url", value: "URL", "The other registry's API, in place of its topic."),
+            OptionDeclaration(
+                "--login-file", value: "FILE", completion: .files, "A file with USER:PASSWORD for that URL."),
+            OptionDeclaration(
+                "--ca-file", value: "FILE", completion: .files, "The certificate authorities for that URL, as PEM."),
+            .flag("--execute", "Import."),
+        ] + RouteCall.options, exclusive: [["--topic", "--from-url"]])
+
+    static let exportDeclaration = CommandDeclaration(
+        "export", "Write all versions and configs to an empty topic, from which Confluent's registry starts.",
+        options: [
+            OptionDeclaration(
+                "--topic", short: "-t", value: "NAME", "The topic, which is created if necessary; default: _schemas.")
+        ] + RouteCall.options)
+
+    /// Of one request. The records of its change must fit into a batch.
+    private static let partBytesMax = 2 << 20
+    private static let partCountMax = 1000
+
+    // MARK: - Importing
+
+    static func runImport(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let remote = try parsed.value("--from-url").map { try self.read(url: $0, parsed) }
+        let topic = parsed.value("--topic") ?? ForeignLog.topic
+        let (log, changes) = try RegistryCall.run(parsed) { call in
+            let log = if let remote { remote } else { try await self.read(topic: topic, call.admin) }
+            if log.highestIDs.isEmpty, log.configs.isEmpty, let omission = log.omissions.min() {
+                throw CommandFailure("topic '\(topic)' has no records of a schema registry. \(omission)")
+            }
+            let requests = self.requests(for: log)
+            var changes = (versions: Int64(0), configs: Int64(0))
+            // The preview comes first also with --execute, so that a difference in the last part stops the first.
+            for request in requests {
+                let answer = try await call.json(
+                    "POST", "/apus/v1/schemas/import", .object(request + [.init("dry_run", .boolean(true))]))
+                changes.versions += answer["versions"]?.integer ?? 0
+                changes.configs += answer["configs"]?.integer ?? 0
+            }
+            for request in requests where parsed.has("--execute") {
+                _ = try await call.json("POST", "/apus/v1/schemas/import", .object(request))
+            }
+            return (log, changes)
+        }
+        for omission in log.omissions.sorted().prefix(20) { terminal.complain(omission) }
+        let counts =
+            "\(changes.versions) of \(AdminOutput.counted(log.versions.count, "version")) and \(changes.configs) of \(AdminOutput.counted(log.configs.count, "config"))"
+        SchemasCommand.finish(
+            .object([
+                .init("executed", .boolean(parsed.has("--execute"))), .init("versions", .number("\(changes.versions)")),
+                .init("configs", .number("\(changes.configs)")),
+            ]),
+            [
+                parsed.has("--execute")
+                    ? "Imported \(counts)." : "\(counts) are new or have changed. Use --execute to import them."
+            ], parsed, terminal)
+        return 0
+    }
+
+    /// The ids are reserved first, so that an import that is cut short leaves none to a new schema.
+    private static func requests(for log: ForeignLog) -> [[ExactJSON.Member]] {
+        let highest = log.highestIDs.sorted { $0.key < $1.key }.map {
+            ExactJSON.Member($0.key.text, .number("\($0.value)"))
+        }
+        let configs = log.configs.sorted { $0.key < $1.key }.map { $0.value.json(of: $0.key) }
+        let versions = self.parts(of: log.documents, size: \.schema.size).map {
+            [ExactJSON.Member("versions", .array($0.map(\.json)))]
+        }
+        return [[.init("highest_ids", .object(highest))]] + versions
+            + self.parts(of: configs) { _ in 2000 }.map { [.init("configs", .array($0))] }
+    }
+
+    private static func parts<Item>(of items: [Item], bytesMax: Int = Self.partBytesMax, size: (Item) -> Int)
+        -> [[Item]]
+    {
+        var parts: [[Item]] = []
+        var bytes = 0
+        for item in items {
+            bytes += size(item)
+            if bytes > bytesMax || parts.last?.count ?? .max >= self.partCountMax {
+                parts.append([])
+                bytes = size(item)
+            }
+            parts[parts.count - 1].append(item)
+        }
+        return parts
+    }
+
+    private static func read(topic: String, _ admin: Admin) async throws -> ForeignLog {
+        guard let count = try await admin.topics([topic]).first?.partitions.count else {
+            throw CommandFailure(
+                "topic '\(topic)' does not exist; name the other registry's with --topic, or use --from-url")
+        }
+        guard count == 1 else {
+            throw CommandFailure("topic '\(topic)' has \(count) partitions, and that of a registry has one")
+        }
+        return try await admin.cluster.fold(
+            TopicPartition(topic: topic, partition: 0), into: ForeignLog(), timeout: .seconds(600)
+        ) {
+            $0.add(key: $1.key?.array ?? [], value: $1.value?.array, at: $1.offset)
+        }
+    }
+
+    private static func read(url: String, _ parsed: ParsedCommand) throws -> ForeignLog {
+        guard WebAddress(url) != nil else { throw parsed.invalid("--from-url", "a URL such as http://localhost:8081") }
+        let login = try parsed.value("--login-file").map { try AdminInput.text(of: $0).trimmed }
+        /// Nil for 404.
+        func get(_ path: String) throws -> ExactJSON? {
+            var request = WebRequest(url: (url.hasSuffix("/") ? String(url.dropLast()) : url) + path)
+            request.timeout = .seconds(60)
+            request.responseBytesMax = 64 << 20
+            request.authorities = parsed.value("--ca-file").map { .file($0) } ?? .system
+            request.headers["Authorization"] = login.map {
+                "Basic " + String(decoding: Base64.encode(Array($0.utf8)), as: UTF8.self)
+            }
+            let response = try request.sendAndWait()
+            guard response.status == 200 || response.status == 404 else {
+                throw CommandFailure("the other registry answers \(path) with status \(response.status)")
+            }
+            return response.status == 404 ? nil : try ExactJSON(response.body.array, else: .invalidData)
+        }
+        guard let subjects = try get("/subjects?deleted=true")?.elements?.compactMap(\.string) else {
+            throw CommandFailure("\(url) is not a schema registry: it has no list at /subjects")
+        }
+        var log = ForeignLog()
+        log.configure(Subject(name: ""), try get("/config"))
+        for subject in subjects {
+            let path = "/subjects/\(subject.percentEncoded)/versions"
+            let live = Set(try get(path)?.elements?.compactMap(\.int32) ?? [])
+            for number in try get("\(path)?deleted=true")?.elements?.compactMap(\.int32) ?? [] {
+                guard var document = try get("\(path)/\(number)?deleted=true").flatMap(VersionDocument.init) else {
+                    throw CommandFailure("the other registry does not return version \(number) of '\(subject)'")
+                }
+                document.version.isDeleted = !live.contains(number)
+                log.add(document)
+            }
+            log.configure(Subject(subject), try get("/config/\(subject.percentEncoded)"))
+        }
+        for scope in Set(subjects.map { Subject($0).wholeContext }) where scope.context != Subject.defaultContext {
+            let config = try get("/config/\(scope.description.percentEncoded)")
+            // A context without a config answers with the default.
+            if config != .object([.init("compatibilityLevel", .text("BACKWARD"))]) { log.configure(scope, config) }
+        }
+        // Records may have the ids of schemas that were deleted permanently.
+        if let id = log.highestIDs[Subject.defaultContext],
+            let highest = try get("/schemas/ids/\(id)?fetchMaxId=true")?["maxId"]?.int32
+        {
+            log.reserve(through: highest, in: Subject.defaultContext)
+        }
+        return log
+    }
+
+    // MARK: - Exporting
+
+    static func runExport(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let topic = parsed.value("--topic") ?? ForeignLog.topic
+        let log = try RegistryCall.run(parsed) { call in
+            guard try await call.json("GET", "/mode")["mode"]?.string == RegistrySettings.Mode.readOnly.rawValue else {
+                throw CommandFailure(
+                    "the registry could hand out ids during and after the export; first set its mode READONLY, with PUT /mode"
+                )
+            }
+            var log = ForeignLog()
+            for config in try await call.json("GET", "/apus/v1/schemas/configs")["data"]?.elements ?? [] {
+                log.configure(Subject(config["subject"]?.string ?? ""), config)
+            }
+            var count = 0
+            while let page = try await call.json("GET", "/schemas?deleted=true&limit=10&offset=\(count)").elements,
+                !page.isEmpty
+            {
+                for document in page.compactMap(VersionDocument.init) { log.add(document) }
+                count += page.count
+            }
+            if let last = log.highestIDs[Subject.defaultContext],
+                let highest = try await call.json("GET", "/schemas/ids/\(last)?fetchMaxId=true")["maxId"]?.int32
+            {
+                log.reserve(through: highest, in: Subject.defaultContext)
+            }
+            try await self.write(log, to: topic, call.admin)
+            return log
+        }
+        SchemasCommand.finish(
+            .object([
+                .init("versions", .number("\(log.versions.count)")), .init("configs", .number("\(log.configs.count)")),
+            ]),
+            [
+                "Wrote \(AdminOutput.counted(log.versions.count, "version")) and \(AdminOutput.counted(log.configs.count, "config")) to \(topic)."
+            ], parsed, terminal)
+        return 0
+    }
+
+    private static func write(_ log: ForeignLog, to name: String, _ admin: Admin) async throws {
+        if try await admin.topics([name]).isEmpty {
+            var draft = TopicDraft(name, partitionCount: 1)
+            draft.settings = [
+                .init(name: "cleanup.policy", value: "compact"), .init(name: "max.message.bytes", value: "8388608"),
+            ]
+            try await admin.createTopic(draft)
+            try await admin.waitForLeaders(of: name, partitionCount: 1)
+        }
+        let partition = TopicPartition(topic: name, partition: 0)
+        guard try await admin.listOffsets([partition: .latest])[partition]?.offset == 0 else {
+            throw CommandFailure("topic '\(name)' has records; choose an empty one with --topic")
+        }
+        let policy = try await admin.setting("cleanup.policy", of: [name])[name]
+        guard try await admin.topics([name]).first?.partitions.count == 1, policy == "compact" else {
+            throw CommandFailure(
+                "the topic of a registry needs one partition and cleanup.policy=compact; choose another one than '\(name)'"
+            )
+        }
+        for part in self.parts(of: log.records, bytesMax: 512 << 10, size: { $0.key.utf8.count + $0.value.utf8.count })
+        {
+            var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+            for (key, value) in part {
+                builder.append(
+                    timestamp: WallClock.now(), key: ByteSlice(Array(key.utf8)), value: ByteSlice(Array(value.utf8)))
+            }
+            var request = ProduceRequest()
+            request.acks = -1
+            request.timeoutMs = 30_000
+            request.topicData = [.init()]
+            request.topicData[0].name = name
+            request.topicData[0].partitionData = [.init()]
+            request.topicData[0].partitionData[0].records = .bytes(
+                try builder.finish(scratch: CompressionScratch()) ?? .empty)
+            let leader = try await admin.leaders(of: [partition])[partition] ?? .none
+            // A repeated batch does no harm, because each record sets its key.
+            let response = try await admin.cluster.request(request, newest: 12, to: .broker(leader))
+            let code = response.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError
+            guard code == .noError else {
+                throw ClientError.refused(code, nil, "writing to '\(name)'; delete it and export again")
+            }
+        }
+    }
+}

@@ -1,0 +1,16 @@
+import ApusCore
+
+extension SeedPlan {
+    /// One seed of eight with local topics has a schema registry. All its nodes come back.
+    mutating func drawSchemas(_ tree: RandomTree) {
+        var random = tree.generator
+        guard Int.random(in: 0..<8, using: &random) == 0, !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil,
+            self.obstaclePause == nil
+        else { return }
+        self.takeTime()
+        self.hasSchemas = true
+        self.dead = []
+        self.shape.properties["apus.schema.registry.enable"] = "true"
+        self.shape.properties["offsets.topic.replication.factor"] = "\(min(3, self.shape.brokers.count))"
+    }
+}

@@ -1,0 +1,123 @@
+import ApusCore
+import ClusterMetadata
+import Coordinators
+import EventLoop
+import SchemaLanguage
+import SchemaRegistry
+
+/// Registers, deletes and reads schemas on random brokers, with the calls that the registry's routes make.
+///
+/// No id may ever be seen with two schemas. Unless a disk has lost records, an acknowledged id is found by each later read,
+/// and in the end in the copy of each broker.
+package final class SchemaWorkload: Workload, @unchecked Sendable {
+    // Unchecked: only the thread that runs the world uses it.
+
+    package let name = "schemas"
+    private let context: WorkloadContext
+    private var random: SeededRandom
+    private var isWinding = false
+    private var schemaCount = 0
+    /// What any response or copy has shown.
+    private var texts: [Int32: String] = [:]
+    /// The acknowledged ids under the subject that is never deleted.
+    private var kept: [Int32] = []
+
+    private static let keptSubject = Subject(name: "kept")
+    private static let passingSubject = Subject(name: "passing")
+    private static let pauseMax = Interval.milliseconds(200)
+
+    package init(_ context: WorkloadContext) {
+        self.context = context
+        self.random = context.random("schemas")
+    }
+
+    package func begin() {
+        let pause = Interval(nanoseconds: Int64.random(in: 1...Self.pauseMax.nanoseconds, using: &self.random))
+        self.context.world.schedule(
+            outsideOfHosts: { [weak self] in
+                guard let self, !self.isWinding else { return }
+                self.act()
+                self.begin()
+            }, after: pause)
+    }
+
+    package func windDown() { self.isWinding = true }
+
+    package var isQuiet: Bool { self.lagging.isEmpty }
+
+    package var unfinished: String { "the registry's copies on brokers \(self.lagging) lack acknowledged schemas" }
+
+    private var brokers: [SimulatedNode] {
+        self.context.cluster.shape.brokers.map { self.context.cluster.node($0.id) }.filter { $0.schemas != nil }
+    }
+
+    private var lagging: [NodeID] {
+        self.brokers.filter { node in
+            node.schemas.flatMap { self.missingID(in: $0.service.copy, among: self.kept) } != nil
+        }.map(\.id)
+    }
+
+    private func act() {
+        let choice = Int.random(in: 0..<8, using: &self.random)
+        // A change goes to a broker that takes itself for the leader, which it may no longer be.
+        let candidates = self.brokers.filter { choice >= 5 || $0.schemas?.service.leader == $0.id }
+        guard let (service, loop) = candidates.randomElement(using: &self.random)?.schemas else { return }
+        loop.execute {
+            switch choice {
+            case 0, 1: self.register(under: Self.keptSubject, service)
+            case 2, 3: self.register(under: Self.passingSubject, service)
+            case 4: self.deletePassing(service)
+            default: self.read(service)
+            }
+        }
+    }
+
+    private func register(under subject: Subject, _ service: RegistryService) {
+        self.schemaCount += 1
+        var schema = StoredSchema(format: .avro, text: "schema \(self.schemaCount)")
+        schema.fingerprint = KafkaUUID(high: 1, low: UInt64(self.schemaCount))
+        schema.guid = schema.fingerprint
+        service.change { [schema] registry throws(RegistryError) in
+            try registry.register(Registration(schema, under: subject, checkedAgainst: registry))
+        } completion: { [schema] result in
+            guard case .success(let version?) = result else { return }
+            self.context.world.note(.client, "\(schema.text) has id \(version.id)")
+            self.saw(version.id, schema.text)
+            if subject == Self.keptSubject { self.kept.append(version.id) }
+        }
+    }
+
+    private func deletePassing(_ service: RegistryService) {
+        service.change { registry throws(RegistryError) in
+            let isHidden = registry.versions(of: Self.passingSubject).allSatisfy(\.isDeleted)
+            return try registry.delete(Self.passingSubject, permanently: isHidden)
+        } completion: { _ in
+        }
+    }
+
+    private func read(_ service: RegistryService) {
+        self.saw(service.copy)
+        service.current(isConfirmed: true) { [before = self.kept] result in
+            guard case .success(let registry) = result else { return }
+            self.saw(registry)
+            guard let id = self.missingID(in: registry, among: before) else { return }
+            self.context.watch.report(
+                Violation(.keptSchemas, "a read does not find id \(id), which was acknowledged before"))
+        }
+    }
+
+    private func missingID(in registry: Registry, among ids: [Int32]) -> Int32? {
+        self.context.cluster.faultModel.hasDamaged ? nil : ids.first { registry[SchemaKey($0)] == nil }
+    }
+
+    private func saw(_ registry: Registry) {
+        for version in [Self.keptSubject, Self.passingSubject].flatMap(registry.versions(of:)) {
+            if let schema = registry[SchemaKey(version.id)] { self.saw(version.id, schema.text) }
+        }
+    }
+
+    private func saw(_ id: Int32, _ text: String) {
+        guard let earlier = self.texts.updateValue(text, forKey: id), earlier != text else { return }
+        self.context.watch.report(Violation(.oneSchema, "id \(id) has meant \(earlier), and now means \(text)"))
+    }
+}

@@ -1,0 +1,196 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import KafkaClient
+import ManagementAPI
+import Networking
+import RegularExpressions
+import ServiceContext
+import Synchronization
+
+/// A consumer of REST Proxy v2. It has positions and a place in its group, and holds no records. Thread-safe.
+final class ConsumerInstance: Sendable {
+    struct Settings: Sendable {
+        var format = EmbeddedFormat.binary
+        var reset = ConsumerConfiguration.Reset.latest
+        var commitsAutomatically = true
+        var readsCommitted = false
+        /// Of a poll that names none.
+        var wait = Interval.seconds(1)
+    }
+
+    enum Source: Sendable {
+        case nothing
+        case topics([String])
+        case pattern(RegularExpression)
+        case partitions([TopicPartition])
+    }
+
+    private struct State {
+        var source = Source.nothing
+        var member: InstanceMember?
+        /// Of the member's assignment that `positions` has.
+        var assignment = 0
+        var positions = InstancePositions()
+        var isClosed = false
+
+        mutating func followMember() {
+            guard let standing = self.member?.standing, standing.number != self.assignment else { return }
+            self.assignment = standing.number
+            self.positions.assign(standing.partitions, keepsPositions: false)
+        }
+    }
+
+    let group: String
+    let settings: Settings
+    private let clients: ServiceClients
+    private let state = Mutex(State())
+
+    static let topicsMax = 1000
+
+    init(group: String, _ settings: Settings, clients: ServiceClients) {
+        self.group = group
+        self.settings = settings
+        self.clients = clients
+    }
+
+    /// The subscribed topics.
+    var topics: [String] { self.state.withLock { $0.member?.topics ?? [] } }
+
+    var positions: InstancePositions {
+        self.state.withLock { state in
+            state.followMember()
+            return state.positions
+        }
+    }
+
+    // MARK: - What it reads
+
+    /// - Throws: 409 if the instance reads from another kind of source.
+    func read(from source: Source, _ call: Call) async throws(APIError) {
+        await self.commitIfAlone(call)
+        try self.state.withLock { state throws(APIError) in
+            switch (state.source, source) {
+            case (.nothing, _), (_, .nothing), (.topics, .topics), (.pattern, .pattern), (.partitions, .partitions):
+                break
+            default:
+                throw APIError(
+                    status: 409, code: 40903,
+                    "An instance has either topics, a pattern or assignments. Delete its subscription first.")
+            }
+            state.source = source
+        }
+        try await self.rejoinIfNeeded(call)
+    }
+
+    /// Follows the topics that match the pattern. After a failure of the member, it throws once, and the next call joins again.
+    func rejoinIfNeeded(_ call: Call) async throws(APIError) {
+        let (former, failure) = try self.state.withLock { state throws(APIError) -> (InstanceMember?, ClientError?) in
+            let topics = state.isClosed ? [] : try Self.topics(of: state.source, call)
+            let failure = state.member?.standing.failure
+            let hasChanged = topics != state.member?.topics ?? [] || failure != nil
+            let former = hasChanged ? state.member.take() : nil
+            if hasChanged, !topics.isEmpty, failure == nil {
+                state.member = InstanceMember(of: self.group, topics: topics, self.clients.makeClient(as: call.caller))
+            }
+            if case .partitions(let partitions) = state.source {
+                if partitions != state.positions.partitions { state.positions.assign(partitions, keepsPositions: true) }
+            } else if hasChanged || state.member == nil {
+                state.assignment = 0
+                state.positions.assign([], keepsPositions: false)
+            }
+            return (former, former?.topics == topics ? failure : nil)
+        }
+        if let former { await awaitCompletion(ifDropped: ()) { done in former.leave { done(()) } } }
+        if let failure { throw failure.apiError }
+    }
+
+    private static func topics(of source: Source, _ call: Call) throws(APIError) -> [String] {
+        switch source {
+        case .nothing, .partitions: return []
+        case .topics(let names): return names
+        case .pattern(let pattern):
+            let names = call.node.image.topicIDs.keys.filter {
+                !InternalTopic.isInternal($0) && pattern.matches($0) && call.allows(.read, on: .topic, $0)
+            }
+            guard names.count <= Self.topicsMax else {
+                throw APIError(status: 422, "The pattern matches more than \(Self.topicsMax) topics. Narrow it.")
+            }
+            return names.sorted()
+        }
+    }
+
+    /// Leaves the group for good.
+    func close(completion: @escaping @Sendable () -> Void) {
+        let member = self.state.withLock { state in
+            state.isClosed = true
+            state.source = .nothing
+            state.positions.assign([], keepsPositions: false)
+            return state.member.take()
+        }
+        if let member { member.leave(completion: completion) } else { completion() }
+    }
+
+    // MARK: - Positions
+
+    func seek(_ offsets: [TopicPartition: Offset]) throws(APIError) {
+        try self.state.withLock { state throws(APIError) in
+            state.followMember()
+            do throws(InstancePositions.Unassigned) {
+                try state.positions.seek(offsets)
+            } catch {
+                throw APIError(
+                    status: 409, code: 40903,
+                    "\(error.partition) is not assigned to the instance. After a subscription, fetch records until it is."
+                )
+            }
+        }
+    }
+
+    /// See `InstancePositions.advance`. With automatic commits, what a poll returns counts as consumed.
+    func advance(_ progress: InstancePositions.Progress) -> Bool {
+        self.state.withLock { state in
+            state.followMember()
+            guard state.positions.advance(progress) else { return false }
+            if self.settings.commitsAutomatically, let member = state.member {
+                member.consumed(progress.positions.mapValues(\.offset), inAssignment: state.assignment)
+                state.positions.committed(at: state.positions.revision)
+            }
+            return true
+        }
+    }
+
+    /// The automatic commit of an instance that has assignments, and so no member that would commit.
+    func commitIfAlone(_ call: Call) async {
+        guard self.settings.commitsAutomatically,
+            self.state.withLock({ $0.member == nil && $0.positions.hasUncommitted })
+        else { return }
+        do {
+            try await self.commit(nil, Admin(call.admin.cluster, timeout: .seconds(1)))
+        } catch {
+            // As in Kafka's consumer, a failed automatic commit does not keep records back. The next one makes up for it.
+        }
+    }
+
+    /// - Parameter given: nil for all that polls have returned.
+    func commit(_ given: [TopicPartition: Offset]?, _ admin: Admin) async throws(APIError) {
+        let (offsets, revision, identity) = self.state.withLock { state in
+            let identity = state.member?.standing.identity
+            state.followMember()
+            return (given ?? state.positions.offsetsToCommit(), state.positions.revision, identity)
+        }
+        guard let offsets else { throw Self.fenced }
+        guard !offsets.isEmpty else { return }
+        do {
+            try await admin.commitOffsets(offsets, of: self.group, as: identity)
+        } catch {
+            let codes: [ErrorCode] = [.unknownMemberID, .illegalGeneration, .rebalanceInProgress]
+            throw codes.contains { error.code == .refused($0) } ? Self.fenced : error.apiError
+        }
+        if given == nil { self.state.withLock { $0.positions.committed(at: revision) } }
+    }
+
+    private static let fenced = APIError(
+        status: 409, code: 40903,
+        "Nothing is committed, because the group has rebalanced or has other members. Fetch records, and commit again.")
+}

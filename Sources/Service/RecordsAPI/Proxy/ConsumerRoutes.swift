@@ -1,0 +1,327 @@
+import ApusCore
+import Authorization
+import KafkaClient
+import ManagementAPI
+import Networking
+import RegularExpressions
+import SchemaAPI
+
+/// `/consumers` of REST Proxy v2.
+struct ConsumerRoutes: Sendable {
+    let instances: ConsumerInstances
+    let threads: SearchThreads
+    let schemas: RegistryAccess
+
+    var all: [Route] {
+        [
+            self.create, self.delete, self.subscribe, self.subscription, self.unsubscribe, self.assign,
+            self.assignments, self.seek,
+            self.seek(to: .earliest, "beginning", id: "proxySeekToBeginning"),
+            self.seek(to: .latest, "end", id: "proxySeekToEnd"),
+            self.commit, self.committed, self.records,
+        ]
+    }
+
+    private static let path = "/consumers/{group_name}/instances/{instance}"
+    private static let partitionsMax = 10_000
+    private static let waitMax = 60_000
+
+    private static let partitions = Input<TopicPartition>.object("ProxyTopicPartition") { o in
+        let topic = o.field("topic", .topic)
+        let partition = o.field("partition", .partition)
+        return { TopicPartition(topic: $0[topic], partition: $0[partition]) }
+    }.list(0...Self.partitionsMax)
+
+    private static let offsets = Input<(TopicPartition, Offset)>.object("ProxyOffset") { o in
+        let topic = o.field("topic", .topic)
+        let partition = o.field("partition", .partition)
+        let offset = o.field("offset", .int64(0...Int64.max - 1))
+        _ = o.field("metadata", optional: .text(0...0), "It must be empty, because it is not stored.")
+        return { (TopicPartition(topic: $0[topic], partition: $0[partition]), Offset($0[offset])) }
+    }.list(0...Self.partitionsMax).map { Dictionary($0) { $1 } }
+
+    private static let partitionOutput = Output<TopicPartition>.groupPartition
+
+    /// A route of one instance. Its handler runs while the instance is in use.
+    private func route<Value>(
+        _ method: Route.Method, _ tail: String, id: String, _ summary: String, returning output: Output<Value>?,
+        _ declare: (inout RouteDeclaration) -> @Sendable (ConsumerInstance, Call) async throws -> Value
+    ) -> Route {
+        Route(proxy: method, Self.path + tail, id: id, summary) { r in
+            let name = r.instanceName()
+            let handle = declare(&r)
+            let run = { @Sendable (call: Call) in
+                try await self.instances.use(name(call), call) {
+                    try await handle($0, call)
+                }
+            }
+            return if let output { r.returns(output, run) } else { r.returnsNothing { _ = try await run($0) } }
+        }
+    }
+
+    private func change(
+        _ method: Route.Method, _ tail: String, id: String, _ summary: String,
+        _ declare: (inout RouteDeclaration) -> @Sendable (ConsumerInstance, Call) async throws -> Void
+    ) -> Route {
+        self.route(method, tail, id: id, summary, returning: nil, declare)
+    }
+
+    // MARK: - Instances
+
+    private var create: Route {
+        let output = Output<(name: String, uri: String)>.object("ProxyInstance") { o in
+            o.field("instance_id", .string) { $0.name }
+            o.field("base_uri", .string, "All requests for the instance must reach this broker.") { $0.uri }
+        }
+        return Route(
+            proxy: .post, "/consumers/{group_name}", id: "proxyCreateConsumer",
+            "Create a consumer instance on this broker."
+        ) { r in
+            let group = r.path("group_name", .text(1...Int(Int16.max)))
+            let name = r.field("name", optional: .text(1...255), "Default: a random one.")
+            let id = r.field("id", optional: .text(1...255), "The same as name.")
+            let settings = Self.settings(&r)
+            return r.returns(output) { call in
+                try call.require(.read, on: .group, call[group])
+                var random = SystemRandomNumberGenerator()
+                let chosen = call[name] ?? call[id] ?? "rest-consumer-\(KafkaUUID.random(using: &random))"
+                try self.instances.create(.init(chosen, in: call[group], call), settings(call), call)
+                return (
+                    chosen, "\(call.baseURL)/consumers/\(call[group].percentEncoded)/instances/\(chosen.percentEncoded)"
+                )
+            }
+        }
+    }
+
+    private static func settings(_ r: inout RouteDeclaration) -> @Sendable (Call) -> ConsumerInstance.Settings {
+        let usual = ConsumerInstance.Settings()
+        let formats = EmbeddedFormat.allCases.map { (key: $0.rawValue.uppercased(), value: $0) }
+        let format = r.field(
+            "format", .among(formats, ignoresCase: true), default: usual.format, "In any case; default: binary.")
+        let resets = Input<ConsumerConfiguration.Reset>.oneOf([
+            "earliest": .earliest, "latest": .latest, "none": .none, "smallest": .earliest, "largest": .latest,
+        ])
+        let reset = r.field("auto.offset.reset", resets, default: usual.reset, "Default: latest.")
+        // Clients send booleans and numbers also as strings.
+        let flag = Input<JSONValue>.json.map { json throws(APIError) in
+            guard let value = Bool((json.string ?? json.text).lowercased()) else {
+                throw .invalid("must be true or false")
+            }
+            return value
+        }
+        let commits = r.field("auto.commit.enable", optional: flag, "Default: true.")
+        let kafkasCommits = r.field("enable.auto.commit", optional: flag, "The same.")
+        let isolation = r.field(
+            "isolation.level", .oneOf(["read_committed": true, "read_uncommitted": false]),
+            default: usual.readsCommitted,
+            "Default: read_uncommitted.")
+        let wait = r.field(
+            "consumer.request.timeout.ms", .int64(0...Int64(Int32.max)), default: usual.wait.milliseconds,
+            "How long a fetch without timeout waits; default: 1000, at most \(Self.waitMax).")
+        _ = r.field(
+            "fetch.min.bytes", optional: .int64(-1...1), "At most 1: a fetch returns as soon as it has a record.")
+        return { call in
+            ConsumerInstance.Settings(
+                format: call[format], reset: call[reset],
+                commitsAutomatically: call[commits] ?? call[kafkasCommits] ?? true,
+                readsCommitted: call[isolation], wait: .milliseconds(call[wait]))
+        }
+    }
+
+    private var delete: Route {
+        Route(
+            proxy: .delete, Self.path, id: "proxyDeleteConsumer", "Delete a consumer instance, which leaves its group."
+        ) { r in
+            let name = r.instanceName()
+            return r.returnsNothing { call in
+                let instance = try self.instances.remove(name(call))
+                await instance.commitIfAlone(call)
+                await awaitCompletion(ifDropped: ()) { done in instance.close { done(()) } }
+            }
+        }
+    }
+
+    // MARK: - Subscriptions and assignments
+
+    private var subscribe: Route {
+        self.change(.post, "/subscription", id: "proxySubscribe", "Subscribe to topics, or to a pattern.") { r in
+            let topics = r.field("topics", optional: .topic.list(0...ConsumerInstance.topicsMax))
+            let expression = Input<String>.text(1...1000).map { text throws(APIError) in
+                guard let pattern = RegularExpression(text) else { throw .invalid("must be an RE2 expression") }
+                return pattern
+            }
+            let pattern = r.field("topic_pattern", optional: expression, "An RE2 expression that matches whole names.")
+            return { instance, call in
+                switch (call[topics], call[pattern]) {
+                case (let names?, nil):
+                    for name in names { try call.require(.read, on: .topic, name) }
+                    try await instance.read(from: names.isEmpty ? .nothing : .topics(Set(names).sorted()), call)
+                case (nil, let pattern?): try await instance.read(from: .pattern(pattern), call)
+                case (_, _):
+                    throw APIError(status: 409, code: 40903, "A subscription has either topics or topic_pattern.")
+                }
+            }
+        }
+    }
+
+    private var subscription: Route {
+        let output = Output<[String]>.object("ProxySubscription") { $0.field("topics", .string.list) { $0 } }
+        return self.route(
+            .get, "/subscription", id: "proxyGetSubscription", "List the subscribed topics.", returning: output
+        ) { _ in
+            { instance, _ in instance.topics }
+        }
+    }
+
+    private var unsubscribe: Route {
+        self.change(.delete, "/subscription", id: "proxyUnsubscribe", "Give up all topics and partitions.") { _ in
+            { try await $0.read(from: .nothing, $1) }
+        }
+    }
+
+    private var assign: Route {
+        self.change(.post, "/assignments", id: "proxyAssign", "Read these partitions, without joining the group.") {
+            r in
+            let partitions = r.field("partitions", Self.partitions)
+            return { instance, call in
+                let wanted = Set(call[partitions]).sorted()
+                for partition in wanted { _ = try call.proxiedTopic(of: partition) }
+                try await instance.read(from: wanted.isEmpty ? .nothing : .partitions(wanted), call)
+            }
+        }
+    }
+
+    private var assignments: Route {
+        let output = Output<[TopicPartition]>.object("ProxyAssignments") {
+            $0.field("partitions", Self.partitionOutput.list) { $0 }
+        }
+        return self.route(
+            .get, "/assignments", id: "proxyGetAssignments", "List the partitions of the instance.", returning: output
+        ) { _ in
+            { instance, _ in instance.positions.partitions }
+        }
+    }
+
+    // MARK: - Positions and offsets
+
+    private var seek: Route {
+        self.change(.post, "/positions", id: "proxySeek", "Set the offsets that the next fetch begins at.") { r in
+            let offsets = r.field("offsets", Self.offsets)
+            return { try $0.seek($1[offsets]) }
+        }
+    }
+
+    private func seek(to edge: StartPosition, _ name: String, id: String) -> Route {
+        self.change(.post, "/positions/\(name)", id: id, "Move to the \(name) of partitions.") { r in
+            let partitions = r.field("partitions", Self.partitions, "Empty for all of the instance.")
+            return { instance, call in
+                let wanted = call[partitions].isEmpty ? instance.positions.partitions : call[partitions]
+                for partition in wanted { _ = try call.proxiedTopic(of: partition) }
+                let found = try await call.admin.listOffsets(
+                    Dictionary(wanted.map { ($0, edge) }) { $1 }, readsCommitted: instance.settings.readsCommitted)
+                try instance.seek(found.mapValues(\.offset))
+            }
+        }
+    }
+
+    private var commit: Route {
+        self.route(.post, "/offsets", id: "proxyCommit", "Commit offsets.", returning: Self.partitionOutput.list) { r in
+            r.discussion = "The response is an empty list."
+            let offsets = r.field(
+                "offsets", optional: Self.offsets,
+                "Of the last records that are processed; the group gets the next ones. Default: all that were fetched.")
+            return { instance, call in
+                try await instance.commit(
+                    call[offsets].flatMap { $0.isEmpty ? nil : $0.mapValues { $0 + 1 } }, call.admin)
+                return []
+            }
+        }
+    }
+
+    private var committed: Route {
+        let entry = Output<(TopicPartition, Offset)>.object("ProxyCommittedOffset") { o in
+            o.include(Self.partitionOutput) { $0.0 }
+            o.field("offset", .number64) { $0.1.rawValue }
+            o.field("metadata", .string, "Always empty.") { _ in "" }
+        }
+        let output = Output<[(TopicPartition, Offset)]>.object("ProxyCommittedOffsets") {
+            $0.field("offsets", entry.list) { $0 }
+        }
+        let body = Input<[TopicPartition]>.object("ProxyPartitions") { o in
+            let partitions = o.field("partitions", Self.partitions)
+            return { $0[partitions] }
+        }
+        return self.route(
+            .get, "/offsets", id: "proxyGetCommitted", "Get the committed offsets of the group.", returning: output
+        ) { r in
+            r.discussion = "A body with partitions, as for an assignment, selects some."
+            return { instance, call in
+                let bytes = try await call.exchange.readBody()
+                let wanted = bytes.isEmpty ? nil : Set(try body.value(of: bytes))
+                return try await call.admin.committedOffsets(of: instance.group)
+                    .filter { $0.value >= 0 && wanted?.contains($0.key) != false }.sorted { $0.key < $1.key }.map {
+                        ($0, $1)
+                    }
+            }
+        }
+    }
+
+    // MARK: - Records
+
+    private var records: Route {
+        let json = Output<[UInt8]>(schema: .anything) { $1.raw($0) }
+        let output = Output<InstancePoll.Polled>.object("ProxyConsumerRecord") { o in
+            o.field("topic", .string) { $0.topic }
+            o.field("key", json) { $0.key }
+            o.field("value", json) { $0.value }
+            o.field("partition", .partition) { $0.partition }
+            o.field("offset", .number64) { $0.offset.rawValue }
+        }
+        return Route(proxy: .get, Self.path + "/records", id: "proxyFetch", "Fetch the next records.") { r in
+            let name = r.instanceName()
+            let timeout = r.query(
+                "timeout", .int(-1...Int(Int32.max)), default: -1, "The milliseconds to wait for a record.")
+            let size = r.query(
+                "max_bytes", .int64(-1...Int64.max), default: -1,
+                "Of the keys and values, and 200 for each record. The first record may be larger.")
+            let reply = r.response(output.list)
+            return r.handles { call in
+                guard call.exchange.method == "GET" else {
+                    throw APIError(status: 405, "HEAD would consume records. Use GET.")
+                }
+                let records = try await self.instances.use(name(call), call) { instance in
+                    let wait = call[timeout] < 0 ? instance.settings.wait : .milliseconds(Int64(call[timeout]))
+                    return try await self.poll(instance, bytesMax: call[size], waiting: wait, call)
+                }
+                // The server may replace a whole response to GET by an error, but not a streamed one.
+                try await call.begin(reply)
+                try await call.write(output.list.bytes(records))
+            }
+        }
+    }
+
+    private func poll(_ instance: ConsumerInstance, bytesMax: Int64, waiting wait: Interval, _ call: Call) async throws
+        -> [InstancePoll.Polled]
+    {
+        let format = instance.settings.format
+        let accepted = EmbeddedFormat.named(in: call.exchange.header("accept"))
+        guard accepted.isEmpty || accepted.contains(format) else {
+            throw APIError(
+                status: 406, code: 40601, "The instance has the format \(format.rawValue). Accept \(format.mediaType).")
+        }
+        let limit = Int64(FoundRecord.responseBytesMax)
+        let poll = InstancePoll(
+            instance: instance, bytesMax: Int(bytesMax > 0 ? min(bytesMax, limit) : limit), threads: self.threads,
+            schemas: self.schemas, call: call)
+        return try await poll.run(waiting: min(wait, .milliseconds(Int64(Self.waitMax))))
+    }
+}
+
+extension RouteDeclaration {
+    /// Declares the group and the instance in the path.
+    fileprivate mutating func instanceName() -> @Sendable (Call) -> ConsumerInstances.Name {
+        let group = self.path("group_name", .string)
+        let name = self.path("instance", .string)
+        return { ConsumerInstances.Name($0[name], in: $0[group], $0) }
+    }
+}

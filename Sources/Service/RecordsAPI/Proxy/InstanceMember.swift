@@ -1,0 +1,87 @@
+import ApusCore
+import EventLoop
+import KafkaClient
+import Synchronization
+
+/// Keeps a consumer instance in its group between requests. It reads no records. Thread-safe.
+final class InstanceMember: GroupConsumerHandler {
+    struct Standing: Sendable {
+        /// It changes with each assignment, and when one ends.
+        var number = 0
+        var partitions: [TopicPartition] = []
+        /// Nil until the first assignment.
+        var identity: GroupMemberIdentity?
+        /// Why the member has ended, if it has not left.
+        var failure: ClientError?
+    }
+
+    private struct State {
+        var standing = Standing()
+        /// Nil when the member has ended.
+        var consumer: GroupConsumer?
+        var whenEnded: [@Sendable () -> Void] = []
+    }
+
+    let topics: [String]
+    private let cluster: ClusterClient
+    private let state = Mutex(State())
+
+    /// Joins the group. `leave` must follow.
+    ///
+    /// - Parameter cluster: acts as the owner of the instance. The member closes it.
+    init(of group: String, topics: [String], _ cluster: ClusterClient) {
+        self.topics = topics
+        self.cluster = cluster
+        let consumer = GroupConsumer(
+            GroupConsumerConfiguration(group: group, topics: topics), coordination: cluster, fetching: nil,
+            handler: self)
+        self.state.withLock { $0.consumer = consumer }
+        cluster.loop.execute { consumer.start() }
+    }
+
+    var standing: Standing { self.state.withLock { $0.standing } }
+
+    /// Lets the member commit these offsets, unless their assignment has ended.
+    func consumed(_ offsets: [TopicPartition: Offset], inAssignment number: Int) {
+        self.cluster.loop.execute {
+            let consumer = self.state.withLock { $0.standing.number == number ? $0.consumer : nil }
+            for (partition, offset) in offsets { consumer?.consumed(partition, upTo: offset) }
+        }
+    }
+
+    /// Commits what was consumed, and leaves the group. `completion` is dropped if the node stops first.
+    func leave(completion: @escaping @Sendable () -> Void) {
+        self.cluster.loop.execute {
+            guard let consumer = self.state.withLock({ $0.consumer }) else { return completion() }
+            // The consumer's reference to its handler is weak.
+            self.state.withLock { $0.whenEnded.append { withExtendedLifetime(self, completion) } }
+            consumer.leave()
+        }
+    }
+
+    func noticed(_ event: GroupConsumerEvent) {
+        let completions = self.state.withLock { state -> [@Sendable () -> Void] in
+            switch event {
+            case .committed: return []
+            case .released: state.standing.partitions = []
+            case .assigned(let partitions, _):
+                state.standing.partitions = partitions
+                state.standing.identity = state.consumer?.identity
+            case .ended(let failure):
+                state.standing.partitions = []
+                state.standing.failure = failure
+                state.consumer = nil
+                self.cluster.close()
+            }
+            state.standing.number += 1
+            return state.consumer == nil ? exchange(&state.whenEnded, with: []) : []
+        }
+        for completion in completions { completion() }
+    }
+
+    func consume(_ batch: FetchedBatch) -> Offset {
+        preconditionFailure("a member without a fetching client gets no batch")
+    }
+
+    func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {}
+}

@@ -1,0 +1,86 @@
+import ApusCore
+
+/// Where a consumer instance reads next. A poll takes a copy, reads, and moves on only if nothing has changed meanwhile.
+struct InstancePositions: Sendable {
+    struct Position: Equatable, Sendable {
+        var offset: Offset
+        /// Of the last batch that was read, by which the leader detects a truncation.
+        var epoch = LeaderEpoch.unknown
+        /// Nil until a poll has read from it. A topic that is created again begins anew.
+        var topic: TopicID?
+    }
+
+    /// Nil for a partition that starts at the group's committed offset.
+    private(set) var byPartition: [TopicPartition: Position?] = [:]
+    private(set) var revision = 0
+    /// The last topic that has had its turn.
+    private var lastTopic = ""
+    /// Whether a poll has returned records since the last commit.
+    private(set) var hasUncommitted = false
+    /// Whether a rebalance has taken the positions of such records.
+    private var hasLostUncommitted = false
+
+    var partitions: [TopicPartition] { self.byPartition.keys.sorted() }
+
+    /// The partitions by topic, in the order in which they have their turn.
+    var turns: [(topic: String, partitions: [PartitionIndex])] {
+        Dictionary(grouping: self.partitions, by: \.topic).map {
+            (topic: $0.key, partitions: $0.value.map(\.partition))
+        }
+        .sorted { ($0.topic <= self.lastTopic ? 1 : 0, $0.topic) < ($1.topic <= self.lastTopic ? 1 : 0, $1.topic) }
+    }
+
+    /// - Parameter keepsPositions: false after a rebalance, because another member may have read on.
+    mutating func assign(_ partitions: [TopicPartition], keepsPositions: Bool) {
+        let old = keepsPositions ? self.byPartition : [:]
+        if !keepsPositions, exchange(&self.hasUncommitted, with: false) { self.hasLostUncommitted = true }
+        self.byPartition = Dictionary(partitions.map { ($0, old[$0] ?? nil) }) { first, _ in first }
+        self.revision += 1
+    }
+
+    /// - Throws: the first partition that is not assigned; nothing has changed then.
+    mutating func seek(_ offsets: [TopicPartition: Offset]) throws(Unassigned) {
+        if let other = offsets.keys.sorted().first(where: { self.byPartition[$0] == nil }) {
+            throw Unassigned(partition: other)
+        }
+        for (partition, offset) in offsets { self.byPartition[partition] = Position(offset: offset) }
+        self.revision += 1
+    }
+
+    struct Unassigned: Error {
+        let partition: TopicPartition
+    }
+
+    /// What one round of a poll has read.
+    struct Progress {
+        /// Of the copy with which it began.
+        let revision: Int
+        var positions: [TopicPartition: Position]
+        var lastTopic: String?
+        var hasRecords = false
+    }
+
+    /// Returns false if the positions have changed since the poll took its copy. Its records must then be dropped.
+    mutating func advance(_ progress: Progress) -> Bool {
+        guard progress.revision == self.revision else { return false }
+        let moved = progress.positions.filter { self.byPartition[$0.key] != .some($0.value) }
+        for (partition, position) in moved { self.byPartition[partition] = position }
+        if !moved.isEmpty { self.revision += 1 }
+        self.lastTopic = progress.lastTopic ?? self.lastTopic
+        if progress.hasRecords {
+            self.hasUncommitted = true
+            self.hasLostUncommitted = false
+        }
+        return true
+    }
+
+    /// The offsets that commit all returned records. Nil, once, if a rebalance has made that impossible.
+    mutating func offsetsToCommit() -> [TopicPartition: Offset]? {
+        exchange(&self.hasLostUncommitted, with: false) ? nil : self.byPartition.compactMapValues { $0?.offset }
+    }
+
+    /// - Parameter revision: at the time of `offsetsToCommit`.
+    mutating func committed(at revision: Int) {
+        if revision == self.revision { self.hasUncommitted = false }
+    }
+}

@@ -1,0 +1,253 @@
+import ApusCore
+import Authorization
+import ManagementAPI
+import SchemaCatalog
+import SchemaRegistry
+
+/// `/subjects` and `/compatibility` of Confluent's API.
+struct SubjectRoutes: Sendable {
+    let access: RegistryAccess
+
+    var all: [Route] {
+        [
+            self.list, self.versions, self.version, self.text, self.referrers, self.lookUp,
+            self.check(hasVersion: false), self.check(hasVersion: true),
+        ]
+            + [self.register, self.deleteSubject, self.deleteVersion].map(self.access.onLeader)
+    }
+
+    static let tag = "Schemas"
+    private static let versionPath = "/subjects/{subject}/versions/{version}"
+
+    private var list: Route {
+        Route(.get, "/subjects", id: "listSubjects", tag: Self.tag, "List subjects.") { r in
+            let prefix = r.subjectPrefix()
+            let deleted = r.deletedChoice()
+            let range = r.range()
+            return r.returns(Output<String>.string.list) { call in
+                let subjects = try await self.access.current(call).subjects(withPrefix: call[prefix], call).filter {
+                    call.includes(isDeleted: $0.versions.allSatisfy(\.isDeleted), deleted)
+                }
+                return call.part(of: subjects, range).map(\.subject.description)
+            }
+        }
+    }
+
+    private var versions: Route {
+        Route(
+            .get, "/subjects/{subject}/versions", id: "listVersions", tag: Self.tag, "List the versions of a subject."
+        ) { r in
+            let subject = r.subject()
+            let deleted = r.deletedChoice()
+            let range = r.range()
+            return r.returns(Output<Int32>.int32.list) { call in
+                try call.require(.describe, on: call[subject])
+                let versions = try await self.access.current(call).versions(of: call[subject]).filter {
+                    call.includes(isDeleted: $0.isDeleted, deleted)
+                }
+                guard !versions.isEmpty else { throw RegistryError.missing(call[subject]) }
+                return call.part(of: versions, range).map(\.number)
+            }
+        }
+    }
+
+    /// Declares the parameters of a version, and returns the function that finds it.
+    private func finder(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> (VersionDocument, Registry) {
+        let subject = r.subject()
+        let number = r.version()
+        let deleted = r.deleted()
+        let format = r.format()
+        return { call in
+            let name = call[subject]
+            let registry = try await self.access.current(call)
+            // A user who may read a schema may read what it refers to.
+            let referrers = call[number].map { Array(registry.referrers(of: VersionKey(name, $0))) } ?? []
+            if call.allows(.describe, on: name)
+                || !referrers.contains(where: { call.mayRead($0, near: name, in: registry) })
+            {
+                try call.require(.describe, on: name)
+            }
+            let version = try registry.version(call[number], of: name, orDeleted: call[deleted])
+            guard let document = registry.document(version, of: name) else { throw RegistryError.missing(name) }
+            return (try self.access.catalog.shown(document, serialized: call[format], in: registry), registry)
+        }
+    }
+
+    private var version: Route {
+        Route(.get, Self.versionPath, id: "getVersion", tag: Self.tag, "Get a version of a subject.") { r in
+            let find = self.finder(&r)
+            return r.returns(.version) { try await find($0).0 }
+        }
+    }
+
+    private var text: Route {
+        Route(
+            .get, Self.versionPath + "/schema", id: "getVersionText", tag: Self.tag, "Get only the text of a version."
+        ) { r in
+            let find = self.finder(&r)
+            return r.returnsDocument("text/plain; charset=utf-8") { Array(try await find($0).0.schema.text.utf8) }
+        }
+    }
+
+    private var referrers: Route {
+        Route(
+            .get, Self.versionPath + "/referencedby", id: "listReferrers", tag: Self.tag,
+            "List the ids of the schemas that refer to a version."
+        ) { r in
+            let find = self.finder(&r)
+            let range = r.range()
+            return r.returns(Output<Int32>.int32.list) { call in
+                let (document, registry) = try await find(call)
+                let live = registry.referrers(of: document.key).filter { key in
+                    registry.uses(of: key).contains {
+                        registry[$0]?.isDeleted == false && call.allows(.describe, on: $0.subject)
+                    }
+                }
+                return call.part(of: Set(live.map(\.id)).sorted(), range)
+            }
+        }
+    }
+
+    private var register: Route {
+        Route(
+            .post, "/subjects/{subject}/versions", id: "registerSchema", tag: Self.tag,
+            "Register a schema, unless the subject has it."
+        ) { r in
+            let subject = r.subject()
+            let normalize = r.normalize()
+            let format = r.format()
+            let body = r.body(SchemaRequest.input)
+            return r.returns(.version) { call in
+                try call.requireToRegister(call[body].schema, under: call[subject])
+                let document = try await self.access.register(
+                    call[body], under: call[subject], normalizes: call[normalize], call)
+                guard call[format] else { return document }
+                return try self.access.catalog.shown(
+                    document, serialized: true, in: try await self.access.current(call))
+            }
+        }
+    }
+
+    /// Declares a subject and a schema, and returns the function that parses it.
+    private func parser(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> (Subject, Candidate, Registry)
+    {
+        let subject = r.subject()
+        let normalize = r.normalize()
+        let body = r.body(SchemaRequest.input)
+        return { call in
+            let name = call[subject]
+            try call.require(.describe, on: name)
+            try call.requireToRefer(call[body].schema, from: name)
+            let registry = try await self.access.current(call)
+            let candidate = try await call.compute {
+                try Candidate(call[body].schema, for: name, normalizes: call[normalize], registry, self.access.catalog)
+            }
+            return (name, candidate, registry)
+        }
+    }
+
+    private var lookUp: Route {
+        Route(.post, "/subjects/{subject}", id: "lookUpSchema", tag: Self.tag, "Find the version that has a schema.") {
+            r in
+            let parse = self.parser(&r)
+            let deleted = r.deleted()
+            let format = r.format()
+            return r.returns(.version) { call in
+                let (subject, candidate, registry) = try await parse(call)
+                _ = try registry.version(nil, of: subject, orDeleted: call[deleted])
+                let match = try await call.compute { candidate.match(orDeleted: call[deleted]) }
+                guard
+                    let document = match.flatMap({
+                        registry.document($0, of: subject)
+                    })
+                else {
+                    throw RegistryError(.schemaNotFound, "Subject '\(subject)' has no such schema.")
+                }
+                return try self.access.catalog.shown(document, serialized: call[format], in: registry)
+            }
+        }
+    }
+
+    private func check(hasVersion: Bool) -> Route {
+        let output = Output<(conflicts: [String], isVerbose: Bool)>.object("Compatibility") { o in
+            o.field("is_compatible", .bool) { $0.conflicts.isEmpty }
+            o.optional("messages", Output<String>.string.list) { $0.isVerbose ? $0.conflicts : nil }
+        }
+        return Route(
+            .post, "/compatibility/subjects/{subject}/versions" + (hasVersion ? "/{version}" : ""),
+            id: hasVersion ? "checkAgainstVersion" : "checkSchema", tag: Self.tag,
+            hasVersion ? "Check a schema against one version." : "Check a schema as registering would."
+        ) { r in
+            let parse = self.parser(&r)
+            let number = hasVersion ? r.version() : nil
+            let verbose = r.flag("verbose", "Also return the reasons.")
+            return r.returns(output) { call in
+                let (subject, candidate, registry) = try await parse(call)
+                var only: SubjectVersion?
+                // A subject without versions takes any schema as its latest.
+                if let number, call[number] != nil || registry.versions(of: subject).contains(where: { !$0.isDeleted })
+                {
+                    only = try registry.version(call[number], of: subject)
+                }
+                let conflicts = try await call.compute { [only] in
+                    guard only != nil || candidate.match() == nil else { return [String]() }
+                    try candidate.validate()
+                    return try candidate.conflicts(with: only)
+                }
+                return (conflicts, call[verbose])
+            }
+        }
+    }
+
+    private var deleteSubject: Route {
+        Route(.delete, "/subjects/{subject}", id: "deleteSubject", tag: Self.tag, "Delete all versions of a subject.") {
+            r in
+            let subject = r.subject()
+            let permanent = r.flag("permanent", "Remove what is deleted softly. Its records can no longer be decoded.")
+            return r.returns(Output<Int32>.int32.list) { call in
+                let name = call[subject]
+                try call.require(.delete, on: name)
+                return try await self.access.change(name, call) { registry throws(RegistryError) in
+                    try registry.delete(name, permanently: call[permanent])
+                }
+            }
+        }
+    }
+
+    private var deleteVersion: Route {
+        Route(.delete, Self.versionPath, id: "deleteVersion", tag: Self.tag, "Delete a version.") { r in
+            let subject = r.subject()
+            let number = r.version()
+            let permanent = r.flag("permanent", "Remove a version that is deleted softly.")
+            return r.returns(Output<Int32>.int32) { call in
+                let name = call[subject]
+                try call.require(.delete, on: name)
+                return try await self.access.change(name, call) { registry throws(RegistryError) in
+                    try registry.delete(call[number], of: name, permanently: call[permanent])
+                }
+            }
+        }
+    }
+}
+
+extension RouteDeclaration {
+    mutating func subjectPrefix() -> SubjectChoice {
+        self.subject(
+            "subjectPrefix", default: Registry.anyContext,
+            "The start of the names. With :*: before it, all contexts count.")
+    }
+}
+
+extension Registry {
+    static let anyContext = ":*:"
+
+    /// Those that the caller may describe, in ascending order.
+    func subjects(withPrefix prefix: Subject, _ call: Call) -> [(subject: Subject, versions: [SubjectVersion])] {
+        let hasWildcard = prefix.name.text.utf8.starts(with: Self.anyContext.utf8)
+        let start = prefix.name.text.utf8.dropFirst(hasWildcard ? Self.anyContext.utf8.count : 0)
+        return self.subjects { subject in
+            (subject.context == prefix.context || hasWildcard && prefix.context == Subject.defaultContext)
+                && subject.name.text.utf8.starts(with: start) && call.allows(.describe, on: subject)
+        }
+    }
+}

@@ -1,0 +1,150 @@
+import ApusCore
+import Authorization
+import ManagementAPI
+import SchemaCatalog
+import SchemaFormats
+import SchemaLanguage
+import SchemaRegistry
+
+/// What Confluent's API lacks: importing in bulk, an overview of the subjects, and a schema with all that it refers to.
+struct TransferRoutes: Sendable {
+    let access: RegistryAccess
+
+    var all: [Route] { [self.overview, self.bundle.inTurns, self.configs, self.access.onLeader(self.importing)] }
+
+    private static let tag = SubjectRoutes.tag
+
+    private struct Row: Sendable {
+        let subject: Subject
+        let versions: [SubjectVersion]
+        let registry: Registry
+
+        var latest: SubjectVersion? { self.versions.last { !$0.isDeleted } ?? self.versions.last }
+    }
+
+    private var overview: Route {
+        let row = Output<Row>.object("SubjectSummary") { o in
+            o.field("subject", .string) { $0.subject.description }
+            o.field("type", Output<SchemaFormat>.cases().orNull, "Of the latest version.") { row in
+                row.latest.flatMap { row.registry.document($0, of: row.subject)?.schema.format }
+            }
+            o.field("versions", .int, "Without those that are deleted softly.") { $0.versions.count { !$0.isDeleted } }
+            o.field("latest_version", .int32.orNull) { $0.latest?.number }
+            o.field("latest_id", .int32.orNull) { $0.latest?.id }
+            o.field("compatibility", .cases()) { $0.registry.level(of: $0.subject) }
+            o.field("mode", .cases()) { $0.registry.mode(of: $0.subject) }
+        }
+        return Route(
+            .get, "/apus/v1/subjects", id: "summarizeSubjects", tag: Self.tag,
+            "List subjects with their latest versions."
+        ) { r in
+            let search = r.search()
+            let deleted = r.deleted()
+            let paging = r.paging()
+            return r.returns(row.page("SubjectPage")) { call in
+                let registry = try await self.access.current(call)
+                let subjects = registry.subjects {
+                    call[search].matches($0.description) && call.allows(.describe, on: $0)
+                }
+                .filter { call[deleted] || !$0.versions.allSatisfy(\.isDeleted) }
+                return paging.page(of: subjects, call).map {
+                    Row(subject: $0.subject, versions: $0.versions, registry: registry)
+                }
+            }
+        }
+    }
+
+    private var bundle: Route {
+        Route(
+            .get, "/apus/v1/schemas/bundles/{schema}", id: "getSchemaBundle", tag: Self.tag,
+            "Get a schema with all that it refers to."
+        ) { r in
+            r.discussion =
+                "The schema comes last, under one of its subjects, and each version after those that it refers to."
+            let input = Input<String>.string.map { text throws(APIError) in
+                if let id = Int32(text) { SchemaFrame.Name.id(id) } else { try SchemaRoutes.name(ofGUID: text) }
+            }
+            let name = r.path("schema", input, "An id or a GUID.")
+            return r.returns(Output<VersionDocument>.version.data("SchemaBundle")) { call in
+                let (key, registry) = try await self.access.find(call[name], near: Subject(name: ""), call)
+                let uses = registry.uses(of: key)
+                let use =
+                    uses.first { call.allows(.describe, on: $0.subject) }
+                    ?? uses.first {
+                        registry.referrers(of: $0).contains { call.mayRead($0, near: Subject(name: ""), in: registry) }
+                    }
+                return use.map(registry.bundle) ?? []
+            }
+        }
+    }
+
+    private static let config = Input<ExactJSON>.document(
+        "ScopedConfig",
+        [
+            .init("subject", .type("string"), summary: "Empty for the registry."),
+            .init("compatibilityLevel", .type("string"), isRequired: false),
+            .init("normalize", .type("boolean"), isRequired: false),
+        ])
+
+    private var configs: Route {
+        let output = Output<ExactJSON>(schema: Self.config.schema) { $0.write(to: &$1) }
+        return Route(
+            .get, "/apus/v1/schemas/configs", id: "listSchemaConfigs", tag: Self.tag, "List all configs that are set."
+        ) { r in
+            r.returns(output.data("ScopedConfigs")) { call in
+                let registry = try await self.access.current(call)
+                return registry.scopesWithSettings.compactMap { scope in
+                    let settings = registry.ownSettings(of: scope)
+                    guard settings.hasConfig, scope.isWholeContext || call.allows(.describeConfigs, on: scope) else {
+                        return nil
+                    }
+                    return settings.json(of: scope)
+                }
+            }
+        }
+    }
+
+    private var importing: Route {
+        let version = Input<ExactJSON>.document("SchemaVersion", Schema.ofVersion).map { json throws(APIError) in
+            guard let document = VersionDocument(json) else {
+                throw .invalid("needs a subject, a version, an id and a schema")
+            }
+            return document
+        }
+        let output = Output<(versions: Int, configs: Int)>.object("SchemaImportResult") { o in
+            o.field("versions", .int, "Those that are new, or whose deletion has changed.") { $0.versions }
+            o.field("configs", .int, "Those that have changed.") { $0.configs }
+        }
+        return Route(
+            .post, "/apus/v1/schemas/import", id: "importSchemas", tag: Self.tag,
+            "Take over versions and configs of another registry."
+        ) { r in
+            r.discussion =
+                "Ids, versions and texts stay as they are. If an id or a version differs, nothing of the request is taken."
+            _ = r.flag("relayed", "Set by a broker that passes the request to the leader.")
+            let versions = r.field(
+                "versions", version.list(0...1000), default: [], "Each after those that it refers to.")
+            let configs = r.field("configs", Self.config.list(0...1000), default: [])
+            let highest = r.field(
+                "highest_ids", Input<Int32>.int32(0...Registry.givenIDMax).dictionary(max: Registry.contextsMax),
+                default: [:],
+                "By context, such as a dot: new schemas get higher ids.")
+            let isDryRun = r.field("dry_run", .bool, default: false)
+            return r.returns(output) { call in
+                try call.require(.alterConfigs, on: .cluster)
+                var foreign = ForeignLog()
+                for json in call[configs] { foreign.configure(Subject(json["subject"]?.string ?? ""), json) }
+                for (name, id) in call[highest] { foreign.reserve(through: id, in: Subject(":\(name):").context) }
+                let registry = try await self.access.current(call)
+                let imported = try await call.compute {
+                    try self.access.catalog.identified(call[versions], after: registry)
+                }
+                let decide = { @Sendable [foreign] (registry: Registry) throws(RegistryError) in
+                    try registry.take(imported, configs: foreign.configs, highestIDs: foreign.highestIDs)
+                }
+                return call[isDryRun]
+                    ? try decide(registry).value : try await self.access.change(Subject(name: ""), call, decide)
+            }
+        }
+    }
+}

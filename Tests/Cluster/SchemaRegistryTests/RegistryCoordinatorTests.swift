@@ -1,0 +1,93 @@
+import ApusCore
+import ClusterMetadata
+import KafkaStoredMessages
+import LossReports
+import SchemaRegistry
+import StateMachine
+import Testing
+
+@Suite("Ids after records may have been lost")
+struct RegistryCoordinatorTests {
+    private typealias Log = [(record: RegistryRecord, epoch: Int32)]
+
+    private static let topic = KafkaUUID(high: 5, low: 5)
+
+    private func image(uncleanlyElectedIn epoch: Int? = nil) throws -> MetadataImage {
+        var image = MetadataImage()
+        var topic = TopicRecord()
+        topic.name = InternalTopic.schemas
+        topic.topicId = TopicID(Self.topic)
+        try image.apply(.topic(topic), at: 0, epoch: 0)
+        guard let epoch else { return image }
+        var report = ConfigRecord()
+        report.resourceType = LossReportStore.resource.kind.rawValue
+        report.resourceName = LossReportStore.resource.name
+        report.name = "apus.loss.\(Self.topic).0.\(epoch)"
+        report.value = ""
+        try image.apply(.config(report), at: 1, epoch: 0)
+        return image
+    }
+
+    /// Loads a log as the leader of an epoch, and registers a schema.
+    private func newID(after log: inout Log, epoch: Int32, _ image: MetadataImage, minutes: Int64 = 0)
+        throws -> Int32?
+    {
+        var machine = RegistryCoordinator()
+        func add(_ records: Log) {
+            for (record, epoch) in records {
+                machine.apply(record, at: machine.registry.endOffset, epoch: LeaderEpoch(epoch))
+            }
+        }
+        add(log)
+        machine.metadataChanged(image)
+        let context = MachineContext(
+            now: Instant(nanoseconds: 0), time: Timestamp(1_800_000_000_000 + minutes * 60_000), appendOffset: 0,
+            leaderEpoch: LeaderEpoch(epoch))
+        let first = machine.activated(context).records.map { ($0, epoch) }
+        add(first)
+        let schema = RegistryHarness.schema(UInt64(log.count))
+        let result = machine.run(context) { registry throws(RegistryError) in
+            try registry.register(Registration(schema, under: Subject("a"), checkedAgainst: registry))
+        }
+        log += first + result.records.map { ($0, epoch) }
+        return try result.response.get()?.id
+    }
+
+    @Test("Ids go on after a clean election, and leap once after an unclean one")
+    func uncleanElection() throws {
+        var log: Log = []
+        #expect(try self.newID(after: &log, epoch: 0, self.image()) == 1)
+        #expect(try self.newID(after: &log, epoch: 1, self.image()) == 2)
+        #expect(try self.newID(after: &log, epoch: 2, self.image(uncleanlyElectedIn: 2)) == 1_000_003)
+        #expect(try self.newID(after: &log, epoch: 3, self.image(uncleanlyElectedIn: 2)) == 1_000_004)
+    }
+
+    @Test("A leader that has missed the leap of another one leaps further")
+    func twoLosses() throws {
+        var first: Log = []
+        _ = try self.newID(after: &first, epoch: 0, self.image())
+        var second = first
+        #expect(try self.newID(after: &first, epoch: 2, self.image(uncleanlyElectedIn: 2)) == 2_000_002)
+        #expect(try self.newID(after: &second, epoch: 4, self.image(uncleanlyElectedIn: 4)) == 4_000_002)
+    }
+
+    @Test("Ids leap after a restore, because the backup may be older than the last id, and further after a second one")
+    func restore() throws {
+        var harness = RegistryHarness()
+        try harness.register(700, under: "a")
+        var first: Log = harness.registry.backupRecords().map { ($0, 0) }
+        var second = first
+        let early = try #require(try self.newID(after: &first, epoch: 0, self.image()))
+        #expect(
+            try early > 1_000_000 && self.newID(after: &second, epoch: 0, self.image(), minutes: 10) == early + 1000)
+    }
+
+    @Test("If the whole log is lost, ids follow the time")
+    func lostLog() throws {
+        var first: Log = []
+        var second: Log = []
+        let early = try #require(try self.newID(after: &first, epoch: 2, self.image(uncleanlyElectedIn: 2)))
+        let late = try self.newID(after: &second, epoch: 4, self.image(uncleanlyElectedIn: 4), minutes: 10)
+        #expect(early > 1_000_000 && late == early + 2_001_000)
+    }
+}

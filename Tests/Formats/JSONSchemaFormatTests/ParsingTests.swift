@@ -1,0 +1,69 @@
+import JSONSchemaFormat
+import SchemaLanguage
+import Testing
+
+struct ParsingTests {
+    @Test(
+        "Refuses a wrong keyword only in a new schema",
+        arguments: [
+            "{'type':'text'}", "{'type':[]}", "{'minimum':'1'}", "{'minLength':-1}", "{'maxItems':1.5}",
+            "{'multipleOf':0}",
+            "{'required':[1]}", "{'properties':{'a':1}}", "{'anyOf':[]}", "{'enum':1}", "{'title':1}", "{'$ref':1}",
+            "{'exclusiveMinimum':true}", "{V4,'exclusiveMinimum':1}", "{V4,'not':true}", "{V2020,'items':[{}]}",
+            "{'definitions':{'a':{'pattern':1}}}",
+        ])
+    func refusesAWrongKeywordOnlyInANewSchema(text: String) {
+        #expect(failure { try schema(text) }?.code == .invalidSchema)
+        #expect(failure { try schema(text, isNew: false) } == nil)
+    }
+
+    @Test(
+        "Refuses what cannot be used",
+        arguments: [
+            "", "1", "[]", "{'a':1,'a':2}", "{'$ref':'#/missing'}", "{'$ref':'#missing'}", "{'$ref':'other.json'}",
+            "{'$ref':'https://example.invalid/a.json'}", "{'title':'a','$ref':'#/title'}",
+        ])
+    func refusesWhatCannotBeUsed(text: String) {
+        #expect(failure { try schema(text, isNew: false) }?.code == .invalidSchema)
+    }
+
+    @Test("Prints without space and keeps digits")
+    func printsWithoutSpaceAndKeepsDigits() throws {
+        let parsed = try schema("{ 'title': 'T', 'const': {'b': 1.0, 'a': 1e3} }")
+        #expect(parsed.text(normalized: false) == json("{'title':'T','const':{'b':1.0,'a':1e3}}"))
+        #expect(parsed.text(normalized: true) == json("{'const':{'a':1e3,'b':1.0},'title':'T'}"))
+        #expect(parsed.recordName(of: .first) == "T")
+    }
+
+    @Test(
+        "Follows a reference",
+        arguments: [
+            "{'$ref':'#/x/a~1b%20~0/0','x':{'a/b ~':[{'type':'null'}]}}",
+            "{'$ref':'#n','definitions':{'a':{'$id':'#n','type':'null'}}}",
+            "{V2020,'$ref':'#n','$defs':{'a':{'$anchor':'n','type':'null'}}}",
+            "{V4,'id':'urn:x/y','$ref':'urn:x/z','definitions':{'a':{'id':'z','type':'null'}}}",
+            "{'$ref':'null.json'}", "{'$id':'app://h/a/b.json','$ref':'null.json'}",
+            "{'$id':'app://h/a/b.json','$ref':'app://h/a/null.json#'}",
+            "{'$id':'app://h/a/b.json','$ref':'../lib.json#/definitions/a'}", "{'$ref':'app://h/lib.json#/unused'}",
+        ])
+    func followsAReference(text: String) throws {
+        let null = try schema("{'type':'null'}")
+        let library = try schema(
+            "{'definitions':{'a':{'$ref':'n'}},'unused':{'$ref':'#/definitions/a'}}", imports: ["n": null])
+        let parsed = try schema(text, imports: ["null.json": null, "app://h/lib.json": library])
+        #expect(try parsed.encoded("null") == "null")
+        #expect(failure { try parsed.encoded("1") }?.message == "#: the value violates 'type'")
+        #expect(try parsed.conflicts(reading: null) == [])
+    }
+
+    @Test(
+        "Ends a cycle of references",
+        arguments: ["{'$ref':'#'}", "{'allOf':[{'$ref':'#'}]}", "{'not':{'$ref':'#'}}", "{'anyOf':[{'$ref':'#'}]}"])
+    func endsACycleOfReferences(text: String) throws {
+        let cycle = try schema(text)
+        #expect(try cycle.conflicts(reading: schema(text)) == [])
+        #expect(try !cycle.conflicts(reading: schema("{'type':'null'}")).isEmpty)
+        #expect(try !schema("{'type':'null'}").conflicts(reading: cycle).isEmpty)
+        #expect(failure { try cycle.encoded("1") }?.code == .invalidSchema)
+    }
+}
