@@ -148,6 +148,9 @@ static const unsigned char pages_quorum_js[] = {
 static const unsigned char pages_records_browser_js[] = {
 #embed "../Console/Site/pages/records/browser.js"
 };
+static const unsigned char pages_records_export_js[] = {
+#embed "../Console/Site/pages/records/export.js"
+};
 static const unsigned char pages_records_produce_js[] = {
 #embed "../Console/Site/pages/records/produce.js"
 };
@@ -165,6 +168,18 @@ static const unsigned char pages_reports_list_js[] = {
 };
 static const unsigned char pages_reports_report_js[] = {
 #embed "../Console/Site/pages/reports/report.js"
+};
+static const unsigned char pages_schemas_actions_js[] = {
+#embed "../Console/Site/pages/schemas/actions.js"
+};
+static const unsigned char pages_schemas_list_js[] = {
+#embed "../Console/Site/pages/schemas/list.js"
+};
+static const unsigned char pages_schemas_subject_js[] = {
+#embed "../Console/Site/pages/schemas/subject.js"
+};
+static const unsigned char pages_schemas_text_js[] = {
+#embed "../Console/Site/pages/schemas/text.js"
 };
 static const unsigned char pages_throughput_js[] = {
 #embed "../Console/Site/pages/throughput.js"
@@ -303,12 +318,17 @@ static const apus_console_file files[] = {
     {"pages/overview.js", pages_overview_js, sizeof pages_overview_js},
     {"pages/quorum.js", pages_quorum_js, sizeof pages_quorum_js},
     {"pages/records/browser.js", pages_records_browser_js, sizeof pages_records_browser_js},
+    {"pages/records/export.js", pages_records_export_js, sizeof pages_records_export_js},
     {"pages/records/produce.js", pages_records_produce_js, sizeof pages_records_produce_js},
     {"pages/records/reader.js", pages_records_reader_js, sizeof pages_records_reader_js},
     {"pages/records/record.js", pages_records_record_js, sizeof pages_records_record_js},
     {"pages/reference.js", pages_reference_js, sizeof pages_reference_js},
     {"pages/reports/list.js", pages_reports_list_js, sizeof pages_reports_list_js},
     {"pages/reports/report.js", pages_reports_report_js, sizeof pages_reports_report_js},
+    {"pages/schemas/actions.js", pages_schemas_actions_js, sizeof pages_schemas_actions_js},
+    {"pages/schemas/list.js", pages_schemas_list_js, sizeof pages_schemas_list_js},
+    {"pages/schemas/subject.js", pages_schemas_subject_js, sizeof pages_schemas_subject_js},
+    {"pages/schemas/text.js", pages_schemas_text_js, sizeof pages_schemas_text_js},
     {"pages/throughput.js", pages_throughput_js, sizeof pages_throughput_js},
     {"pages/topics/actions.js", pages_topics_actions_js, sizeof pages_topics_actions_js},
     {"pages/topics/list.js", pages_topics_list_js, sizeof pages_topics_list_js},

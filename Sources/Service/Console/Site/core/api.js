@@ -1,6 +1,6 @@
 // Requests to the management API of the node that served the page.
 
-import { parse } from "./json.js";
+import { parse, stringify } from "./json.js";
 import { plainly } from "./wording.js";
 
 /** The path below which a proxy serves the node, without a final slash. Empty without a proxy. */
@@ -74,7 +74,7 @@ export function onLoginEnded(renew) {
  */
 export async function sendForText(call, { signal, authorization, timeoutMs = TIMEOUT_MS } = {}) {
   const login = authorization ?? (token.get() && `Bearer ${token.get()}`);
-  const body = call.body === undefined ? undefined : JSON.stringify(call.body);
+  const body = call.body === undefined ? undefined : stringify(call.body);
   // With X-Requested-With, a 401 does not make the browser ask for a password.
   const headers = new Headers({ "X-Requested-With": "apus-console" });
   if (login) headers.set("Authorization", login);

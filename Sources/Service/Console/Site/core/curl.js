@@ -1,6 +1,7 @@
 // The command that does in a shell what the console does.
 
 import { target } from "./api.js";
+import { stringify } from "./json.js";
 import { session } from "./session.js";
 
 /** @param {string} word */
@@ -19,6 +20,6 @@ export function curl(call) {
   const method = call.method === "GET" ? "" : `-X ${call.method} `;
   const body = call.body === undefined
     ? []
-    : ["-H 'Content-Type: application/json'", `-d ${quoted(JSON.stringify(call.body))}`];
+    : ["-H 'Content-Type: application/json'", `-d ${quoted(stringify(call.body))}`];
   return [`curl ${method}${quoted(target(call))}`, ...login(), ...body].join(" \\\n  ");
 }

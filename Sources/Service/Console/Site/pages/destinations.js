@@ -15,6 +15,8 @@ import { quorumPage } from "./quorum.js";
 import { referencePage } from "./reference.js";
 import { reportsPage } from "./reports/list.js";
 import { reportPage } from "./reports/report.js";
+import { subjectsPage } from "./schemas/list.js";
+import { subjectPage } from "./schemas/subject.js";
 import { throughputPage } from "./throughput.js";
 import { topicsPage } from "./topics/list.js";
 import { topicPage } from "./topics/topic.js";
@@ -41,6 +43,15 @@ export const destinations = [
     key: "g",
     render: groupsPage,
     detail: { path: "group", render: groupPage },
+  },
+  {
+    section: "Data",
+    path: "schemas",
+    title: "Schemas",
+    icon: "schemas",
+    key: "s",
+    render: subjectsPage,
+    detail: { path: "subject", render: subjectPage },
   },
   {
     section: "Data",

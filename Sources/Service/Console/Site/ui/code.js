@@ -32,3 +32,9 @@ export function highlighted(text) {
     return h("span", { class: `json-${kind}` }, token);
   });
 }
+
+/** With JSON indented. Other text stays as it is. @param {string} text */
+export function indented(text) {
+  const shown = highlighted(text);
+  return typeof shown === "string" ? text : h("pre", shown).textContent ?? text;
+}

@@ -7,7 +7,7 @@ import { fromWallTime, wallTime, zoneName } from "../core/zone.js";
 let nextId = 0;
 
 /** @param {Field} field @param {Attributes} shared */
-function control({ type = "text", options, value = "", placeholder, unit }, shared) {
+function control({ type = "text", options, value = "", placeholder, unit, rows = 3 }, shared) {
   if (options) {
     const entries = options.map((option) => typeof option === "string" ? [option, option] : option);
     return h("select", shared, entries.map(([id, text]) => h("option", { value: id, selected: id === value }, text)));
@@ -15,7 +15,7 @@ function control({ type = "text", options, value = "", placeholder, unit }, shar
   if (type === "checkbox") return h("input", shared, { type, checked: value !== "" });
   const typing = { placeholder, spellcheck: "false", autocomplete: type === "password" ? "new-password" : "off" };
   const kind = type === "integer" ? { inputmode: "numeric", pattern: "\\s*-?\\d+\\s*", title: "An integer" } : { type };
-  const element = type === "lines" ? h("textarea", shared, typing, { rows: 3 }) : h("input", shared, typing, kind);
+  const element = type === "lines" ? h("textarea", shared, typing, { rows }) : h("input", shared, typing, kind);
   if (type === "datetime-local") element.setAttribute("step", "1");
   element.value = type === "datetime-local"
     ? wallTime(new Date(value))
@@ -61,6 +61,7 @@ export function fields(all) {
     for (const { field, input, note } of rows) {
       const text = values[field.name];
       if (field.type === "datetime-local" && text) values[field.name] = fromWallTime(text, field.value);
+      if (field.problem) input.setCustomValidity(field.problem(text, values));
       if (!field.unit || !note) continue;
       const unit = typeof field.unit === "string" ? field.unit : field.unit(values);
       const number = inUnit(text, unit);

@@ -12,8 +12,9 @@ import { fields } from "../../ui/form.js";
 import { empty, failure, loading } from "../../ui/states.js";
 import { table } from "../../ui/table.js";
 import { badge, button, iconButton, mono, muted, notice, status } from "../../ui/widgets.js";
+import { exportMatches } from "./export.js";
 import { recordQuery, RecordReader, whole } from "./reader.js";
-import { showRecord } from "./record.js";
+import { SCHEMA_TYPES, showRecord } from "./record.js";
 
 /** More characters than a row of the table can show. */
 const PREVIEW_LENGTH = 300;
@@ -21,6 +22,8 @@ const PREVIEW_LENGTH = 300;
 /** @param {API.RecordBytes | null} content */
 function preview(content) {
   if (content === null || content.size === 0) return muted(content ? "empty" : "null");
+  const { type = "", data } = content.decoded ?? {};
+  if (typeof data === "string") return [badge(SCHEMA_TYPES[type], "info"), " ", mono(data.slice(0, PREVIEW_LENGTH))];
   if (content.type === "BINARY") return [badge("Binary"), " ", mono(hex(decode(content).subarray(0, 48)))];
   return mono(content.data.slice(0, PREVIEW_LENGTH).replace(/\r?\n\s*/g, " "));
 }
@@ -60,7 +63,7 @@ function controls(view, topic, reader) {
     ["search", "match", "in", "partitions"].map((name) => [name, view.get(name) || null]),
   );
   const follow = () => go("topic", { name: topic, ...filter, from: "tail" });
-  const searched = (query.text ?? query.regex) !== undefined;
+  const searched = view.get("search") !== "";
   return h(
     "header",
     h(
@@ -84,6 +87,7 @@ function controls(view, topic, reader) {
         () => openDialog("The same with curl", "form", h("div.body", command())),
       ),
       iconButton("download", "Download these records", () => save(topic, reader), records.length === 0),
+      !isTail && button("Export all", () => exportMatches(topic, query), { kind: "small" }),
       isReading
         ? button(isTail ? "Pause" : "Stop", () => reader.stop(), { kind: "small", icon: "pause" })
         : button(isTail ? "Resume" : "Follow live", isTail ? () => reader.read() : follow, {
@@ -100,6 +104,11 @@ function results(view, topic, reader) {
   if (error && !isReading && records.length === 0) return h("div.card", failure(error, () => reader.read()));
   if (isReading && !reader.hasPosition && !error) return loading();
   const none = () => {
+    const search = view.get("search");
+    if (isDone && (query.text ?? query.regex) && /^[\w.-]+\s*([=!<>]=|[<>])/.test(search)) {
+      const asField = button("Search as a field", () => go("topic", { name: topic, search, match: "field" }));
+      return empty("No records have this text", "It looks like a condition on a field.", asField);
+    }
     if (isTail) return empty("Waiting for records", "Records appear here as they are written.");
     if (!isDone) return empty(isReading ? "Searching" : "Nothing found so far");
     const isAll = Object.entries(query).every(([name, value]) =>
@@ -134,13 +143,19 @@ function results(view, topic, reader) {
 function filters(view) {
   /** @type {Field[]} */
   const all = [
-    { name: "search", label: "Search", placeholder: "Text in keys, values or headers" },
-    { name: "match", label: "As", short: true, options: [["", "Text"], ["regex", "Expression"]] },
+    { name: "search", label: "Search", placeholder: "Text, or a field such as customer.id == 42" },
+    {
+      name: "match",
+      label: "As",
+      short: true,
+      options: [["", "Text"], ["field", "Field"], ["key", "Exact key"], ["regex", "Regular expression"]],
+    },
     {
       name: "in",
       label: "In",
       short: true,
       options: [["", "Everything"], ["key", "Keys"], ["value", "Values"], ["headers", "Headers"]],
+      when: ({ match }) => match !== "key",
     },
     {
       name: "from",
@@ -160,6 +175,7 @@ function filters(view) {
       when: ({ from }) => from === "offset",
     },
     { name: "since", label: "Time", type: "datetime-local", required: true, when: ({ from }) => from === "time" },
+    { name: "until", label: "Before", type: "datetime-local", when: ({ from }) => from !== "tail" },
     { name: "partitions", label: "Partitions", short: true, placeholder: "All" },
   ];
   const { element, read } = fields(all.map((field) => ({ ...field, value: view.get(field.name) })));

@@ -19,13 +19,21 @@ const TAIL_BACKLOG_MAX = 500n;
 const TAIL_PAUSE_MS = 400;
 const TAIL_IDLE_PAUSE_MS = 1000;
 
-/** The list needs only the beginning of large keys and values. */
-const PREVIEW_BYTES = 2048;
+/** The list needs only the beginning of large keys and values. As text, decoded data keeps the digits of its numbers. */
+const PREVIEW = { truncate: 2048, decode: "text" };
+
+/** @param {View} view @returns {Query} */
+function condition(view) {
+  const [search, match, part] = ["search", "match", "in"].map(view.get);
+  if (search === "") return {};
+  if (match === "key") return { key: search };
+  if (match === "field") return { [part === "key" ? "key_where" : "where"]: search };
+  return { [match || "text"]: search, ignore_case: match === "", in: part || undefined };
+}
 
 /** The request for the first records of a view. @param {View} view @param {string} topic @returns {Query} */
 export function recordQuery(view, topic) {
   const from = view.get("from");
-  const search = view.get("search");
   return {
     topic,
     partition: view.get("partitions") ? list(view.get("partitions")) : undefined,
@@ -33,20 +41,21 @@ export function recordQuery(view, topic) {
     from: from === "tail" ? "latest" : undefined,
     offset: from === "offset" ? view.get("at").trim() : undefined,
     time: from === "time" ? instant(view.get("since")) : undefined,
-    ...search &&
-      { [view.get("match") || "text"]: search, ignore_case: view.get("match") === "", in: view.get("in") || undefined },
+    until: from !== "tail" && view.get("until") ? instant(view.get("until")) : undefined,
+    ...condition(view),
   };
 }
 
 /** A record with its whole key, value and headers. @param {string} topic @param {API.Record} record */
 export async function whole(topic, record) {
   const parts = [record.key, record.value, ...record.headers.flatMap(({ name, value }) => [name, value])];
-  if (!parts.some((part) => part?.truncated)) return record;
+  if (!parts.some((part) => part?.truncated || part?.decoded?.truncated)) return record;
   const { records: [found] } = await get("records", {
     topic,
     partition: record.partition,
     offset: record.offset,
     limit: 1,
+    decode: "text",
   });
   if (found?.offset !== record.offset) {
     throw new ApiError(404, `The record at offset ${record.offset} has been deleted.`);
@@ -146,7 +155,7 @@ export class RecordReader {
 
   /** Moves to the end of the topic if that is far, and adds the newest of the records in between. @param {API.RecordPage} last @param {AbortSignal} signal */
   async #skipToNewest(last, signal) {
-    const query = { ...this.query, truncate: PREVIEW_BYTES };
+    const query = { ...this.query, ...PREVIEW };
     const end = await get("records", { ...query, limit: 1 }, { signal });
     // A partition without a position would lose its place, so the tail reads on in order.
     if (end.partitions.some(({ position }) => position === null)) return;
@@ -167,7 +176,7 @@ export class RecordReader {
 
   /** @param {Query} limits @param {AbortSignal} signal */
   async #next(limits, signal) {
-    const page = await get("records", { ...this.query, ...limits, cursor: this.#cursor, truncate: PREVIEW_BYTES }, {
+    const page = await get("records", { ...this.query, ...limits, cursor: this.#cursor, ...PREVIEW }, {
       signal,
     });
     this.#cursor = page.cursor;

@@ -4,36 +4,50 @@ import { ApiError } from "../../core/api.js";
 import { decode, hex, hexDump } from "../../core/bytes.js";
 import { download, fill, h } from "../../core/dom.js";
 import { bytes, dateTime } from "../../core/format.js";
-import { rightsOn } from "../../core/rights.js";
+import { may, rightsOn } from "../../core/rights.js";
 import { href } from "../../core/router.js";
 import { highlighted } from "../../ui/code.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { failure, loading } from "../../ui/states.js";
 import { table } from "../../ui/table.js";
 import { button, facts, iconButton, mono, muted, name } from "../../ui/widgets.js";
-import { produceAgain } from "./produce.js";
+import { produce, produceAgain } from "./produce.js";
 import { whole } from "./reader.js";
 
 /** A browser lays out longer texts too slowly. The download has everything. */
 const SHOWN_BYTES = { STRING: 200_000, BINARY: 16_384 };
+
+/** @type {Record<string, string>} */
+export const SCHEMA_TYPES = { AVRO: "Avro", PROTOBUF: "Protobuf", JSONSCHEMA: "JSON Schema" };
 
 /** @param {string} title @param {API.RecordBytes | null} content @param {string} file The name of its download. */
 function part(title, content, file) {
   if (content === null || content.size === 0) {
     return h("div.actions", h("h3", title), muted(content ? "empty" : "null"));
   }
-  const limit = SHOWN_BYTES[content.type];
-  const isText = content.type === "STRING";
-  const shown = isText ? highlighted(content.data.slice(0, limit)) : hexDump(decode(content).subarray(0, limit));
+  const { type = "", schema_id, data, error } = content.decoded ?? {};
+  const text = typeof data === "string" ? data : content.type === "STRING" && !error ? content.data : null;
+  const limit = SHOWN_BYTES[text === null ? "BINARY" : "STRING"];
+  const isText = text !== null;
+  const shown = isText ? highlighted(text.slice(0, limit)) : hexDump(decode(content).subarray(0, limit));
   return h(
     "div",
     h(
       "div.actions",
       h("h3", title),
-      muted(bytes(content.size), !isText && ", not UTF-8", content.size > limit && "; only the beginning is shown"),
+      muted(
+        bytes(content.size),
+        schema_id !== undefined && `, ${SCHEMA_TYPES[type]} with schema ${schema_id}`,
+        error ? `, not decoded: ${error}` : !isText && ", not UTF-8",
+        (text?.length ?? content.size) > limit && "; only the beginning is shown",
+      ),
       iconButton("download", `Download the ${title.toLowerCase()}`, () => download(file, decode(content))),
     ),
-    copyable(content.data, `the ${title.toLowerCase()}${isText ? "" : " in base64"}`, shown),
+    copyable(
+      text ?? content.data,
+      `the ${title.toLowerCase()}${isText || content.type === "STRING" ? "" : " in base64"}`,
+      shown,
+    ),
   );
 }
 
@@ -75,6 +89,12 @@ export async function showRecord(topic, listed) {
     const record = await whole(topic, listed);
     fill(body, details(topic, record));
     if (record.headers.some(({ name }) => name.type === "BINARY")) return;
+    if (may.onSomeTopic("WRITE")) {
+      footer.append(button("Edit and send", () => {
+        dialog.close();
+        produce(topic, record);
+      }));
+    }
     if (!(await rightsOn("TOPIC", topic))("WRITE")) return;
     footer.append(button("Produce again", () => {
       dialog.close();
