@@ -383,6 +383,8 @@ COMMANDS = {
     "transactions": {"abort": "abortTransaction", "describe": "getTransaction", "list": "listTransactions"},
     "users": {"delete": "deleteUser", "list": "listUsers", "set": "setUser"},
     "zones": {"drain": "drainZone", "list": "listZones", "restore": "restoreZone"},
+    "schemas": {"list": "summarizeSubjects", "show": "getVersion", "check": "checkSchema", "register": "registerSchema",
+                "delete": "deleteSubject", "import": "importSchemas", "export": "listSchemas"},
 }
 
 

@@ -16,6 +16,7 @@ from browser import Console, call, chromium, expect
 from cluster import ROOT, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+from order_schemas import REGISTRY
 from proxy import browser_configs, url_of
 from records import produce
 from secured import SECRETS, SecuredCluster
@@ -38,6 +39,7 @@ PAGES = [
     ("group", {"id": "billing"}, "Committed"),
     ("group", {"id": "billing", "tab": "members"}, "No members"),
     ("group", {"id": "billing", "tab": "configs"}, "consumer.session.timeout.ms"),
+    ("schemas", {}, "No schemas yet"),
     ("transactions", {}, "Transactions"),
     ("brokers", {}, "Moves in progress"),
     ("brokers", {"tab": "configs"}, "Set config"),
@@ -79,7 +81,7 @@ class ConsoleCluster(SecuredCluster):
         shared = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
                   "delegation.token.secret.key=console", "offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0",
                   "transaction.state.log.num.partitions=1", "auto.create.topics.enable=false", "apus.inspection.enable=true",
-                  "apus.inspection.interval.ms=1000", f"apus.alert.allowed.urls=http://127.0.0.1:{self.receiver_port}"]
+                  REGISTRY, "apus.inspection.interval.ms=1000", f"apus.alert.allowed.urls=http://127.0.0.1:{self.receiver_port}"]
         listener = f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + 99}"
         super().__init__(program, folder, port, extra=lambda node: shared + [listener, *browser_configs()] * (node == 0))
 
@@ -775,8 +777,9 @@ def test_one_dialog_gives_a_user_a_prefix_and_the_user_is_offered_only_that(site
             expect(shop.main).not_to_contain_text(RAW_NAME)
             offered |= set(shop.main.locator("button:is(.button, .icon-button), .menu button").evaluate_all(
                 "all => all.map(one => one.title || one.textContent)"))
-    reads = {"Search", "Read again", "Show the curl command", "Download these records", "Follow live", "Load more", "CSV"}
-    assert offered - reads == {"Create topic", "Reset offsets", "Add an alert rule", "Add rule", "Add silence", "Create token"}
+    reads = {"Search", "Read again", "Show the curl command", "Download these records", "Export all", "Follow live", "Load more", "CSV"}
+    assert offered - reads == {"Create topic", "Reset offsets", "Add an alert rule", "Add rule", "Add silence", "Create token",
+                               "Register schema"}
     shop.forgive("403")
 
 

@@ -1,59 +1,34 @@
 """Records, groups and clients through the management API, checked with Kafka clients."""
 
-import base64
-import contextlib
 import itertools
 import json
-import pathlib
-import shutil
 import socket
 import struct
-import tempfile
-import urllib.parse
 
 import pytest
-from cluster import Cluster, create_topic, free_port, paused, wait_until
+from cluster import Cluster, paused, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.admin import (
-    AclBinding,
-    AclOperation,
-    AclPermissionType,
-    AdminClient,
-    NewPartitions,
-    NewTopic,
-    ResourcePatternType,
-    ResourceType,
-)
+from confluent_kafka.admin import AclOperation, NewPartitions, ResourceType
 from kafka.partitioner.default import murmur2
-from proxy import connection_to
 from records import produce
+from records_api import (
+    allow,
+    call,
+    connect,
+    get,
+    headers,
+    pages,
+    post,
+    records_path,
+    refusal,
+    started,
+    text,
+    topic,
+    values,
+)
 from secured import PLAIN, SECRETS, SecuredCluster, jaas
 
 pytestmark = pytest.mark.http
-
-MANAGEMENT = 150
-NAMES = itertools.count()
-SETTINGS = ["apus.inspection.enable=false", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=1",
-            "group.initial.rebalance.delay.ms=0", "log.retention.ms=-1", "leader.imbalance.check.interval.seconds=86400"]
-
-
-@contextlib.contextmanager
-def started(kind, apus, request, listener, extra=()):
-    folder, port = pathlib.Path(tempfile.mkdtemp(prefix="apus-records-")), free_port()
-    cluster = kind(apus, folder, port, extra=lambda node: [
-        f"apus.management.listeners={listener}://127.0.0.1:{port + MANAGEMENT + node}", *SETTINGS, *extra])
-    try:
-        cluster.start()
-        cluster.client = cluster.settings("admin") if kind is SecuredCluster else {"bootstrap.servers": cluster.plain}
-        cluster.admin = AdminClient(cluster.client)
-        cluster.id = cluster.admin.list_topics(timeout=60).cluster_id
-        yield cluster
-    finally:
-        cluster.admin = None
-        codes = cluster.stop()
-    assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
-    if request.session.testsfailed == 0:
-        shutil.rmtree(folder)
 
 
 @pytest.fixture(scope="module")
@@ -69,77 +44,6 @@ def cluster(apus, request):
 def own_cluster(apus, request):
     with started(Cluster, apus, request, "PLAINTEXT", ["broker.session.timeout.ms=60000"]) as cluster:
         yield cluster
-
-
-def headers(cluster, user="admin"):
-    login = {"Authorization": "Basic " + base64.b64encode(f"{user}:{SECRETS[user]}".encode()).decode()}
-    return {"Content-Type": "application/json"} | (login if isinstance(cluster, SecuredCluster) else {})
-
-
-def connect(cluster, node=0):
-    return connection_to(cluster.port + MANAGEMENT + node, timeout=120)
-
-
-def call(cluster, method, path, body=None, user="admin", **query):
-    """The status and the JSON values of a response."""
-    target = path + ("?" + urllib.parse.urlencode({name.rstrip("_"): value for name, value in query.items()}, doseq=True)
-                     if query else "")
-    with connect(cluster) as connection:
-        connection.request(method, target, body if body is None or isinstance(body, str) else json.dumps(body),
-                           headers(cluster, user))
-        response = connection.getresponse()
-        return response.status, *(json.loads(line) for line in response.read().split(b"\n") if line)
-
-
-def get(cluster, path, **query):
-    status, body = call(cluster, "GET", "/apus/v1/" + path, **query)
-    assert status == 200, body
-    return body
-
-
-def refusal(answer):
-    return answer[0], answer[1].get("field")
-
-
-def topic(cluster, partitions=1, name=None, config=None):
-    name = name or f"topic-{next(NAMES)}"
-    create_topic(cluster.admin, NewTopic(name, partitions, 3, config=config or {}))
-    wait_until(lambda: call(cluster, "GET", "/apus/v1/records", topic=name)[0] == 200, 20, f"node 0 knows {name}")
-    return name
-
-
-def records_path(cluster, name):
-    return f"/v3/clusters/{cluster.id}/topics/{name}/records"
-
-
-def text(data):
-    return {"type": "STRING", "data": data}
-
-
-def post(cluster, name, *records):
-    status, *results = call(cluster, "POST", records_path(cluster, name), "".join(map(json.dumps, records)))
-    assert status == 200, results
-    return results
-
-
-def pages(cluster, name, **query):
-    cursor = {}
-    for _ in range(1000):
-        page = get(cluster, "records", topic=name, **query, **cursor)
-        yield page
-        if page["done"]:
-            return
-        cursor = {"cursor": page["cursor"]}
-    pytest.fail("the read does not end")
-
-
-def values(cluster, name, **query):
-    return [record["value"]["data"] for page in pages(cluster, name, **query) for record in page["records"]]
-
-
-def allow(cluster, kind, name, operation):
-    acl = AclBinding(kind, name, ResourcePatternType.LITERAL, "User:alice", "*", operation, AclPermissionType.ALLOW)
-    cluster.admin.create_acls([acl])[acl].result(60)
 
 
 def commit(cluster, group, name, offset, partition=0):
@@ -179,8 +83,8 @@ def test_a_refused_record_fails_alone_and_keys_reach_the_partitions_of_java(clus
     name = topic(cluster, 5, config={"cleanup.policy": "compact", "max.message.bytes": "2000"})
     good = [{"key": text(f"key-{index}"), "value": text("x" * 500)} for index in range(30)]
     bad = [({"value": text("no key"), "partition_id": 1}, 40002), ({"key": text("k"), "value": text("x" * 3000)}, 413),
-           ({"key": text("k"), "partition_id": 5}, 40402), ({"value": {"type": "AVRO"}}, 400),
-           ({"key": text("k"), "timestamp": 2 ** 62}, 40002), ({"value": {"schema_id": 1, "data": "eA=="}}, 400)]
+           ({"key": text("k"), "partition_id": 5}, 40402), ({"value": {"type": "XML"}}, 400),
+           ({"key": text("k"), "timestamp": 2 ** 62}, 40002), ({"value": {"schema_id": 1, "data": "eA=="}}, 404)]
     results = post(cluster, name, *good[:15], *(record for record, _ in bad), *good[15:])
     assert [result["error_code"] for result in results] == [200] * 15 + [code for _, code in bad] + [200] * 15
     expected, counts = [], [0] * 5

@@ -537,7 +537,7 @@ def overflowing_cursor(difference):
 
 @known()
 def own_configs(difference):
-    return difference.field.endswith("Configs") and difference.keys[-1].startswith("apus.") and not difference.kafka
+    return difference.field.endswith("Configs") and difference.keys[-1].startswith(("apus.", "confluent.")) and not difference.kafka
 
 
 @known(ends_run=True)

@@ -1,0 +1,209 @@
+"""Records with a schema: the management API and `apus consume` decode and find them, and REST v3 produces them from JSON."""
+
+import base64
+import json
+import struct
+import uuid
+
+import pytest
+from cluster import wait_until
+from command_line import apus_tool
+from confluent_kafka.admin import AclOperation, ResourceType
+from confluent_kafka.serialization import MessageField
+from order_schemas import FIELDS, LARGE, REGISTRY, SCHEMAS, Serializers, avro_record, schema_id, standard_json
+from proxy import url_of
+from records import produce, read_to_end
+from records_api import MANAGEMENT, allow, call, get, pages, post, records_path, refusal, started, topic
+from secured import AUTHORIZER, SecuredCluster
+
+pytestmark = pytest.mark.http
+
+ORDERS = [{"id": LARGE, "name": "Zoë"}, {"id": LARGE - 1, "name": "Ann"}, {"id": -7, "name": 'say "hi"'}]
+
+
+@pytest.fixture(scope="module")
+def cluster(apus, request):
+    with started(SecuredCluster, apus, request, "SASL_PLAINTEXT", [AUTHORIZER, "super.users=User:admin", REGISTRY]) as cluster:
+        yield cluster
+
+
+def serializers(cluster, kind, name, **options):
+    return Serializers(url_of(cluster.port + MANAGEMENT), kind, name, **options)
+
+
+def orders_topic(cluster, kind):
+    """A topic with `ORDERS` as values, and in the reverse order as keys. Returns its name and its values."""
+    name = topic(cluster)
+    if kind == "json":
+        keys, values = ([json.dumps(order) for order in orders] for orders in (ORDERS[::-1], ORDERS))
+    else:
+        keys = serializers(cluster, kind, name, part=MessageField.KEY).encode(*ORDERS[::-1])
+        values = serializers(cluster, kind, name).encode(*ORDERS)
+    produce(cluster.client, name, [{"key": key, "value": value} for key, value in zip(keys, values)])
+    return name, values
+
+
+def middle_key(kind):
+    """The key of the second record: as it is stored, or as it is decoded."""
+    return json.dumps(standard_json(kind, ORDERS[1]), separators=None if kind == "json" else (",", ":"))
+
+
+def found(cluster, name, **query):
+    return [int(record["offset"]) for page in pages(cluster, name, **query) for record in page["records"]]
+
+
+def decoded(cluster, name, part="value", **query):
+    return [record[part] and record[part].get("decoded") for record in get(cluster, "records", topic=name, **query)["records"]]
+
+
+def consumed(cluster, name, *options):
+    return apus_tool(cluster, "consume", "--topic", name, "--from-beginning", "--exit-at-end", *options).splitlines()
+
+
+@pytest.mark.parametrize("kind", SCHEMAS)
+def test_keys_and_values_of_serializers_are_decoded_with_all_their_digits(cluster, kind):
+    name, values = orders_topic(cluster, kind)
+    expected = [standard_json(kind, order) for order in ORDERS]
+    schema = {"schema_id": schema_id(values[0]), "type": kind.upper()} | ({"message": "shop.Order"} if kind == "protobuf" else {})
+    assert decoded(cluster, name) == [schema | {"data": order} for order in expected]
+    assert [each["data"] for each in decoded(cluster, name, "key")] == expected[::-1]
+    assert [json.loads(each["data"]) for each in decoded(cluster, name, decode="text")] == expected
+    assert decoded(cluster, name, decode="none") == [None] * 3
+    assert decoded(cluster, name, truncate=5)[0] == schema | {"data": '{"id"', "truncated": True}
+
+
+@pytest.mark.parametrize("kind", ["json", *SCHEMAS])
+def test_records_are_found_by_their_fields_their_key_and_their_text(cluster, kind):
+    name, _ = orders_topic(cluster, kind)
+    cases = [
+        ({"where": f"id == {LARGE}"}, [0]), ({"where": f"id < {LARGE}"}, [1, 2]), ({"where": "id<=-7"}, [2]),
+        ({"where": ["id > 0", 'name != "Ann"']}, [0]), ({"where": 'name == "Zoë"'}, [0]), ({"where": 'name contains "\\"hi"'}, [2]),
+        ({"where": "missing != 1"}, []), ({"key_where": "id == -7"}, [0]), ({"key_where": "id > 0", "where": "id > 0"}, [1]),
+        ({"key": middle_key(kind)}, [1]), ({"key": "Ann"}, []), ({"text": str(LARGE), "in_": "value"}, [0]),
+        ({"text": "Zoë"}, [0, 2]), ({"text": "ZOË", "ignore_case": "true", "in_": "key"}, [2]),
+        ({"regex": '"name": ?"A.n"'}, [1]), ({"where": "id > 0", "order": "newest", "limit": 1}, [1, 0])]
+    assert [(query, found(cluster, name, **query)) for query, _ in cases] == cases
+
+
+@pytest.mark.parametrize("kind", ["json", *SCHEMAS])
+def test_the_command_decodes_and_finds_records(cluster, kind):
+    name, _ = orders_topic(cluster, kind)
+    expected = [standard_json(kind, order) for order in ORDERS]
+    for options, order in [(["--where", "id > 0", "--where", 'name != "Ann"'], 0), (["--key", middle_key(kind), "--decode"], 1)]:
+        assert list(map(json.loads, consumed(cluster, name, *options))) == [expected[order]]
+    lines = consumed(cluster, name, "--decode", "--property", "print.key=true")
+    assert [tuple(map(json.loads, line.split("\t"))) for line in lines] == list(zip(expected[::-1], expected))
+
+
+def test_a_malformed_condition_is_an_invalid_argument_of_the_command(cluster):
+    assert "--where" in apus_tool(cluster, "consume", "--topic", "any", "--where", "id ==", code=2)
+
+
+def test_a_condition_also_holds_if_the_records_are_returned_as_bytes(cluster):
+    assert found(cluster, orders_topic(cluster, "avro")[0], where="id == -7", decode="none") == [2]
+
+
+@pytest.mark.parametrize("kind", SCHEMAS)
+def test_a_record_that_does_not_decode_fulfils_no_condition(cluster, kind):
+    name = topic(cluster)
+    [good] = serializers(cluster, kind, name).encode(ORDERS[0])
+    produce(cluster.client, name, [good[:-1], good + b"\0", good])
+    assert ["error" in each for each in decoded(cluster, name)] == [True, True, False]
+    assert found(cluster, name, where=f"id == {LARGE}") == [2]
+
+
+def test_a_path_passes_through_unions_arrays_and_quoted_names(cluster):
+    name = topic(cluster)
+    item = json.loads(avro_record({"name": "sku", "type": ["null", "string"]}, name="Item"))
+    schema = avro_record({"name": "items", "type": ["null", {"type": "array", "items": item}]})
+    carts = serializers(cluster, "avro", name, schema=schema).encode({"items": [{"sku": None}, {"sku": "A-7"}]}, {"items": None})
+    [key] = serializers(cluster, "avro", name, part=MessageField.KEY, schema='"string"').encode("4711")
+    produce(cluster.client, name, [{"key": key, "value": carts[0]}, {"key": "47110", "value": carts[1]},
+                                   {"key": "4711", "value": '{"a.b": {"c": [1, 2.50]}}'}, "42", "not JSON", None])
+    assert decoded(cluster, name)[0]["data"] == {"items": {"array": [{"sku": None}, {"sku": {"string": "A-7"}}]}}
+    cases = [('items.sku == "A-7"', [0]), ("items == null", [1]), ('"a.b".c == 2.5', [2]), ("a.b.c == 1", []), (". >= 42", [3])]
+    assert [(where, found(cluster, name, where=where)) for where, _ in cases] == cases
+    assert found(cluster, name, key="4711") == [0, 2]
+    for field in ("where", "key_where"):
+        for condition in ("id", "id ==", "id = 1", "== 1", 'id == "open'):
+            assert refusal(call(cluster, "GET", "/apus/v1/records", topic=name, **{field: condition}))[0] == 400, condition
+
+
+def test_what_does_not_decode_stays_bytes_and_a_header_can_name_the_schema(cluster):
+    name = topic(cluster)
+    values = serializers(cluster, "avro", name)
+    [good] = values.encode(ORDERS[0])
+    guid = uuid.UUID(values.registry.get_latest_version(f"{name}-value").guid).bytes
+    # A small 64-bit integer begins with a zero byte, and the next four look like an id.
+    plain = [struct.pack(">q", number) for number in (42, schema_id(good) << 24)]
+    produce(cluster.client, name, [
+        *({"key": key, "value": value} for key, value in zip(plain, [good[:-1], good + b"\0"])),
+        {"value": good[5:], "headers": [("__value_schema_id", b"\1" + guid)]}, {"value": b"\0"}])
+    records = get(cluster, "records", topic=name, encoding="base64")["records"]
+    for record, key in zip(records, plain):
+        assert base64.b64decode(record["key"]["data"]) == key
+        assert [set(record[part]["decoded"]) & {"data", "error"} for part in ("key", "value")] == [{"error"}] * 2
+    assert (records[2]["value"]["decoded"]["data"], records[3]["value"].get("decoded")) == (ORDERS[0], None)
+    assert found(cluster, name, where='name == "Zoë"', offset=2) == [2]
+
+
+def test_a_schema_that_the_user_may_not_read_neither_decodes_nor_matches(cluster):
+    name, owner = topic(cluster), topic(cluster)
+    schema = avro_record({"name": "salary", "type": "long"})
+    [value] = serializers(cluster, "avro", owner, schema=schema).encode({"salary": 7})
+    produce(cluster.client, name, [value])
+    allow(cluster, ResourceType.TOPIC, name, AclOperation.READ)
+    allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
+    for node in range(3):
+        wait_until(lambda node=node: call(cluster, "GET", "/apus/v1/records", user="alice", node=node, topic=name)[0] == 200,
+                   20, "the ACL applies")
+    assert [list(each) for each in decoded(cluster, name, user="alice")] == [["error"]]
+    assert found(cluster, name, user="alice", where="salary == 7") == found(cluster, name, user="alice", text="salary") == []
+    for choice in ({"schema_id": schema_id(value)}, {"subject": f"{owner}-value"}):
+        answer = call(cluster, "POST", records_path(cluster, name), {"value": choice | {"data": {}}}, "alice")
+        assert (answer[1]["error_code"] != 200, "salary" in json.dumps(answer)) == (True, False)
+    options = ["consume", "--topic", name, "--from-beginning", "--exit-at-end", "--decode"]
+    assert "salary" not in apus_tool(cluster, *options, user="alice")
+    allow(cluster, ResourceType.TOPIC, owner, AclOperation.DESCRIBE)
+    wait_until(lambda: found(cluster, name, user="alice", where="salary == 7"), 20, "the record is decoded")
+
+
+@pytest.mark.parametrize("kind", SCHEMAS)
+def test_json_is_produced_with_a_schema_that_is_named_in_any_way(cluster, kind):
+    name, other, data = topic(cluster), topic(cluster), standard_json(kind, ORDERS[0])
+    [first] = post(cluster, name, {"value": {"type": kind.upper(), "schema": SCHEMAS[kind], "data": data}})
+    values = serializers(cluster, kind, name)
+    known = values.registry.get_latest_version(f"{name}-value").schema_id
+    assert (first["error_code"], first["value"]["type"], first["value"]["schema_id"]) == (200, kind.upper(), known)
+    choices = [{"type": kind.upper()}, {"schema_id": known}, {"schema_version": 1}]
+    results = post(cluster, name, *({"value": choice | {"data": data}} for choice in choices))
+    results += post(cluster, other, {"value": {"subject": f"{name}-value", "data": data}})
+    assert [result["error_code"] for result in results] == [200] * 4
+    messages = read_to_end(cluster.client, name)[0] + read_to_end(cluster.client, other)[0]
+    assert [(schema_id(each.value()), values.decode(each.value())) for each in messages] == [(known, ORDERS[0])] * 5
+
+
+def test_json_that_does_not_fit_its_schema_fails_alone_and_says_why(cluster):
+    name = topic(cluster)
+    good = {"type": "AVRO", "schema": SCHEMAS["avro"], "data": ORDERS[0]}
+    cases = [
+        (good, None), (good | {"data": {"id": 2 ** 63, "name": ""}}, "id"), (good | {"data": {"id": 1}}, "name"),
+        (good | {"schema": avro_record(*FIELDS, {"name": "more", "type": "int"})}, "more"), (good | {"schema": "{"}, "schema"),
+        (good | {"message": "Order"}, "message"), ({"schema_id": 999_999, "data": {}}, "999999"),
+        ({"subject": "none", "data": {}}, "none"), ({"type": "JSONSCHEMA", "data": {}}, "AVRO"), (good, None)]
+    results = post(cluster, name, *({"value": value} for value, _ in cases))
+    for result, (_, word) in zip(results, cases, strict=True):
+        assert word in result["message"] if word else result["error_code"] == 200, result
+    assert found(cluster, name) == [0, 1]
+
+
+def test_a_protobuf_message_is_chosen_by_its_name(cluster):
+    name = topic(cluster)
+    schema = SCHEMAS["protobuf"] + "message Cart { message Line { string item_sku = 1; } }"
+    value = {"type": "PROTOBUF", "schema": schema, "message": "shop.Cart.Line", "data": {"itemSku": "A"}}
+    results = post(cluster, name, {"value": value}, {"value": value | {"message": "shop.None"}})
+    assert [result["error_code"] for result in results] == [200, 400]
+    # The path of the message is [1, 0], after its length, as zigzag integers.
+    assert read_to_end(cluster.client, name)[0][0].value()[5:] == b"\4\2\0" + b"\x0a\1A"
+    assert [(each["message"], each["data"]) for each in decoded(cluster, name, where='itemSku == "A"')] == [
+        ("shop.Cart.Line", {"itemSku": "A"})]
