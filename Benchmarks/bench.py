@@ -25,7 +25,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
-from harness import caches, shares, silence, storage  # noqa: E402
+from harness import caches, schemas, shares, silence, storage  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 
@@ -37,12 +37,13 @@ SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "
 #: What `--only` accepts instead of several names.
 GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.MEASUREMENTS), "storage": list(storage.MEASUREMENTS),
           "scale": SCALE, "transactions": sorted(transactions.NAMES), "security": ["security"],
-          "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS), "shares": list(shares.MEASUREMENTS)}
+          "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS), "shares": list(shares.MEASUREMENTS),
+          "schemas": list(schemas.MEASUREMENTS)}
 #: Measurements that take Kafka half an hour.
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
-         "overload", "watch-idle", "share-growth", *inspection.MEASUREMENTS, *storage.ALONE]
+         "overload", "watch-idle", "share-growth", *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},
@@ -50,7 +51,8 @@ STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loa
          {"transaction-load"}, {"small-producers", "idle-consumers", "gzip"},
          *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", *caches.MEASUREMENTS, *changes.MEASUREMENTS,
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
-                                 *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *SLOW])]
+                                 *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *schemas.MEASUREMENTS,
+                                 *SLOW])]
 
 
 def say(text):
@@ -127,7 +129,7 @@ def measure(kind, make, plan, wanted, found):
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
                       | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | caches.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS | silence.MEASUREMENTS
-                      | shares.MEASUREMENTS).items():
+                      | shares.MEASUREMENTS | schemas.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)
     for name in wanted & set(SLOW):
