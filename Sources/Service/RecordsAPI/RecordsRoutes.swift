@@ -1,3 +1,4 @@
+package import EventLoop
 package import ManagementAPI
 package import Reporting
 package import SchemaAPI
@@ -15,8 +16,9 @@ package struct RecordsRoutes {
     /// The routes that list and describe groups.
     package var groupReads: [Route] { GroupRoutes(reports: self.reports).reads }
 
-    package func all(with instances: ConsumerInstances) -> [Route] {
-        let threads = SearchThreads()
+    /// - Parameter virtual: searches in virtual time; nil in a real process.
+    package func all(with instances: ConsumerInstances, virtual: BlockingPool?) -> [Route] {
+        let threads = SearchThreads(virtual: virtual)
         let pauses = WritePauses()
         return [
             ProduceRoutes(schemas: self.schemas, pauses: pauses).all,

@@ -74,9 +74,10 @@ package struct ServiceAssembly {
         if let inspector { try self.addMetering(leases, inspector) }
         let takesCommands = inspector != nil || self.host.coordinators.schemas.isEnabled
         guard takesCommands || self.host.configuration.management.isEnabled else { return }
+        let virtual = self.host.platform.clock.host == nil ? nil : self.host.platform.computing
         let node = APINode(
             id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
-            metadata: self.host.metadata)
+            metadata: self.host.metadata, virtual: virtual)
         let schemas = RegistryAccess(
             self.host.coordinators.schemas, catalog: self.host.broker.schemas.catalog, clients: try self.clients())
         let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
@@ -98,7 +99,7 @@ package struct ServiceAssembly {
             clients: try self.clients(), control: self.host.platform.control,
             countMax: settings.int("apus.rest.consumer.instances.max"),
             idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
-        routes += records.all(with: self.add(instances))
+        routes += records.all(with: self.add(instances), virtual: virtual)
         try self.addManagementServer(Router(node: node, routes: routes))
     }
 

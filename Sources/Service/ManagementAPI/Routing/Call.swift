@@ -1,6 +1,7 @@
 package import ApusCore
 package import Authorization
 package import ClusterMetadata
+package import EventLoop
 package import KafkaClient
 import Networking
 package import Serving
@@ -44,9 +45,14 @@ package struct APINode: Sendable {
     package let authorizer: Authorizer?
     package let metadata: PublishedMetadata
     let turns = AccountTurns()
-    let threads = RemoteCallThreads(name: "schemas")
+    let threads: RemoteCallThreads
 
-    package init(id: NodeID, clusterID: String, authorizer: Authorizer?, metadata: PublishedMetadata) {
+    /// - Parameter virtual: computes in virtual time; nil in a real process.
+    package init(
+        id: NodeID, clusterID: String, authorizer: Authorizer?, metadata: PublishedMetadata,
+        virtual: BlockingPool? = nil
+    ) {
+        self.threads = RemoteCallThreads(name: "schemas", virtual: virtual)
         self.id = id
         self.clusterID = clusterID
         self.authorizer = authorizer

@@ -1,13 +1,16 @@
 import ApusCore
+import EventLoop
 import ManagementAPI
 import Networking
 import Synchronization
 
 /// Runs the scans that may take seconds. An account has few of them in the queue, so those of others wait only for these.
 final class SearchThreads: Sendable {
-    private let threads = RemoteCallThreads(name: "search")
+    private let threads: RemoteCallThreads
     /// One account alone can use all four threads.
     private let places = Mutex(SharedBudget(limit: 8))
+
+    init(virtual: BlockingPool?) { self.threads = RemoteCallThreads(name: "search", virtual: virtual) }
 
     /// Returns nil, and does not run `work`, while the account has its share.
     func run<Value: Sendable>(for account: Account, _ work: @escaping @Sendable () -> Value) async throws -> Value? {
