@@ -10,7 +10,7 @@ struct RecordErrorTests {
         #expect(
             answers == [
                 .corruptMessage, .invalidRecord, .invalidTimestamp, .messageTooLarge, .unsupportedCompressionType,
-                .invalidRecord, .messageTooLarge,
+                .invalidRecord, .messageTooLarge, .notEnoughReplicas,
             ])
     }
 }

@@ -24,7 +24,8 @@ struct RecordRouteTests {
                     -> 200 error_code=[200,413,400,40402,200,400]; offset=[1,absent,absent,absent,2,absent]
                 GET records?topic=t&offset=1 -> 200 records.0.value=null; records.1.value.size=0; records.count=2
                 POST v3/topics/t/records {"value":{"data":"?"}} -> 400 field=value.data
-                POST v3/topics/t/records {"value":{"schema_id":1}} -> 400 message~schema registry
+                POST v3/topics/t/records {"value":{"schema_id":1}} -> 400 field=value.data
+                POST v3/topics/t/records {"value":{"schema_id":1,"data":1}} -> 200 error_code=404; message~is off
                 POST v3/topics/t/records -> 400 message~no record
                 POST v3/topics/absent/records {} -> 404 error_code=40403
                 POST v3/topics/t/records:batch {"entries":[{"id":"a"},{"id":"a"}]} -> 400 field=entries[1].id

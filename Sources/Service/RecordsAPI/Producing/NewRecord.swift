@@ -171,6 +171,7 @@ extension NewRecord {
         guard !namesSchema || format == nil || format?.schemaFormat != nil else {
             throw .invalid("must be AVRO, PROTOBUF or JSONSCHEMA with a schema", field: "type")
         }
+        guard !namesSchema || seen.contains(1) else { throw .invalid("is required with a schema", field: "data") }
         if let early {
             var again = BodyReader(early)
             do { payload = try Self.data(&again, format ?? (namesSchema ? .json : .binary)) } catch {
@@ -201,8 +202,10 @@ extension NewRecord {
 private struct SeenMembers {
     private var bits: UInt8 = 0
 
+    func contains(_ member: UInt8) -> Bool { self.bits & (1 << member) != 0 }
+
     mutating func once<Value>(_ member: UInt8, _ value: Value) throws(APIError) -> Value {
-        guard self.bits & (1 << member) == 0 else { throw .invalid("occurs twice") }
+        guard !self.contains(member) else { throw .invalid("occurs twice") }
         self.bits |= 1 << member
         return value
     }
