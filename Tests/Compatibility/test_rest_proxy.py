@@ -238,10 +238,11 @@ def test_what_a_fetch_has_returned_is_committed_automatically(cluster, source):
 
 
 @pytest.mark.parametrize("source", ["subscription", "assignments"])
-def test_a_topic_that_is_created_again_is_read_from_its_start(cluster, source):
+@pytest.mark.parametrize("settings", [MANUAL, {}], ids=["manual", "automatic"])
+def test_a_topic_that_is_created_again_is_read_from_its_start(cluster, source, settings):
     name = topic(cluster)
     fill(cluster, name, range(5))
-    instance = Instance(cluster, MANUAL).post(source, {"topics": [name]} if source == "subscription" else listed(name, 0))
+    instance = Instance(cluster, settings).post(source, {"topics": [name]} if source == "subscription" else listed(name, 0))
     assert instance.values(5) == list(range(5))
     cluster.admin.delete_topics([name])[name].result(60)
     wait_until(lambda: call(cluster, "GET", f"/topics/{name}")[0] == 404, 20, "the topic is gone")

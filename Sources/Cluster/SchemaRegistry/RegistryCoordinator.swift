@@ -48,9 +48,11 @@ package struct RegistryCoordinator: CoordinatorMachine {
     /// The record that moves new ids beyond those that the log may have lost; none if it has lost nothing since the last one.
     ///
     /// What is lost may include earlier leaps from the same state. So there is one leap for each leader epoch that the log does not
-    /// know. After a restore the epochs begin anew, and the time tells two restores apart.
+    /// know. After a restore the epochs begin anew, and only the time tells two restores apart.
     private func leap(_ context: MachineContext) -> [RegistryRecord] {
-        let missed = Int64(context.leaderEpoch.rawValue) - Int64(self.lastEpoch.rawValue)
+        // A log without a leap of its own does not know its first epoch either.
+        let known = self.registry.floor?.epoch ?? .unknown == .unknown ? LeaderEpoch.unknown : self.lastEpoch
+        let missed = Int64(context.leaderEpoch.rawValue) - Int64(known.rawValue)
         let leaps = Self.leap * min(max(missed, 1), Self.leapsMax)
         // It grows by 100 a minute.
         let clock = min(max(0, context.time - Self.startOf2026) / 600, 1_000_000_000)

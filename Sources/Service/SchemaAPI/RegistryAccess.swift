@@ -50,11 +50,12 @@ package struct RegistryAccess: Sendable {
         }
     }
 
-    /// Tries once to bring `copy` up to date.
-    package func catchUp() async {
-        guard self.isEnabled else { return }
-        await withCheckedContinuation { continuation in
-            self.service.catchUp(isConfirmed: false) { _ in continuation.resume() }
+    /// Tries once to bring `copy` up to date, and tells whether that has worked.
+    @discardableResult
+    package func catchUp() async -> Bool {
+        guard self.isEnabled else { return true }
+        return await withCheckedContinuation { continuation in
+            self.service.catchUp(isConfirmed: false) { continuation.resume(returning: $0) }
         }
     }
 
@@ -69,6 +70,8 @@ package struct RegistryAccess: Sendable {
             registry.key(of: name, in: hint.context) { call.mayRead($0, near: hint, in: registry) }
         }
         let copy = self.copy
+        // A read by id begins on the management loop, and the check of a popular schema may visit thousands of subjects.
+        if let key = copy.key(of: name, in: hint.context), !copy.hasFewUses(key) { await Task.yield() }
         if let key = key(in: copy), call.mayRead(key, near: hint, in: copy) { return (key, copy) }
         var registry = try await self.current(call)
         if key(in: registry) == nil { registry = try await self.current(call, isConfirmed: true) }
@@ -272,6 +275,13 @@ extension Call {
     func requireToRegister(_ schema: StoredSchema, under subject: Subject) throws(APIError) {
         try self.require(.write, on: subject)
         try self.requireToRefer(schema, from: subject)
+    }
+}
+
+extension Registry {
+    fileprivate func hasFewUses(_ key: SchemaKey) -> Bool {
+        let first = Array(self.uses(of: key).prefix(100))
+        return first.count < 100 && !first.contains { self.referrers(of: $0).contains { _ in true } }
     }
 }
 

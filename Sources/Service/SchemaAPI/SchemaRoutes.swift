@@ -52,11 +52,11 @@ package struct SchemaRoutes: Sendable {
     private var byID: Route {
         Route(.get, "/schemas/ids/{id}", id: "getSchema", tag: Self.tag, "Get the schema with an id.") { r in
             let find = self.schema(named: r.path("id", Self.id), &r)
-            let wantsHighest = r.flag("fetchMaxId", "Also return the highest id of the context.")
+            let wantsHighest = r.flag("fetchMaxId", "Also return the id before the next one of the context.")
             return r.returns(Self.schema) { call in
                 let (schema, found) = try await find(call)
                 guard call[wantsHighest] else { return .object(schema.members) }
-                let highest = try await self.access.current(call).highestID(in: found.key.context)
+                let highest = try await self.access.current(call).nextID(in: found.key.context) - 1
                 return .object(schema.members + [.init("maxId", .number("\(highest)"))])
             }
         }

@@ -77,7 +77,9 @@ struct RegistryCoordinatorTests {
         try harness.register(700, under: "a")
         var first: Log = harness.registry.backupRecords().map { ($0, 0) }
         var second = first
+        var lagging = first
         let early = try #require(try self.newID(after: &first, epoch: 0, self.image()))
+        #expect(try self.newID(after: &lagging, epoch: 1, self.image(uncleanlyElectedIn: 1)) == early + 1_000_000)
         #expect(
             try early > 1_000_000 && self.newID(after: &second, epoch: 0, self.image(), minutes: 10) == early + 1000)
     }

@@ -114,7 +114,10 @@ struct Linker {
             throw message.position.error("'\(name.excerpt)' is already defined in an import")
         }
         // Both would be printed as maps, each of which declares its entry.
-        let entries = message.fields.filter { $0.label == .repeated && $0.type.full == name.qualifying($0.entryName) }
+        let plain = Set(message.members.messages.lazy.filter { !$0.isMapEntry }.map(\.name))
+        let entries = message.fields.filter {
+            $0.label == .repeated && !plain.contains($0.entryName) && $0.type.full == name.qualifying($0.entryName)
+        }
         guard Set(entries.map(\.entryName)).count == entries.count else {
             throw message.position.error("two fields share a map entry")
         }

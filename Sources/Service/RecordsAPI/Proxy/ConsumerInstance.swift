@@ -160,24 +160,25 @@ final class ConsumerInstance: Sendable {
         }
     }
 
-    /// The automatic commit of an instance that has assignments, and so no member that would commit.
+    /// The automatic commit of an instance that has no member which would commit.
     func commitIfAlone(_ call: Call) async {
         guard self.settings.commitsAutomatically,
             self.state.withLock({ $0.member == nil && $0.positions.hasUncommitted })
         else { return }
         do {
-            try await self.commit(nil, Admin(call.admin.cluster, timeout: .seconds(1)))
+            try await self.commit(nil, call, timeout: .seconds(1))
         } catch {
             // As in Kafka's consumer, a failed automatic commit does not keep records back. The next one makes up for it.
         }
     }
 
     /// - Parameter given: nil for all that polls have returned.
-    func commit(_ given: [TopicPartition: Offset]?, _ admin: Admin) async throws(APIError) {
+    func commit(_ given: [TopicPartition: Offset]?, _ call: Call, timeout: Interval? = nil) async throws(APIError) {
+        let admin = Admin(call.admin.cluster, timeout: timeout ?? call.admin.timeout)
         let (offsets, revision, identity) = self.state.withLock { state in
             let identity = state.member?.standing.identity
             state.followMember()
-            return (given ?? state.positions.offsetsToCommit(), state.positions.revision, identity)
+            return (given ?? state.positions.offsetsToCommit(in: call.node.image), state.positions.revision, identity)
         }
         guard let offsets else { throw Self.fenced }
         guard !offsets.isEmpty else { return }

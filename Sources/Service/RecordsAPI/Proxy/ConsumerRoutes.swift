@@ -232,7 +232,7 @@ struct ConsumerRoutes: Sendable {
                 "Of the last records that are processed; the group gets the next ones. Default: all that were fetched.")
             return { instance, call in
                 try await instance.commit(
-                    call[offsets].flatMap { $0.isEmpty ? nil : $0.mapValues { $0 + 1 } }, call.admin)
+                    call[offsets].flatMap { $0.isEmpty ? nil : $0.mapValues { $0 + 1 } }, call)
                 return []
             }
         }

@@ -27,7 +27,7 @@ struct InstancePoll {
 
     /// Between rounds that cannot wait at a leader, for each topic.
     private static let pauseMilliseconds: Int64 = 10
-    /// A rebalance or a seek is noticed after at most this time.
+    /// The longest wait at a leader, during which a rebalance or a seek is not noticed.
     private static let fetchWaitMax = Interval.milliseconds(500)
     private static let recordsMax = 10_000
 
@@ -85,9 +85,7 @@ struct InstancePoll {
     /// The positions with the committed offsets, or the ends that `auto.offset.reset` names, for partitions without one.
     private func resolved(_ copy: InstancePositions) async throws -> Positions {
         let image = self.call.node.image
-        var positions = copy.byPartition.compactMapValues { $0 }.filter {
-            $0.value.topic == nil || $0.value.topic == image.topicIDs[$0.key.topic]
-        }
+        var positions = copy.valid(in: image)
         let unplaced = copy.partitions.filter {
             positions[$0] == nil && image.topic(named: $0.topic)?[$0.partition]?.hasLeader == true
         }
@@ -140,7 +138,7 @@ struct InstancePoll {
         _ = try await read.run(waiting: wait)
 
         var failure = read.readers.compactMap(\.failure).first { $0.status < 500 }
-        await self.schemas.catchUp(with: read.records)
+        let isCurrent = await self.schemas.catchUp(with: read.records)
         let decoder = self.schemas.decoder(for: topic.name, self.call)
         for cursor in read.readers.map(\.cursor) {
             positions[name(cursor.partition)] = .init(offset: cursor.offset, epoch: cursor.epoch, topic: topic.id)
@@ -163,6 +161,9 @@ struct InstancePoll {
                     }
                 }
             } catch {
+                if !isCurrent {
+                    failure = failure ?? .unavailable("The schema registry does not respond. Fetch again.")
+                }
                 failure =
                     failure
                     ?? APIError(

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 
 /// Where a consumer instance reads next. A poll takes a copy, reads, and moves on only if nothing has changed meanwhile.
 struct InstancePositions: Sendable {
@@ -21,6 +22,13 @@ struct InstancePositions: Sendable {
     private var hasLostUncommitted = false
 
     var partitions: [TopicPartition] { self.byPartition.keys.sorted() }
+
+    /// The known positions, without those in topics that were deleted since.
+    func valid(in image: MetadataImage) -> [TopicPartition: Position] {
+        self.byPartition.compactMapValues { $0 }.filter {
+            $0.value.topic == nil || $0.value.topic == image.topicIDs[$0.key.topic]
+        }
+    }
 
     /// The partitions by topic, in the order in which they have their turn.
     var turns: [(topic: String, partitions: [PartitionIndex])] {
@@ -75,8 +83,8 @@ struct InstancePositions: Sendable {
     }
 
     /// The offsets that commit all returned records. Nil, once, if a rebalance has made that impossible.
-    mutating func offsetsToCommit() -> [TopicPartition: Offset]? {
-        exchange(&self.hasLostUncommitted, with: false) ? nil : self.byPartition.compactMapValues { $0?.offset }
+    mutating func offsetsToCommit(in image: MetadataImage) -> [TopicPartition: Offset]? {
+        exchange(&self.hasLostUncommitted, with: false) ? nil : self.valid(in: image).mapValues(\.offset)
     }
 
     /// - Parameter revision: at the time of `offsetsToCommit`.

@@ -79,10 +79,12 @@ struct DecodedPart: Sendable {
 
 extension RegistryAccess {
     /// A schema that was just registered must not count as missing.
-    func catchUp(with records: [FoundRecord]) async {
+    /// Returns false if that cannot be ruled out.
+    @discardableResult
+    func catchUp(with records: [FoundRecord]) async -> Bool {
         let copy = self.copy
         let names = Set(records.flatMap { [$0.key?.frame?.name, $0.value?.frame?.name] }.compactMap(\.self))
-        if names.contains(where: { copy.key(of: $0) == nil }) { await self.catchUp() }
+        return names.contains { copy.key(of: $0) == nil } ? await self.catchUp() : true
     }
 
     /// Decodes with the schemas that the caller may read; nil if the registry is off.
