@@ -507,6 +507,18 @@ def counts_of_new_group(difference: Difference) -> bool:
     return is_count and difference.kafka == [0]
 
 
+@known()
+def counts_after_growth(difference: Difference) -> bool:
+    if difference.step.api != "StreamsGroupDescribe" or not difference.field.endswith("Topics.Partitions"):
+        return False
+    for step, kafka, _ in reversed(difference.run.ended):
+        if step.api == "StreamsGroupHeartbeat" and kafka.get("MemberEpoch", 0) > 0:
+            return False
+        if step.api == "CreatePartitions":
+            return True
+    return False
+
+
 # Topics and configs
 
 
