@@ -32,7 +32,7 @@ let settings: [SwiftSetting] =
 /// code for each record, or for each request of a Kafka client.
 let unoptimized: Set = [
     "Chaos", "Commands", "InspectionAPI", "JavaPatterns", "LocalCluster", "Scaling", "StorageFormat",
-    "QuorumRecovery", "StoreAdministration", "ThroughputAPI",
+    "MirrorAPI", "QuorumRecovery", "RegistryClient", "StoreAdministration", "ThroughputAPI",
 ]
 
 func optimization(of name: String) -> SwiftSetting {
@@ -177,10 +177,13 @@ let targets: [Target] =
                 "LossReports",
                 ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             target(
+                "MirrorMetadata", ["ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
+            target(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports", "BrokerReports",
+                    "MirrorMetadata",
                 ]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
@@ -206,6 +209,12 @@ let targets: [Target] =
                 "SchemaRegistry",
                 ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "LossReports", "SchemaLanguage", "StateMachine"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness", "LossReports"]),
+            target(
+                "Mirroring",
+                [
+                    "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
+                    "KafkaRecords", "MirrorMetadata", "Replication",
+                ]),
             target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
     + room(
@@ -230,7 +239,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
                     "StateMachine", "Replication", "Transactions", "RequestChannels", "Lag", "StoredObjects", "Tiering",
-                    "WriteAhead", "PageCaching", "LossReports",
+                    "WriteAhead", "PageCaching", "LossReports", "MirrorMetadata",
                 ]),
             target(
                 "RemoteTier",
@@ -258,7 +267,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
                     "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages",
                     "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Telemetry", "ObjectStore",
+                    "RequestChannels", "SASL", "Telemetry", "ObjectStore", "MirrorMetadata",
                 ]),
             target(
                 "Logins",
@@ -270,11 +279,11 @@ let targets: [Target] =
             target(
                 "ControllerRole",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller",
-                    "CoordinatorRuntime", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
-                    "KafkaStoredMessages", "LogStorage", "Logins", "Networking", "Quorum", "Quotas", "Raft",
-                    "Replicas", "RequestChannels", "SASL", "Serving", "StateMachine", "StorageFormat", "Telemetry",
-                    "Liveness", "BrokerReports", "LossReports",
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
+                    "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
+                    "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
+                    "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "BrokerReports", "LossReports",
+                    "MirrorMetadata",
                 ]),
             target(
                 "SchemaCatalog",
@@ -289,6 +298,7 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
                     "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
                     "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag", "Shares", "SchemaRegistry",
+                    "MirrorMetadata",
                 ]),
             target(
                 "Broker",
@@ -298,7 +308,7 @@ let targets: [Target] =
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
                     "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
                     "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage",
-                    "SchemaRegistry",
+                    "SchemaRegistry", "MirrorMetadata",
                 ]),
             target(
                 "Balancer",
@@ -430,12 +440,37 @@ let targets: [Target] =
                     "Inspector", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Serving",
                 ]),
             target(
+                "ClientFiles",
+                ["ApusCore", "CommandLineArguments", "Configuration", "Logins", "Networking", "SASL", "Serving"]),
+            target(
+                "RegistryClient",
+                [
+                    "ApusCore", "CommandLineArguments", "KafkaClient", "KafkaPrimitives", "SchemaCatalog",
+                    "SchemaLanguage", "SchemaRegistry", "Serving",
+                ]),
+            target(
+                "MirrorService",
+                [
+                    "ApusCore", "Authorization", "BrokerReports", "ClientFiles", "ClusterMetadata", "Configuration",
+                    "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaClient", "KafkaPrimitives",
+                    "KafkaProtocol", "KafkaRecords", "LogStorage", "MirrorMetadata", "Mirroring", "Networking",
+                    "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
+                    "SchemaCatalog", "ServiceContext", "Serving", "Telemetry",
+                ]),
+            target(
+                "MirrorAPI",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaClient", "ManagementAPI", "MirrorMetadata",
+                    "MirrorService", "Mirroring", "Networking", "RegularExpressions",
+                ]),
+            target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
                     "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI", "Coordinators", "Inspection",
-                    "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore", "SchemaAPI",
+                    "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore", "SchemaAPI", "MirrorAPI",
+                    "MirrorService",
                 ]),
             target(
                 "StoreAdministration",
@@ -443,6 +478,7 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
                     "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators",
+                    "MirrorMetadata",
                 ]),
             target(
                 "QuorumRecovery",
@@ -517,11 +553,12 @@ let targets: [Target] =
                     "Alerts", "ApusCore", "Authorization", "Balancing", "Chaos", "ClusterMetadata",
                     "CommandLineArguments", "Configuration", "Coordinators", "Elasticity", "EventLoop", "FileSystem",
                     "Groups", "Inspection", "JavaPatterns", "KafkaClient", "KafkaPrimitives", "KafkaRecords",
-                    "KafkaStoredMessages", "Lag", "LocalCluster", "Logins", "ManagementAPI", "Metering", "Monitoring",
+                    "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering", "Monitoring",
                     "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
                     "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
                     "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports", "KafkaProtocol",
-                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
+                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient", "ClientFiles",
+                    "RegistryClient",
                 ]),
             program("apus", ["Commands"]),
         ])

@@ -24,6 +24,39 @@ extension ReportPart {
         self.encode(into: &writer)
         return writer.finish()
     }
+
+    /// Decodes the value of a config in the metadata. Nil if a later release has written it.
+    package init?(hexadecimal text: String) {
+        let digits = text.utf8.compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
+        guard digits.count == text.utf8.count else { return nil }
+        let bytes = stride(from: 1, to: digits.count, by: 2).map { UInt8(digits[$0 - 1] << 4 | digits[$0]) }
+        do {
+            try self.init(payload: ByteSlice(bytes))
+        } catch {
+            return nil
+        }
+    }
+
+    /// The payload as the value of a config.
+    package var hexadecimal: String {
+        let digits = Array("0123456789abcdef".utf8)
+        var text: [UInt8] = []
+        for byte in self.payload.array {
+            text.append(digits[Int(byte >> 4)])
+            text.append(digits[Int(byte & 15)])
+        }
+        return String(decoding: text, as: UTF8.self)
+    }
+}
+
+/// An enumeration that is written as the name of its case.
+extension ReportPart where Self: RawRepresentable<String> {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        guard let value = Self(rawValue: try reader.part()) else { throw reader.failure(.unsupportedVersion) }
+        self = value
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.put(self.rawValue) }
 }
 
 extension ByteReader {
@@ -31,7 +64,9 @@ extension ByteReader {
 }
 
 extension ByteWriter {
-    package mutating func put(_ part: some ReportPart) { part.encode(into: &self) }
+    package mutating func put<each Part: ReportPart>(_ parts: repeat each Part) {
+        repeat (each parts).encode(into: &self)
+    }
 }
 
 extension Int64: ReportPart {
@@ -86,6 +121,33 @@ extension IntegerValue where RawValue: ReportPart {
 extension Offset: ReportPart {}
 extension Timestamp: ReportPart {}
 extension PartitionIndex: ReportPart {}
+extension NodeID: ReportPart {}
+extension LeaderEpoch: ReportPart {}
+extension BrokerEpoch: ReportPart {}
+extension ProducerID: ReportPart {}
+
+extension TopicPartition: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(topic: try reader.part(), partition: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.topic)
+        writer.put(self.partition)
+    }
+}
+
+extension Bool: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) { self = try reader.readBoolean() }
+
+    package func encode(into writer: inout ByteWriter) { writer.writeBoolean(self) }
+}
+
+extension TopicID: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) { self.init(try reader.readUUID()) }
+
+    package func encode(into writer: inout ByteWriter) { writer.writeUUID(self.uuid) }
+}
 
 extension TopicIDPartition: ReportPart {
     package init(from reader: inout ByteReader) throws(DecodeError) {

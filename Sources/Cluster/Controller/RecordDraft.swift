@@ -38,6 +38,14 @@ struct RecordDraft {
         self.records.append(record)
     }
 
+    /// Sets a config without any check; nil deletes it.
+    mutating func set(_ name: String, to value: String?, of resource: ConfigResource) {
+        var record = ConfigRecord()
+        (record.resourceType, record.resourceName) = (resource.kind.rawValue, resource.name)
+        (record.name, record.value) = (name, value)
+        self.append(.config(record))
+    }
+
     /// The result of the command with the records of this draft.
     consuming func result<Response>(
         _ response: Response, isAtomic: Bool = true

@@ -1,7 +1,6 @@
 package import ApusCore
 import BrokerReports
 package import ClusterMetadata
-import KafkaPrimitives
 package import KafkaStoredMessages
 
 /// The loss reports in the metadata. They are committed with their elections, and every node has them.
@@ -22,7 +21,7 @@ package enum LossReportStore {
 
     /// The reports that this release can read, the newest first.
     package static func all(in image: MetadataImage) -> [LossReport] {
-        (image.configurations[self.resource] ?? [:]).values.compactMap(self.decode).sorted {
+        (image.configurations[self.resource] ?? [:]).values.compactMap(LossReport.init(hexadecimal:)).sorted {
             ($1.time, $0.partition, $1.leaderEpoch) < ($0.time, $1.partition, $0.leaderEpoch)
         }
     }
@@ -30,12 +29,12 @@ package enum LossReportStore {
     package static func report(
         of partition: TopicIDPartition, leaderEpoch: LeaderEpoch, in image: MetadataImage
     ) -> LossReport? {
-        image.configurations[self.resource]?[self.key(partition, leaderEpoch)].flatMap(self.decode)
+        image.configurations[self.resource]?[self.key(partition, leaderEpoch)].flatMap(LossReport.init(hexadecimal:))
     }
 
     /// The record that stores a report, or replaces it; nil if it has too many replicas for a record.
     package static func record(_ report: LossReport) -> ConfigRecord? {
-        let value = self.encode(report)
+        let value = report.hexadecimal
         return value.utf8.count > self.valueBytesMax ? nil : self.record(self.key(report), value)
     }
 
@@ -56,7 +55,7 @@ package enum LossReportStore {
             let isProtected = report.isAlarming && now - report.time < self.protectedMilliseconds
             return (isProtected ? 1 : 0, report.time.rawValue / 60_000, isStored ? 1 : 0)
         }
-        var entries = stored.map { (key: $0.key, rank: rank(self.decode($0.value), isStored: true)) }
+        var entries = stored.map { (key: $0.key, rank: rank(LossReport(hexadecimal: $0.value), isStored: true)) }
         entries += added.map { (key: self.key($0), rank: rank($0, isStored: false)) }
         entries.sort { $0.rank == $1.rank ? $0.key < $1.key : $0.rank > $1.rank }
         let dropped = Set(entries.dropFirst(self.countMax).map(\.key))
@@ -91,37 +90,6 @@ package enum LossReportStore {
         record.name = key
         record.value = value
         return record
-    }
-
-    private static let digits = Array("0123456789abcdef".utf8)
-
-    private static func encode(_ report: LossReport) -> String {
-        var text: [UInt8] = []
-        for byte in report.payload.array {
-            text.append(self.digits[Int(byte >> 4)])
-            text.append(self.digits[Int(byte & 15)])
-        }
-        return String(decoding: text, as: UTF8.self)
-    }
-
-    private static func decode(_ value: String) -> LossReport? {
-        var bytes: [UInt8] = []
-        var high: UInt8?
-        for character in value.utf8 {
-            let digit: UInt8
-            switch character {
-            case UInt8(ascii: "0")...UInt8(ascii: "9"): digit = character - UInt8(ascii: "0")
-            case UInt8(ascii: "a")...UInt8(ascii: "f"): digit = character - UInt8(ascii: "a") + 10
-            default: return nil
-            }
-            if let first = high.take() { bytes.append(first << 4 | digit) } else { high = digit }
-        }
-        do {
-            return try LossReport(payload: ByteSlice(bytes))
-        } catch {
-            // A later release has written it.
-            return nil
-        }
     }
 }
 

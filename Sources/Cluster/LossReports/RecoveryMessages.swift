@@ -135,19 +135,3 @@ package struct RecoveryOutcome: Hashable, ReportPart {
         writer.put(self.report)
     }
 }
-
-extension NodeID: ReportPart {}
-extension LeaderEpoch: ReportPart {}
-extension BrokerEpoch: ReportPart {}
-extension ProducerID: ReportPart {}
-
-extension TopicPartition: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(topic: try reader.part(), partition: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.topic)
-        writer.put(self.partition)
-    }
-}

@@ -1,8 +1,9 @@
 import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 package import EventLoop
 package import Groups
 import KafkaProtocol
+import MirrorMetadata
 package import Replicas
 package import Serving
 import Shares
@@ -29,6 +30,11 @@ package final class BrokerCoordinators: NodeComponent {
     private let threads: RequestThreads
     private let storage: EventLoop
     private let isStopped = Atomic(false)
+    // Unsafe: only the storage loop accesses it.
+    private nonisolated(unsafe) var foreignTimer: TimerID?
+
+    /// The shortest time between two looks for the transactions of other clusters.
+    private static let foreignPause = Interval.milliseconds(100)
 
     package init(
         _ services: CoordinatorServices, replicas: LocalReplicas, producerIDs: ProducerIDBlocks,
@@ -95,18 +101,30 @@ package final class BrokerCoordinators: NodeComponent {
     package func brokerServes() {
         self.storage.execute {
             self.watchHangingTransactions()
-            self.watchRestoredTransactions(after: .milliseconds(100))
+            self.watchForeignTransactions(after: Self.foreignPause)
         }
     }
 
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        let (delta, image) = (publication.delta, publication.image)
+        func wasMirror(_ topic: String?) -> Bool {
+            topic.flatMap { MirrorTopic(of: $0, in: image) }?.state == .promoted
+        }
+        guard self.foreignTimer != nil, image.configurations[MirrorLink.resource] != nil,
+            delta.changedConfigurations.contains(where: { $0.kind == .topic && wasMirror($0.name) })
+                || Set(delta.changedPartitions.map(\.topicID)).contains(where: { wasMirror(image.topic(id: $0)?.name) })
+        else { return }
+        self.watchForeignTransactions(after: .zero)
+    }
+
     /// Partitions get their leaders one by one, so it goes on looking, but ever less often while it finds nothing.
-    private func watchRestoredTransactions(after pause: Interval) {
-        guard self.services.metadata.current.image.firstRestoredProducerID != nil else { return }
-        _ = self.storage.schedule(after: pause) {
+    private func watchForeignTransactions(after pause: Interval) {
+        if let timer = self.foreignTimer { self.storage.cancel(timer) }
+        self.foreignTimer = self.storage.schedule(after: pause) {
             guard !self.isStopped.load(ordering: .relaxed) else { return }
             let longer = min(Interval(nanoseconds: pause.nanoseconds * 3 / 2), HangingTransactions.interval)
-            self.watchRestoredTransactions(
-                after: self.hangingTransactions.abortRestored() ? .milliseconds(100) : longer)
+            let hasFound = self.hangingTransactions.abortForeign()
+            self.watchForeignTransactions(after: hasFound ? Self.foreignPause : max(longer, Self.foreignPause))
         }
     }
 

@@ -22,7 +22,9 @@ extension RequestChannel {
     func logIn(_ login: ClientLogin) {
         var handshake = SaslHandshakeRequest()
         handshake.mechanism = login.mechanism.rawValue
-        self.transmit(handshake, version: 1, timeout: self.setupTimeout) { [weak self] result in
+        // Before Kafka 1.0, version 0 of the handshake is followed by bare tokens.
+        let version: Int16 = self.version(of: .saslAuthenticate, newest: 2) == nil ? 0 : 1
+        self.transmit(handshake, version: version, timeout: self.setupTimeout) { [weak self] result in
             switch result {
             case .failure(.disconnected): return
             case .failure(let error): self?.fail("\(error)")
@@ -65,8 +67,7 @@ extension RequestChannel {
 
     private func send(_ token: [UInt8], _ exchange: ClientExchange) {
         guard let version = self.version(of: .saslAuthenticate, newest: 2) else {
-            self.fail("the peer does not support SaslAuthenticate")
-            return
+            return self.send(bare: token, exchange)
         }
         var request = SaslAuthenticateRequest()
         request.authBytes = ByteSlice(token)
@@ -80,6 +81,14 @@ extension RequestChannel {
                 self?.answer(response.authBytes.array, exchange, lifetime: response.sessionLifetimeMs)
             }
         }
+    }
+
+    private func send(bare token: [UInt8], _ exchange: ClientExchange) {
+        guard exchange.awaitsToken else {
+            self.transmit(bare: token, completion: nil)
+            return self.finish(lifetime: 0)
+        }
+        self.transmit(bare: token) { [weak self] in self?.answer($0, exchange, lifetime: 0) }
     }
 
     private func finish(lifetime: Int64) {

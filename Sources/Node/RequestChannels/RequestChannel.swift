@@ -76,6 +76,7 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
     /// Requests that are delayed during a re-authentication; nil if there is none.
     var held: [() -> Void]?
     var renewal: TimerID?
+    private var bareReply: (timer: TimerID, complete: ([UInt8]) -> Void)?
     /// Which reading of a password that is not ASCII the next login uses.
     var reading = PasswordReading.asGiven
 
@@ -250,6 +251,18 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
         self.connection?.send(frame)
     }
 
+    /// Sends a token of a login as a frame of its own. `completion` gets the next frame, unless the connection is closed.
+    func transmit(bare token: [UInt8], completion: (([UInt8]) -> Void)?) {
+        var frame = ByteWriter(capacity: token.count)
+        frame.writeRaw(ByteSlice(token))
+        self.bareReply = completion.map { completion in
+            let timer = self.loop.schedule(after: self.setupTimeout) { [weak self] in self?.reset("the login timed out")
+            }
+            return (timer, completion)
+        }
+        self.connection?.send(frame)
+    }
+
     /// Decodes a response.
     private static func decode<Message: KafkaMessage>(
         _ response: Result<UntypedResponse, ChannelError>
@@ -316,6 +329,10 @@ extension RequestChannel {
     }
 
     package func receive(_ frame: ByteSlice, on connection: OutgoingConnection) {
+        if let bare = self.bareReply.take() {
+            self.loop.cancel(bare.timer)
+            return bare.complete(frame.array)
+        }
         guard !self.pending.isEmpty else {
             self.reset("received a response without a request")
             return
@@ -351,6 +368,12 @@ extension RequestChannel {
     }
 
     package func connectionClosed(_ connection: OutgoingConnection, reason: CloseReason) {
+        var reason = reason
+        if let bare = self.bareReply.take() {
+            self.loop.cancel(bare.timer)
+            // That is how such a broker rejects a login.
+            if case .peerClosed = reason { reason = .authenticationFailed("the broker closed the connection") }
+        }
         self.connection = nil
         self.isOpen = false
         let failed = self.pending

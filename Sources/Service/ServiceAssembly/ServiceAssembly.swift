@@ -11,6 +11,8 @@ package import Inspector
 import Logins
 import ManagementAPI
 import ManagementServer
+import MirrorAPI
+import MirrorService
 package import NodeAssembly
 import ObjectStore
 import RecordsAPI
@@ -72,7 +74,9 @@ package struct ServiceAssembly {
                 metrics: self.host.metrics))
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
-        let takesCommands = inspector != nil || self.host.coordinators.schemas.isEnabled
+        let takesCommands =
+            inspector != nil || self.host.coordinators.schemas.isEnabled
+            || self.host.configuration.mirrorDirectory != nil
         guard takesCommands || self.host.configuration.management.isEnabled else { return }
         let virtual = self.host.platform.clock.host == nil ? nil : self.host.platform.computing
         let node = APINode(
@@ -86,7 +90,7 @@ package struct ServiceAssembly {
             (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
             + ThroughputRoutes(leases: leases).all
             + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
-            + SchemaRoutes(schemas).all
+            + SchemaRoutes(schemas).all + (try self.addMirrors(inspector))
         if takesCommands {
             let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
             CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
@@ -134,6 +138,23 @@ package struct ServiceAssembly {
             LedgerDriver(
                 broker: host.broker, leases: leases, inspector: inspector, loop: try self.clients().loop,
                 control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics))
+    }
+
+    private mutating func addMirrors(_ inspector: InspectorService?) throws(StartError) -> [Route] {
+        let host = self.host
+        let mirrors = Mirrors(
+            configuration: host.configuration, metadata: host.metadata, calls: host.calls, clients: try self.clients(),
+            platform: host.platform)
+        let service = try MirrorService(mirrors, replication: host.broker.replication, metrics: host.metrics) {
+            () throws(StartError) in
+            self.add(
+                ServiceClients(on: try self.addLoop("mirror"), configuration: host.configuration, peers: host.peers))
+        }
+        if let service {
+            self.add(service)
+            inspector?.add(local: service.findings(pace: Pace(interval: host.configuration.inspection.interval)))
+        }
+        return MirrorRoutes(mirrors, seed: ~host.platform.seed).all
     }
 
     private mutating func addManagementServer(_ router: Router) throws(StartError) {

@@ -4,6 +4,7 @@ import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
 import Liveness
+import MirrorMetadata
 import StateMachine
 package import StoredObjects
 
@@ -173,7 +174,11 @@ package struct RestorePlanner {
                 lastKnownEligibleLeaders: waits ? [replicas[0]] : [])
             records.append(.partition(state.record(topic: id, partition: index)))
         }
-        return records + configs.sorted { $0.key < $1.key }.map { Self.config(.topic(name), $0, $1) }
+        // Links are not restored, so their topics become ordinary ones.
+        return records
+            + configs.filter { $0.key != MirrorTopic.key }.sorted { $0.key < $1.key }.map {
+                Self.config(.topic(name), $0, $1)
+            }
     }
 
     /// An offset in records that were lost would skip the new records with the same offsets. So those of local topics are

@@ -1,6 +1,6 @@
 package import ApusCore
 import KafkaPrimitives
-import KafkaProtocol
+package import KafkaProtocol
 import KafkaStoredMessages
 
 /// A group in the list of a coordinator.
@@ -85,7 +85,8 @@ extension Admin {
         try await self.groups(on: try await self.coordinator(of: id)).first { ExactText($0.id) == ExactText(id) }
     }
 
-    private func groups(on broker: NodeID) async throws(ClientError) -> [ListedGroup] {
+    /// The groups that a broker coordinates.
+    package func groups(on broker: NodeID) async throws(ClientError) -> [ListedGroup] {
         let response = try await self.repeatingWhileMoving { () async throws(ClientError) in
             try await self.cluster.request(ListGroupsRequest(), to: .broker(broker), timeout: self.timeout)
         } code: {
@@ -190,9 +191,10 @@ extension Admin {
     ///
     /// - Throws: `refused` with `unknownMemberID` if the group has members.
     package func commitOffsets(
-        _ offsets: [TopicPartition: Offset], of group: String, as member: GroupMemberIdentity? = nil
+        _ offsets: [TopicPartition: Offset], of group: String, as member: GroupMemberIdentity? = nil,
+        metadata: [TopicPartition: String] = [:]
     ) async throws(ClientError) {
-        var request = OffsetCommitRequest(group: group, offsets)
+        var request = OffsetCommitRequest(group: group, offsets, metadata: metadata)
         request.memberId = member?.id ?? ""
         request.generationIdOrMemberEpoch = member?.generation ?? -1
         func firstError(_ response: OffsetCommitResponse) -> ErrorCode {
@@ -245,7 +247,7 @@ extension Admin {
     // MARK: Coordinators
 
     /// Sends a request to the coordinator of a group, and retries if the coordinator has moved.
-    func ask<Message: KafkaRequest>(
+    package func ask<Message: KafkaRequest>(
         coordinatorOf group: String, _ request: Message, newest: Int16 = Message.validVersions.upperBound,
         code: (Message.Response) -> ErrorCode
     ) async throws(ClientError) -> (response: Message.Response, coordinator: NodeID) {

@@ -120,7 +120,9 @@ extension Admin {
                 let result = results[owner.resourceName]
                 let settings = (result?.configs ?? []).map { config in
                     DescribedSetting(
-                        name: config.name, value: config.value, isOwn: config.configSource == owner.ownSource.rawValue,
+                        name: config.name, value: config.value,
+                        isOwn: config.configSource == owner.ownSource.rawValue
+                            || config.configSource < 0 && !config.isDefault,
                         source: .init(rawValue: config.configSource) ?? .unknown, isSensitive: config.isSensitive,
                         isReadOnly: config.readOnly,
                         synonyms: config.synonyms.map {

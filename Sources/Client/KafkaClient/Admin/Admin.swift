@@ -76,13 +76,13 @@ package struct Admin: Sendable {
                 throw .refused(code, nil, "describing topic '\(name)'")
             }
         }
-        return snapshot.topics.values.sorted { $0.name < $1.name }
+        return snapshot.sortedTopics(among: names)
     }
 
     /// The metadata of those of the topics that exist and that the user may describe, sorted by name.
     func visibleTopics(among names: Set<String>) async throws(ClientError) -> [TopicMetadata] {
         guard !names.isEmpty else { return [] }
-        return try await self.snapshot(names.sorted()).topics.values.sorted { $0.name < $1.name }
+        return try await self.snapshot(names.sorted()).sortedTopics(among: names.sorted())
     }
 
     /// The leaders of these partitions, `none` for those without one. Partitions that do not exist are omitted.
@@ -121,8 +121,17 @@ package struct Admin: Sendable {
     package func describeCluster(includesFenced: Bool = false) async throws(ClientError) -> DescribedCluster {
         var message = DescribeClusterRequest()
         message.includeFencedBrokers = includesFenced
-        let request = message
-        let response = try await self.cluster.request(request, timeout: self.timeout)
+        let response: DescribeClusterResponse
+        do {
+            response = try await self.cluster.request(message, timeout: self.timeout)
+        } catch {
+            // Brokers before 2.8 have only Metadata.
+            guard error.code == .unsupported else { throw error }
+            let known = try await self.snapshot([])
+            return DescribedCluster(
+                clusterID: known.clusterID ?? "", controllerID: known.controllerID,
+                brokers: known.brokers.values.sorted { $0.node < $1.node })
+        }
         guard response.errorCode == .noError else {
             throw .refused(response.errorCode, response.errorMessage, "describing the cluster")
         }
@@ -179,16 +188,9 @@ package struct Admin: Sendable {
 
     // MARK: Retries
 
-    private func snapshot(_ names: [String]?) async throws(ClientError) -> ClientMetadata {
-        var request = MetadataRequest()
-        request.allowAutoTopicCreation = false
-        request.topics = names.map { names in
-            names.map { name in
-                var topic = MetadataRequest.MetadataRequestTopic()
-                topic.name = name
-                return topic
-            }
-        }
+    /// The metadata of these topics, or of all. Brokers before 0.11 always return all.
+    package func snapshot(_ names: [String]?) async throws(ClientError) -> ClientMetadata {
+        let request = MetadataRequest(describing: names)
         let response = try await self.cluster.request(request, timeout: self.timeout)
         var snapshot = ClientMetadata()
         snapshot.apply(response)

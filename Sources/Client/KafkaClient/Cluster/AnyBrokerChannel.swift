@@ -58,7 +58,8 @@ final class AnyBrokerChannel: RequestChannelObserver {
     ) {
         let attempt = { [weak self] (channel: RequestChannel) in
             let began = channel.loop.now
-            channel.send(message, newest: newest, timeout: attemptTimeout) { result in
+            let fitted = (message as? MetadataRequest)?.fitted(to: channel) as? Message
+            channel.send(fitted ?? message, newest: newest, timeout: attemptTimeout) { result in
                 switch result {
                 case .success(let response):
                     self?.answered()
@@ -221,7 +222,8 @@ final class AnyBrokerChannel: RequestChannelObserver {
         channel.send(SaslHandshakeRequest(), timeout: self.cluster.configuration.requestTimeout) { [weak self] result in
             switch result {
             case .success(let response) where response.errorCode == .unsupportedSASLMechanism:
-                self?.refuseWaiting(ConnectionTrouble(requiredLogin: response.mechanisms))
+                self?.refuseWaiting(
+                    ConnectionTrouble(requiredLogin: response.mechanisms, file: self?.cluster.configuration.file))
             case .failure(.disconnected): break
             default: self?.sendWaiting()
             }
@@ -256,9 +258,19 @@ final class AnyBrokerChannel: RequestChannelObserver {
         let configuration = self.cluster.configuration
         guard configuration.notice != nil, !self.hasResponse else { return nil }
         self.suspectsLogin = self.wasOpened && configuration.login == nil
-        let trouble = ConnectionTrouble(reason, usesTLS: configuration.tls != nil)
+        let trouble = ConnectionTrouble(reason, usesTLS: configuration.tls != nil, file: configuration.file)
         self.cluster.notices.failed(self.servers, self.wasOpened ? reason.description : trouble.description)
         return trouble
+    }
+}
+
+extension MetadataRequest {
+    /// Before version 4, a broker creates the topics that a request names. So it is asked for all.
+    fileprivate func fitted(to channel: RequestChannel) -> MetadataRequest {
+        guard !self.allowAutoTopicCreation, channel.version(of: .metadata, newest: 4) != 4 else { return self }
+        var request = MetadataRequest()
+        request.topics = self.topics?.isEmpty == true ? [] : nil
+        return request
     }
 }
 

@@ -28,6 +28,8 @@ package struct ClientConfiguration: Sendable {
     /// Receives the cause and the remedy when connections keep failing, for a person who waits. Called on the loop. With
     /// it, requests also fail at once if the listener requires TLS or a login that the client lacks.
     package var notice: (@Sendable (String) -> Void)?
+    /// The file that remedies name; nil for the options of a command.
+    package var file: String?
 
     package init(bootstrapServers: [BootstrapServer]) {
         self.bootstrapServers = bootstrapServers

@@ -66,6 +66,10 @@ package struct ClientMetadata: Equatable, Sendable {
 
     package init() {}
 
+    func sortedTopics(among names: [String]?) -> [TopicMetadata] {
+        (names.map { Set($0).compactMap { self.topics[$0] } } ?? Array(self.topics.values)).sorted { $0.name < $1.name }
+    }
+
     package func name(of id: TopicID) -> String? { self.names[id] }
 
     package func partition(_ topic: String, _ index: PartitionIndex) -> DescribedPartition? {
@@ -133,5 +137,20 @@ package struct ClientMetadata: Equatable, Sendable {
     /// Updates the address of a broker from an error response (KIP-951).
     package mutating func learn(_ endpoint: BrokerEndpoint) {
         self.brokers[endpoint.node] = endpoint
+    }
+}
+
+extension MetadataRequest {
+    /// A request that creates no topic.
+    ///
+    /// - Parameter names: nil for all topics.
+    package init(describing names: [String]?) {
+        self.init()
+        self.allowAutoTopicCreation = false
+        self.topics = names?.map { name in
+            var topic = MetadataRequestTopic()
+            topic.name = name
+            return topic
+        }
     }
 }

@@ -30,6 +30,17 @@ extension ClusterClient {
         }.get()
     }
 
+    /// The latest version of an API that a broker serves.
+    ///
+    /// - Throws: `timedOut`, or `unsupported` if it serves none.
+    package func version(of key: APIKey, at node: NodeID, timeout: Interval) async throws(ClientError) -> Int16 {
+        let response = try await self.request(ApiVersionsRequest(), newest: 0, to: .broker(node), timeout: timeout)
+        guard let api = response.apiKeys.first(where: { $0.apiKey == key.rawValue }) else {
+            throw ClientError(.unsupported, "broker \(node) does not support \(key)")
+        }
+        return api.maxVersion
+    }
+
     /// Sends a request from the loop.
     @_semantics("optimize.sil.specialize.generic.never")
     package func ask<Message: KafkaRequest>(

@@ -173,7 +173,7 @@ package final class ClusterClient: @unchecked Sendable {
         let last = self.refresh.last
         if self.refresh.since == nil || last.map({ now - $0 > .seconds(1) }) ?? true { self.refresh.since = now }
         let isSlow = self.refresh.since.map { now - $0 > Self.fastRefreshMax } ?? false
-        let due = last.map { $0 + (isSlow ? Self.slowRefresh : self.configuration.refreshBackoff) } ?? now
+        let due = last.map { $0 + (max(isSlow ? Self.slowRefresh : .zero, self.configuration.refreshBackoff)) } ?? now
         if due <= now {
             self.refreshNow()
         } else {
@@ -188,13 +188,7 @@ package final class ClusterClient: @unchecked Sendable {
         guard !self.isClosed else { return }
         self.refresh.isUnderWay = true
         self.refresh.isWantedAgain = false
-        var request = MetadataRequest()
-        request.allowAutoTopicCreation = false
-        request.topics = self.tracked.map { name in
-            var topic = MetadataRequest.MetadataRequestTopic()
-            topic.name = name
-            return topic
-        }
+        let request = MetadataRequest(describing: self.tracked)
         self.anyBroker.ask(request, deadline: .distantFuture, attemptTimeout: Self.metadataTimeout) {
             [weak self] result in
             self?.refreshed(result)

@@ -51,7 +51,8 @@ extension ClusterClient {
                     for topic in response.topics {
                         for partition in topic.partitions {
                             found[TopicPartition(topic: topic.name, partition: partition.partitionIndex)] = FoundOffset(
-                                errorCode: partition.errorCode, offset: partition.offset,
+                                errorCode: partition.errorCode,
+                                offset: partition.oldStyleOffsets.first ?? partition.offset,
                                 timestamp: partition.timestamp)
                         }
                     }

@@ -243,9 +243,7 @@ extension Consumer {
         var scanner = LogEntryScanner(bytes)
         do throws(RecordError) {
             while let entry = try scanner.next() {
-                guard case .batch(let batch) = entry else {
-                    throw RecordError(.corruptBatch, "records of a format before 2")
-                }
+                let batch = try entry.asBatch(scratch: self.scratch)
                 guard !self.configuration.checksCRCs || batch.hasValidChecksum else {
                     throw RecordError(.corruptBatch, "the checksum of the batch at \(batch.header.baseOffset) is wrong")
                 }

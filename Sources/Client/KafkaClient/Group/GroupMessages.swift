@@ -1,6 +1,6 @@
-import ApusCore
+package import ApusCore
 import KafkaPrimitives
-import KafkaProtocol
+package import KafkaProtocol
 import KafkaStoredMessages
 
 // Subscriptions and assignments, which the coordinator passes on without decoding them. They begin with their version.
@@ -85,7 +85,7 @@ extension OffsetCommitRequest {
     /// The latest version with topic names. Later versions identify topics by id.
     static let newestByName: Int16 = 9
 
-    init(group: String, _ offsets: [TopicPartition: Offset]) {
+    init(group: String, _ offsets: [TopicPartition: Offset], metadata: [TopicPartition: String] = [:]) {
         self.init()
         self.groupId = group
         for partition in offsets.keys.sorted() {
@@ -97,7 +97,7 @@ extension OffsetCommitRequest {
             var entry = OffsetCommitRequestPartition()
             entry.partitionIndex = partition.partition
             entry.committedOffset = offsets[partition] ?? .unknown
-            entry.committedMetadata = ""
+            entry.committedMetadata = metadata[partition] ?? ""
             self.topics[self.topics.count - 1].partitions.append(entry)
         }
     }
@@ -117,10 +117,10 @@ extension OffsetCommitResponse {
 
 extension OffsetFetchRequest {
     /// The latest version with topic names. Later versions identify topics by id.
-    static let newestByName: Int16 = 9
+    package static let newestByName: Int16 = 9
 
     /// Requests all committed offsets of a group.
-    init(group: String) {
+    package init(group: String) {
         self.init()
         var entry = OffsetFetchRequestGroup()
         entry.groupId = group
@@ -133,7 +133,7 @@ extension OffsetFetchRequest {
 
 extension OffsetFetchResponse {
     /// The error of the requested group, or of its first partition with an error.
-    var onlyCode: ErrorCode {
+    package var onlyCode: ErrorCode {
         let code = self.groups.first?.errorCode ?? self.errorCode
         guard code == .noError else { return code }
         let codes =
@@ -142,21 +142,25 @@ extension OffsetFetchResponse {
         return codes.first { $0 != .noError } ?? .noError
     }
 
-    /// The committed offsets of the requested group. Their position depends on the version.
-    var offsets: [TopicPartition: Offset] {
-        var offsets: [TopicPartition: Offset] = [:]
+    /// The commits of the requested group. Their position depends on the version.
+    package var commits: [TopicPartition: (offset: Offset, metadata: String?)] {
+        var commits: [TopicPartition: (offset: Offset, metadata: String?)] = [:]
         for topic in self.groups.first?.topics ?? [] {
-            for partition in topic.partitions {
-                offsets[TopicPartition(topic: topic.name, partition: partition.partitionIndex)] =
-                    partition.committedOffset
+            for entry in topic.partitions {
+                commits[TopicPartition(topic: topic.name, partition: entry.partitionIndex)] = (
+                    entry.committedOffset, entry.metadata
+                )
             }
         }
         for topic in self.topics {
-            for partition in topic.partitions {
-                offsets[TopicPartition(topic: topic.name, partition: partition.partitionIndex)] =
-                    partition.committedOffset
+            for entry in topic.partitions {
+                commits[TopicPartition(topic: topic.name, partition: entry.partitionIndex)] = (
+                    entry.committedOffset, entry.metadata
+                )
             }
         }
-        return offsets
+        return commits
     }
+
+    var offsets: [TopicPartition: Offset] { self.commits.mapValues(\.offset) }
 }

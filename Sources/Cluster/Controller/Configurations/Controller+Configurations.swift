@@ -25,7 +25,9 @@ extension Controller {
                 try Self.check(resource, isRepeated: repeated.contains(resource))
                 // As in Kafka, a broker is checked before its configs, and a topic after them.
                 if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
-                try self.write(try ConfigurationChange(target, in: draft.image, rules: self.rules), in: &draft)
+                let change = try ConfigurationChange(target, in: draft.image, rules: self.rules)
+                try Self.checkNotMirrored(change, in: draft.image)
+                try self.write(change, in: &draft)
             } catch {
                 answer.errorCode = error.code
                 answer.errorMessage = error.message
@@ -55,7 +57,9 @@ extension Controller {
                 try Self.check(resource, isRepeated: repeated.contains(resource))
                 // As in Kafka, a broker is checked before its configs, and a topic after them.
                 if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
-                try self.write(try ConfigurationChange(target, in: draft.image), in: &draft)
+                let change = try ConfigurationChange(target, in: draft.image)
+                try Self.checkNotMirrored(change, in: draft.image)
+                try self.write(change, in: &draft)
             } catch {
                 answer.errorCode = error.code
                 answer.errorMessage = error.message
@@ -86,7 +90,7 @@ extension Controller {
         throw ControllerError(.invalidTopicException, "The name of the topic is not valid.")
     }
 
-    private func write(_ whole: ConfigurationChange, in draft: inout RecordDraft) throws(ControllerError) {
+    func write(_ whole: ConfigurationChange, in draft: inout RecordDraft) throws(ControllerError) {
         let (resource, current, configuration) = (whole.resource, whole.previous, whole.result)
         try Self.checkName(of: resource)
         var records: [ConfigRecord] = []

@@ -121,7 +121,7 @@ extension Controller {
         return result
     }
 
-    private static func problem(with entry: AccessControlEntry) -> ControllerError? {
+    static func problem(with entry: AccessControlEntry) -> ControllerError? {
         if entry.resourceType == .cluster, entry.resourceName != ResourceType.clusterName {
             return ControllerError(
                 .invalidRequest, "The only valid name for the CLUSTER resource is \(ResourceType.clusterName)")

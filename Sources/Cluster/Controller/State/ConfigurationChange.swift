@@ -1,6 +1,7 @@
 import ApusCore
 package import ClusterMetadata
 package import KafkaProtocol
+import MirrorMetadata
 
 /// What a request does to the dynamic configs of one resource. Its values are not validated yet.
 package struct ConfigurationChange: Equatable, Sendable {
@@ -30,6 +31,12 @@ package struct ConfigurationChange: Equatable, Sendable {
         self.entries = values.keys.sorted().map { Entry(key: $0, value: values[$0]) }
     }
 
+    init(of resource: ConfigResource, setting values: [String: String], in image: MetadataImage) {
+        self.resource = resource
+        self.previous = image.configuration(of: resource)
+        self.entries = values.keys.sorted().map { Entry(key: $0, value: values[$0]) }
+    }
+
     /// The change of AlterConfigs, which deletes all other configs.
     ///
     /// - Throws: INVALID_REQUEST for a repeated key or a null value.
@@ -40,8 +47,10 @@ package struct ConfigurationChange: Equatable, Sendable {
         if let config = target.configs.first(where: { $0.value == nil }) {
             throw ControllerError(.invalidRequest, "Null value not supported for : \(config.name)")
         }
-        // The kind of a topic is fixed, so clients that do not know it need not repeat it.
-        let kept = Set(target.configs.map(\.name) + (self.resource.kind == .topic ? [CloudConfigKey.storage] : []))
+        // The kind of a topic and its state as a mirror are not the client's to change, so it need not repeat them.
+        let kept = Set(
+            target.configs.map(\.name)
+                + (self.resource.kind == .topic ? [CloudConfigKey.storage, MirrorTopic.key] : []))
         let deleted = self.previous.keys.sorted().filter { !kept.contains($0) }
         self.entries = target.configs.map { Entry(key: $0.name, value: $0.value) } + deleted.map { Entry(key: $0) }
     }

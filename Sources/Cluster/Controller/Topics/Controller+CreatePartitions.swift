@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
+import MirrorMetadata
 import Quotas
 package import StateMachine
 
@@ -21,6 +22,11 @@ extension Controller {
         var charge = context.charge(strictFrom: 3)
         for topic in request.topics where !repeated.contains(topic.name) {
             do throws(ControllerError) {
+                guard TopicWriters(draft.image.configuration(of: .topic(topic.name))) == .clients else {
+                    throw ControllerError(
+                        .policyViolation,
+                        "The topic is a mirror, and gets the partitions of its source. Add them there, or promote it.")
+                }
                 try self.addPartitions(topic, to: &draft, charge: &charge)
                 response.results.append(Self.partitionsResult(topic.name, nil))
             } catch {
@@ -42,7 +48,7 @@ extension Controller {
         return result
     }
 
-    private mutating func addPartitions(
+    mutating func addPartitions(
         _ request: CreatePartitionsRequest.CreatePartitionsTopic, to draft: inout RecordDraft,
         charge: inout PartitionChangeUsage.Charge
     ) throws(ControllerError) {

@@ -74,6 +74,27 @@ extension Controller {
         collisions: inout PersistentDictionary<String, Set<String>>, charge: inout PartitionChangeUsage.Charge,
         configurations: inout NewTopicConfigurations, context: ControllerContext
     ) throws(ControllerError) -> CreateTopicsResponse.CreatableTopicResult {
+        let (created, overrides) = try self.createPlaced(topic, in: &draft, collisions: &collisions, charge: &charge)
+        var result = CreateTopicsResponse.CreatableTopicResult()
+        result.name = topic.name
+        result.topicId = created.id
+        result.errorMessage = nil
+        guard !context.hiddenConfigurations.contains(topic.name) else {
+            result.topicConfigErrorCode = .topicAuthorizationFailed
+            return result
+        }
+        result.numPartitions = Int32(created.partitions.count)
+        result.replicationFactor = Int16(created.partitions.first?.replicas.count ?? 0)
+        // Older versions have no room for it.
+        if context.apiVersion >= 5 { result.configs = configurations.entries(overrides: overrides) }
+        return result
+    }
+
+    /// Checks a new topic, and adds its records. Returns it with its configs.
+    mutating func createPlaced(
+        _ topic: CreateTopicsRequest.CreatableTopic, in draft: inout RecordDraft,
+        collisions: inout PersistentDictionary<String, Set<String>>, charge: inout PartitionChangeUsage.Charge
+    ) throws(ControllerError) -> (topic: TopicImage, overrides: [(key: String, value: String)]) {
         try self.checkNewName(topic.name, in: draft.image, collisions: collisions)
         let overrides = try self.checkNewConfiguration(of: topic)
         let zones = overrides.first { $0.key == ZoneConfigKey.leaders }?.value
@@ -97,19 +118,7 @@ extension Controller {
         if TopicName.hasCollisionCharacter(topic.name) {
             collisions.update(TopicName.collisionKey(topic.name)) { $0 = ($0 ?? []).union([topic.name]) }
         }
-        var result = CreateTopicsResponse.CreatableTopicResult()
-        result.name = topic.name
-        result.topicId = id
-        result.errorMessage = nil
-        guard !context.hiddenConfigurations.contains(topic.name) else {
-            result.topicConfigErrorCode = .topicAuthorizationFailed
-            return result
-        }
-        result.numPartitions = Int32(states.count)
-        result.replicationFactor = Int16(states.first?.replicas.count ?? 0)
-        // Older versions have no room for it.
-        if context.apiVersion >= 5 { result.configs = configurations.entries(overrides: overrides) }
-        return result
+        return (TopicImage(name: topic.name, id: id, partitions: states), overrides)
     }
 
     private func checkNewName(
@@ -153,14 +162,7 @@ extension Controller {
     private func appendConfiguration(
         _ overrides: [(key: String, value: String)], of topic: String, to draft: inout RecordDraft
     ) {
-        for (key, value) in overrides {
-            var record = ConfigRecord()
-            record.resourceType = ConfigResource.Kind.topic.rawValue
-            record.resourceName = topic
-            record.name = key
-            record.value = value
-            draft.append(.config(record))
-        }
+        for (key, value) in overrides { draft.set(key, to: value, of: .topic(topic)) }
         if draft.image.isELREnabled, overrides.contains(where: { $0.key == PartitionPolicy.minInsyncReplicasKey }) {
             var clear = ClearElrRecord()
             clear.topicName = topic

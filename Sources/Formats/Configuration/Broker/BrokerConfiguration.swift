@@ -28,6 +28,8 @@ package struct BrokerConfiguration: Hashable, Sendable {
     /// Nil without `apus.cloud.store`.
     package let cloud: CloudConfiguration?
     package let management: ManagementConfiguration
+    /// `apus.mirror.credentials.dir`; nil if this broker cannot mirror.
+    package let mirrorDirectory: String?
     /// The values of all declared configs.
     package let settings: ConfigSettings
     /// The sources of the values.
@@ -66,6 +68,7 @@ package struct BrokerConfiguration: Hashable, Sendable {
         self.httpListener = try check.httpListener()
         self.management = try ManagementConfiguration(
             ListenerSource(layers: layers, settings: settings), plan: self.listeners)
+        self.mirrorDirectory = settings.string("apus.mirror.credentials.dir").flatMap { $0.isEmpty ? nil : $0 }
         self.cloud = try CloudConfiguration(settings, layers: layers)
         if roles.contains(.broker), TieringConfiguration.lacksStore(layers) {
             throw ConfigurationError(

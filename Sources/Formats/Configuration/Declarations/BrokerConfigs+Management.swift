@@ -10,6 +10,10 @@ extension BrokerConfigs {
             "Whether this broker serves the schema registry, which is stored in the topic __apus_schemas. Set it on all brokers."
         ),
         ConfigKey(
+            "apus.mirror.credentials.dir", .string, nil, .medium,
+            "The directory with the client files that mirrors use to reach their sources. Mirrors need it on all brokers."
+        ),
+        ConfigKey(
             "apus.rest.consumer.instances.max", .int, "1000", valid: .atLeast(0), .low,
             "The most consumer instances of REST Proxy v2 on this broker. An account may have half of what the others leave."
         ),

@@ -188,6 +188,17 @@ extension RecordBatchView {
         header.baseSequence = baseSequence
         return header.seal(over: self.bytes.withUnsafeBytes { ByteSlice(copying: $0) })
     }
+
+    /// Changes the producer id and the leader epoch in the bytes themselves, which the caller must not have shared.
+    package func overwrite(producerID: ProducerID, leaderEpoch: LeaderEpoch) {
+        var header = self.header
+        (header.producerID, header.leaderEpoch) = (producerID, leaderEpoch)
+        if producerID == self.header.producerID {
+            header.write(to: self.bytes.storage.base + self.bytes.start)
+        } else {
+            _ = header.seal(over: self.bytes)
+        }
+    }
 }
 
 extension RecordBatchHeader {

@@ -6,6 +6,7 @@ import Controller
 import EventLoop
 import KafkaProtocol
 import LogStorage
+import MirrorMetadata
 import Networking
 import RemoteTier
 package import Replicas
@@ -294,6 +295,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         }
         var features = SupportedFeatures.ranges
         if self.configuration.cloud != nil { features[CloudFeature.name] = CloudFeature.range }
+        if self.configuration.mirrorDirectory != nil { features[MirrorFeature.name] = MirrorFeature.range }
         request.features = features.sorted { $0.key < $1.key }.map { name, range in
             var feature = BrokerRegistrationRequest.Feature()
             feature.name = name

@@ -8,6 +8,7 @@ import KafkaPrimitives
 import Liveness
 package import Logins
 import LossReports
+import MirrorMetadata
 package import Networking
 import Quorum
 import Raft
@@ -61,6 +62,15 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
             self.serve(kind, on: calls) { $0.receive($1, reply: $2) }
         }
         self.serve(.uncleanRecovery, on: calls) { $0.recover($1, reply: $2) }
+        self.serve(.mirrorChange, on: calls) { (service, change: MirrorChange, reply) in
+            service.run(apiVersion: 0) { controller, context in
+                controller.change(change, context: context)
+            } reply: {
+                reply(.success($0.payload))
+            } refuse: {
+                reply(.failure(.refused($0)))
+            }
+        }
         self.serve(.livenessReport, on: calls) { (service, report: LivenessReport, reply) in
             reply(service.receive(report).map { .success($0.payload) } ?? .failure(.refused(.notController)))
         }

@@ -59,12 +59,13 @@ final class HangingTransactions: Sendable {
         }
     }
 
-    /// Aborts a transaction in each partition that was open when the cluster was restored from an object store.
+    /// Aborts a transaction in each partition that was open when the cluster was restored from an object store, or when its
+    /// mirror was failed over.
     ///
     /// - Returns: whether there was one.
-    func abortRestored() -> Bool {
-        guard let limit = self.services.metadata.current.image.firstRestoredProducerID else { return false }
-        let open = self.replicas.all.compactMap { $0.transaction(ofProducerBelow: limit) }
+    func abortForeign() -> Bool {
+        let first = self.services.metadata.current.image.firstRestoredProducerID ?? 0
+        let open = self.replicas.all.compactMap { $0.foreignTransaction(below: first) }
         for transaction in open { self.abort(transaction) }
         return !open.isEmpty
     }

@@ -3,6 +3,7 @@ import ClusterMetadata
 import Configuration
 import KafkaRecords
 import LogStorage
+import MirrorMetadata
 import Quotas
 import Replication
 import StoredObjects
@@ -31,8 +32,12 @@ final class TopicPolicies: Sendable {
 
     private func resolve(_ topic: String, _ image: MetadataImage) -> TopicPolicy {
         let layers = self.layers(image)
-        let values = TopicConfiguration(layers: layers, overrides: image.configuration(of: .topic(topic)))
+        let overrides = image.configuration(of: .topic(topic))
+        let values = TopicConfiguration(layers: layers, overrides: overrides)
+        let writers = TopicWriters(overrides)
         var log = Self.log(values)
+        // A mirror deletes what its source has deleted, and nothing else.
+        if writers != .clients { (log.retentionBytes, log.retentionMilliseconds) = (-1, -1) }
         let dynamic = DynamicBrokerConfiguration(layers)
         log.producerIDExpirationMilliseconds = dynamic.producerExpiration.milliseconds
         var limits = ProducerLimits()
@@ -54,7 +59,7 @@ final class TopicPolicies: Sendable {
             verifiesTransactions: self.verifiesTransactions(image),
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
-            producerLimits: limits)
+            producerLimits: limits, writers: writers)
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

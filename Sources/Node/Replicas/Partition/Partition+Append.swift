@@ -1,6 +1,7 @@
 package import ApusCore
 import KafkaRecords
 package import LogStorage
+import MirrorMetadata
 package import Replication
 import Transactions
 
@@ -34,9 +35,14 @@ package struct AppendReply: Sendable {
 
     /// The explanation of `error` for the client; nil if the code says everything.
     package var errorMessage: String? {
-        guard self.error == .throttlingQuotaExceeded else { return nil }
-        return "The broker accepts no new producer for this partition until others expire, because it has reached "
-            + "apus.producers.per.partition.max or apus.producers.per.broker.max."
+        switch self.error {
+        case .throttlingQuotaExceeded:
+            "The broker accepts no new producer for this partition until others expire, because it has reached "
+                + "apus.producers.per.partition.max or apus.producers.per.broker.max."
+        case .policyViolation:
+            "The topic is a read-only mirror. Write to its source, or make it writable with 'apus mirror promote'."
+        default: nil
+        }
     }
 }
 
@@ -84,6 +90,10 @@ extension Partition {
     ) -> AppendReply {
         self.change { state, effects in
             var reply = state.reply()
+            if state.policy.writers != .clients, state.replica.isLeader {
+                reply.error = state.refuseInMirror(batch.header, waiter: waiter, time: time, effects: &effects)
+                return reply
+            }
             reply.error = state.admit(batch.header, requiredAcks: requiredAcks, coordinator: coordinator, time: time)
             guard reply.error == .noError else { return reply }
             let producerCount = state.log.trackedProducerCount
@@ -113,16 +123,8 @@ extension Partition {
                 }
                 state.policy.producerLimits.tally.add(state.log.trackedProducerCount - producerCount)
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
-                if state.writeAhead == nil {
-                    reply.mustStartDueFlush = state.noteDueFlush()
-                } else {
-                    reply.isWrittenAhead = true
-                    reply.writeAheadInbox = state.noteWriteAhead(byteCount: batch.header.sizeInBytes)
-                }
                 effects.urgency = urgency
-                reply.mustFlush = result.rolled
-                (reply.mustWriteOut, reply.cachedByteCount) = state.noteCachedBytes()
-                state.replica.appended(endOffset: result.logEndOffset, now: now, effects: &effects)
+                state.appended(result, byteCount: batch.header.sizeInBytes, reply: &reply, now: now, effects: &effects)
                 if state.replica.isFlushOwed(upTo: requiredOffset) { reply.unflushedEnd = requiredOffset }
                 if let waiter {
                     state.replica.awaitReplication(
@@ -157,11 +159,7 @@ extension Partition.State {
     fileprivate func admit(
         _ header: RecordBatchHeader, requiredAcks: Int16, coordinator: CoordinatorAppend?, time: Timestamp
     ) -> ErrorCode {
-        var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
-        if error == .noError, self.policy.log.storage == .cloud {
-            error = self.writeAheadAdmission(isMarker: coordinator != nil)
-        }
-        if error == .noError, self.disputedEpoch == self.replica.leaderEpoch { error = .notEnoughReplicas }
+        let error = self.admission(requiredAcks: requiredAcks, isMarker: coordinator != nil)
         if let coordinator {
             if let idleSince = coordinator.idleSince,
                 self.log.producerStates[header.producerID]?.lastTimestamp != idleSince
@@ -176,6 +174,45 @@ extension Partition.State {
         guard error == .noError, !self.hasRoom(forProducerOf: header) else { return error }
         self.policy.producerLimits.tally.noteRefusal()
         return .throttlingQuotaExceeded
+    }
+
+    /// Why this replica appends nothing now, or `noError`.
+    func admission(requiredAcks: Int16, isMarker: Bool) -> ErrorCode {
+        var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
+        if error == .noError, self.policy.log.storage == .cloud { error = self.writeAheadAdmission(isMarker: isMarker) }
+        return error == .noError && self.disputedEpoch == self.replica.leaderEpoch ? .notEnoughReplicas : error
+    }
+
+    /// The answer of a mirror, in which any other batch than the source's would shift the offsets.
+    ///
+    /// A transaction of this cluster may include the partition although it has written nothing. Its marker succeeds without
+    /// an append, or its coordinator would try forever.
+    fileprivate mutating func refuseInMirror(
+        _ header: RecordBatchHeader, waiter: AppendWaiter?, time: Timestamp, effects: inout ReplicaEffects
+    ) -> ErrorCode {
+        if header.isControl, header.producerID < .firstMirrored {
+            self.guards.markerAppended(header.producerID)
+            if let waiter { effects.completedProduces.append(ProduceCompletion(waiter: waiter.id, error: .noError)) }
+            return .noError
+        }
+        guard self.policy.writers == .mirrorUntilPromoted, !header.isControl else { return .policyViolation }
+        self.expect(header, time: time)
+        return .notEnoughReplicas
+    }
+
+    /// Tells replication of an append on the leader, and notes in `reply` what must be written.
+    mutating func appended(
+        _ result: AppendResult, byteCount: Int, reply: inout AppendReply, now: Instant, effects: inout ReplicaEffects
+    ) {
+        if self.writeAhead == nil {
+            reply.mustStartDueFlush = self.noteDueFlush()
+        } else {
+            reply.isWrittenAhead = true
+            reply.writeAheadInbox = self.noteWriteAhead(byteCount: byteCount)
+        }
+        reply.mustFlush = result.rolled
+        (reply.mustWriteOut, reply.cachedByteCount) = self.noteCachedBytes()
+        self.replica.appended(endOffset: result.logEndOffset, now: now, effects: &effects)
     }
 
     func reply() -> AppendReply {

@@ -1,5 +1,6 @@
 package import ApusCore
 import LogStorage
+import MirrorMetadata
 import Replication
 
 /// The progress of deleting the records of a partition.
@@ -33,7 +34,7 @@ extension Partition {
             reply.error = state.replica.refusal(currentLeaderEpoch: nil, leaderOnly: true)
             guard reply.error == .noError else { return reply }
             let policy = state.log.configuration.cleanupPolicy
-            guard policy.contains(.delete) || !policy.contains(.compact) else {
+            guard policy.contains(.delete) || !policy.contains(.compact), state.policy.writers == .clients else {
                 reply.error = .policyViolation
                 return reply
             }

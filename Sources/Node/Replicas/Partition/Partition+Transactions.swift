@@ -1,6 +1,7 @@
 package import ApusCore
 import KafkaRecords
 package import LogStorage
+import MirrorMetadata
 import Replication
 package import StateMachine
 package import Transactions
@@ -43,15 +44,19 @@ extension Partition {
         self.oldestTransaction { $0.hasLateTransaction(now: now, transactionTimeoutMaxMs: timeoutMax) }
     }
 
-    /// The oldest open transaction of a leader, if its producer has a lower id than `limit`.
-    package func transaction(ofProducerBelow limit: ProducerID) -> LateTransaction? {
-        self.oldestTransaction { $0.firstUndecidedProducer ?? limit < limit }
+    /// The oldest open transaction of a leader, if it is one of another cluster: of the source of a promoted mirror, or of
+    /// the cluster from which this one was restored.
+    ///
+    /// - Parameter first: the first producer id of this cluster.
+    package func foreignTransaction(below first: ProducerID) -> LateTransaction? {
+        self.oldestTransaction { $0.firstUndecidedProducer.map { $0 < first || $0 >= .firstMirrored } ?? false }
     }
 
+    /// The transactions of a mirror are ended by its source.
     private func oldestTransaction(if isWanted: (ProducerStateTable) -> Bool) -> LateTransaction? {
         self.withState { state in
             let producers = state.log.producerStates
-            guard state.replica.isLeader, isWanted(producers),
+            guard state.replica.isLeader, state.policy.writers == .clients, isWanted(producers),
                 let first = producers.firstUndecidedOffset, let id = producers.firstUndecidedProducer,
                 let entry = producers[id]
             else { return nil }

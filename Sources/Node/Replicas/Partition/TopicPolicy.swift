@@ -1,6 +1,7 @@
 import ApusCore
 package import KafkaRecords
 package import LogStorage
+package import MirrorMetadata
 package import Quotas
 package import Replication
 
@@ -12,6 +13,7 @@ package final class TopicPolicy: Sendable {
     package let validation: BatchValidator
     /// `transaction.partition.verification.enable`
     package let verifiesTransactions: Bool
+    package let writers: TopicWriters
     let producerLimits: ProducerLimits
     /// `leader.replication.throttled.replicas`
     package let throttledAsLeader: ThrottledPartitions
@@ -22,8 +24,9 @@ package final class TopicPolicy: Sendable {
         log: LogStorage.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
-        producerLimits: ProducerLimits = ProducerLimits()
+        producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients
     ) {
+        self.writers = writers
         self.log = log
         self.replica = replica
         self.validation = validation

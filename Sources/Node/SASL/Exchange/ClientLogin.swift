@@ -118,6 +118,11 @@ package struct ClientExchange: Sendable {
         }
     }
 
+    /// Whether the server answers the last token with one of its own. Only the end of Kerberos has none.
+    package var awaitsToken: Bool {
+        if case .kerberos(let client) = self.state { !client.hasEnded } else { true }
+    }
+
     /// The response to `challenge`, which is empty for the first message. Returns nil if the server is authenticated
     /// and the exchange is complete. May take milliseconds, and with Kerberos up to a minute if no KDC responds.
     package mutating func answer(_ challenge: [UInt8]) throws(LoginFailure) -> [UInt8]? {

@@ -39,6 +39,8 @@ struct KerberosClient: Sendable {
         self.host = host
     }
 
+    var hasEnded: Bool { if case .ended = self.state { true } else { false } }
+
     /// May block on the KDC.
     mutating func answer(_ challenge: [UInt8]) throws(LoginFailure) -> [UInt8]? {
         let state = self.state

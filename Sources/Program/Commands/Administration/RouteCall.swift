@@ -4,6 +4,7 @@ import Inspection
 import KafkaClient
 import KafkaPrimitives
 import ManagementAPI
+import RegistryClient
 import Serving
 
 /// Calls routes under `/apus/v1` over the Kafka connection of a command, as its user.
@@ -11,6 +12,8 @@ struct RouteCall: Sendable {
     let admin: Admin
     /// The command whose options an error names in place of the route's fields.
     var command: ParsedCommand?
+    /// The error if the broker serves no routes to commands.
+    var absence = "this broker does not inspect its cluster; it must be one of Apus with apus.inspection.enable=true"
 
     /// The options that are not named like the fields which they fill.
     private static let aliases = [
@@ -49,9 +52,9 @@ struct RouteCall: Sendable {
         (request.method, request.path, request.body) = (method, "/apus/v1" + path, ByteSlice(body))
         request.query = query.compactMap { name, value in value.map { "\(name)=\($0.percentEncoded)" } }.joined(
             separator: "&")
-        let response = try await self.send(
+        let response = try await self.admin.send(
             request,
-            absence: "this broker does not inspect its cluster; it must be one of Apus with apus.inspection.enable=true"
+            absence: self.absence
         )
         guard (200..<300).contains(response.status) else {
             throw CommandFailure(
@@ -59,23 +62,6 @@ struct RouteCall: Sendable {
                     ?? "the broker answered with status \(response.status)")
         }
         return response.body.array
-    }
-
-    /// - Parameter absence: the error if the broker serves no routes to commands.
-    func send(_ request: CommandRequest, absence: String) async throws -> CommandResponse {
-        guard request.path.utf8.count + request.query.utf8.count < Int16.max else {
-            throw CommandFailure("an argument is too long")
-        }
-        let disabled = CommandFailure(absence)
-        let response: CommandResponse
-        do throws(ClientError) {
-            response = try await self.admin.cluster.request(request, timeout: self.admin.timeout)
-        } catch {
-            if error.code == .unsupported { throw disabled }
-            throw error
-        }
-        guard response.errorCode == .noError else { throw disabled }
-        return response
     }
 
     /// The message of a refusal, with the option that the user has typed.

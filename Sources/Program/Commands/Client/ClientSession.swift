@@ -1,5 +1,7 @@
 import ApusCore
+import ClientFiles
 import CommandLineArguments
+import Configuration
 import EventLoop
 import KafkaClient
 import KafkaRecords
@@ -114,4 +116,11 @@ struct ClientSession: Sendable {
     static let compressionOption = OptionDeclaration(
         "--compression", value: "CODEC", completion: .choices(CompressionCodec.allCases.map(\.name)),
         "The compression of batches; default: none.")
+}
+
+extension ClientProperties {
+    /// - Parameter assignments: `key=value` pairs that replace those of the file.
+    init(file: String?, assignments: [String] = []) throws {
+        self.init(try Properties(file: file, overrides: assignments), file: file ?? "client configs")
+    }
 }

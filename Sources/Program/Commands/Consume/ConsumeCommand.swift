@@ -1,8 +1,10 @@
 import ApusCore
+import ClientFiles
 import CommandLineArguments
 import EventLoop
 import KafkaClient
 import RecordTools
+import RegistryClient
 import SchemaLanguage
 
 /// `apus consume`: like Kafka's `kafka-console-consumer`.

@@ -16,7 +16,7 @@ package enum ApusProgram {
             ClusterCommand.command, TopCommand.command, InspectCommand.command, ReportCommand.command,
             AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
-            SchemasCommand.command,
+            SchemasCommand.command, MirrorCommand.command,
             AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
             ThroughputCommand.command, UsageCommand.command,
             BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,

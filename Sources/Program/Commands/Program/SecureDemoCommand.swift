@@ -1,4 +1,5 @@
 import ApusCore
+import ClientFiles
 import CommandLineArguments
 import EventLoop
 import Glibc

@@ -6,6 +6,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import ManagementAPI
+import RegistryClient
 import SchemaCatalog
 import SchemaLanguage
 import SchemaRegistry
@@ -37,10 +38,6 @@ enum SchemaTransfer {
                 "--topic", short: "-t", value: "NAME", "The topic, which is created if necessary; default: _schemas.")
         ] + RouteCall.options)
 
-    /// Of one request. The records of its change must fit into a batch.
-    private static let partBytesMax = 2 << 20
-    private static let partCountMax = 1000
-
     // MARK: - Importing
 
     static func runImport(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -51,19 +48,7 @@ enum SchemaTransfer {
             if log.highestIDs.isEmpty, log.configs.isEmpty, let omission = log.omissions.min() {
                 throw CommandFailure("topic '\(topic)' has no records of a schema registry. \(omission)")
             }
-            let requests = self.requests(for: log)
-            var changes = (versions: Int64(0), configs: Int64(0))
-            // The preview comes first also with --execute, so that a difference in the last part stops the first.
-            for request in requests {
-                let answer = try await call.json(
-                    "POST", "/apus/v1/schemas/import", .object(request + [.init("dry_run", .boolean(true))]))
-                changes.versions += answer["versions"]?.integer ?? 0
-                changes.configs += answer["configs"]?.integer ?? 0
-            }
-            for request in requests where parsed.has("--execute") {
-                _ = try await call.json("POST", "/apus/v1/schemas/import", .object(request))
-            }
-            return (log, changes)
+            return (log, try await call.take(log, isDryRun: !parsed.has("--execute")))
         }
         for omission in log.omissions.sorted().prefix(20) { terminal.complain(omission) }
         let counts =
@@ -78,35 +63,6 @@ enum SchemaTransfer {
                     ? "Imported \(counts)." : "\(counts) are new or have changed. Use --execute to import them."
             ], parsed, terminal)
         return 0
-    }
-
-    /// The ids are reserved first, so that an import that is cut short leaves none to a new schema.
-    private static func requests(for log: ForeignLog) -> [[ExactJSON.Member]] {
-        let highest = log.highestIDs.sorted { $0.key < $1.key }.map {
-            ExactJSON.Member($0.key.text, .number("\($0.value)"))
-        }
-        let configs = log.configs.sorted { $0.key < $1.key }.map { $0.value.json(of: $0.key) }
-        let versions = self.parts(of: log.documents, size: \.schema.size).map {
-            [ExactJSON.Member("versions", .array($0.map(\.json)))]
-        }
-        return [[.init("highest_ids", .object(highest))]] + versions
-            + self.parts(of: configs) { _ in 2000 }.map { [.init("configs", .array($0))] }
-    }
-
-    private static func parts<Item>(of items: [Item], bytesMax: Int = Self.partBytesMax, size: (Item) -> Int)
-        -> [[Item]]
-    {
-        var parts: [[Item]] = []
-        var bytes = 0
-        for item in items {
-            bytes += size(item)
-            if bytes > bytesMax || parts.last?.count ?? .max >= self.partCountMax {
-                parts.append([])
-                bytes = size(item)
-            }
-            parts[parts.count - 1].append(item)
-        }
-        return parts
     }
 
     private static func read(topic: String, _ admin: Admin) async throws -> ForeignLog {
@@ -183,22 +139,7 @@ enum SchemaTransfer {
                     "the registry could hand out ids during and after the export; first set its mode READONLY, with PUT /mode"
                 )
             }
-            var log = ForeignLog()
-            for config in try await call.json("GET", "/apus/v1/schemas/configs")["data"]?.elements ?? [] {
-                log.configure(Subject(config["subject"]?.string ?? ""), config)
-            }
-            var count = 0
-            while let page = try await call.json("GET", "/schemas?deleted=true&limit=10&offset=\(count)").elements,
-                !page.isEmpty
-            {
-                for document in page.compactMap(VersionDocument.init) { log.add(document) }
-                count += page.count
-            }
-            if let last = log.highestIDs[Subject.defaultContext],
-                let highest = try await call.json("GET", "/schemas/ids/\(last)?fetchMaxId=true")["maxId"]?.int32
-            {
-                log.reserve(through: highest, in: Subject.defaultContext)
-            }
+            let log = try await call.exported()
             try await self.write(log, to: topic, call.admin)
             return log
         }
@@ -231,7 +172,8 @@ enum SchemaTransfer {
                 "the topic of a registry needs one partition and cleanup.policy=compact; choose another one than '\(name)'"
             )
         }
-        for part in self.parts(of: log.records, bytesMax: 512 << 10, size: { $0.key.utf8.count + $0.value.utf8.count })
+        for part in ForeignLog.parts(
+            of: log.records, bytesMax: 512 << 10, size: { $0.key.utf8.count + $0.value.utf8.count })
         {
             var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
             for (key, value) in part {

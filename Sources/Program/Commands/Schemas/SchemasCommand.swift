@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import ManagementAPI
+import RegistryClient
 import SchemaCatalog
 import SchemaLanguage
 import SchemaRegistry

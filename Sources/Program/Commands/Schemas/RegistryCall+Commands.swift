@@ -5,6 +5,7 @@ import KafkaClient
 import KafkaPrimitives
 import ManagementAPI
 import RecordTools
+import RegistryClient
 import SchemaCatalog
 import SchemaFormats
 import SchemaLanguage
@@ -12,37 +13,12 @@ import SchemaRegistry
 import Serving
 import Synchronization
 
-/// Calls the routes of the schema registry over the Kafka connection of a command, as its user.
-struct RegistryCall: Sendable {
-    let admin: Admin
-
+extension RegistryCall {
     /// Runs `body` in the session that the options describe.
     static func run<Value: Sendable>(
         _ parsed: ParsedCommand, _ body: @escaping @Sendable (RegistryCall) async throws -> Value
     ) throws -> Value {
         try ClientSession.administer(parsed) { try await body(RegistryCall(admin: $0)) }
-    }
-
-    /// - Parameter path: percent-encoded, optionally with a query.
-    /// - Throws: a `Refusal` with the broker's message if the status is not 200.
-    func json(_ method: String, _ path: String, _ body: ExactJSON? = nil) async throws -> ExactJSON {
-        var request = CommandRequest()
-        request.method = method
-        request.path = String(path.prefix { $0 != "?" })
-        request.query = String(path.drop { $0 != "?" }.dropFirst())
-        request.body = ByteSlice(Array((body?.compact ?? "").utf8))
-        let response = try await RouteCall(admin: self.admin).send(
-            request,
-            absence: "this broker has no schema registry; it must be one of Apus with apus.schema.registry.enable=true")
-        let json = try ExactJSON(response.body.array, else: .invalidData)
-        guard response.status != 200 else { return json }
-        throw Refusal(
-            status: Int(response.status), description: json["message"]?.string ?? "status \(response.status)")
-    }
-
-    struct Refusal: Error, CustomStringConvertible {
-        let status: Int
-        let description: String
     }
 
     /// A registry with one schema and all that it refers to.

@@ -1,25 +1,21 @@
 import ApusCore
-import CommandLineArguments
-import Configuration
+package import CommandLineArguments
+package import Configuration
 import Logins
-import Networking
-import SASL
+package import Networking
+package import SASL
 import Serving
 
-/// Kafka's client configs, from a file (`--command-config`) and from options.
-struct ClientProperties {
+/// Kafka's client configs.
+package struct ClientProperties {
     private let properties: Properties
     /// Where they come from, for errors.
     private let file: String
 
-    /// - Parameter assignments: `key=value` pairs that replace those of the file.
-    init(file: String?, assignments: [String] = []) throws {
-        self.file = file ?? "client configs"
-        self.properties = try Properties(file: file, overrides: assignments)
-    }
+    package init(_ properties: Properties, file: String) { (self.properties, self.file) = (properties, file) }
 
     /// The TLS configuration, or nil without TLS.
-    func tls() throws -> TLSConfiguration? {
+    package func tls() throws -> TLSConfiguration? {
         guard try self.security().usesTLS else { return nil }
         var tls = TLSConfiguration()
         let stores = TLSStores { self[$0] }
@@ -35,7 +31,7 @@ struct ClientProperties {
     }
 
     /// The SASL login, or nil without SASL.
-    func login() throws -> ClientLogin? {
+    package func login() throws -> ClientLogin? {
         guard try self.security().usesSASL else { return nil }
         let text = self["sasl.mechanism"] ?? "GSSAPI"
         guard let mechanism = Mechanism(rawValue: text) else {
@@ -90,13 +86,13 @@ struct ClientProperties {
     }
 
     /// The value of a config that is one of `choices`, in lower case.
-    func choice(_ key: String, of choices: [String]) throws(CommandFailure) -> String? {
+    package func choice(_ key: String, of choices: [String]) throws(CommandFailure) -> String? {
         guard let text = self[key]?.lowercased() else { return nil }
         guard choices.contains(text) else { throw self.invalid(key, "one of \(choices.joined(separator: ", "))") }
         return text
     }
 
-    func integer(_ key: String, in range: ClosedRange<Int>) throws(CommandFailure) -> Int? {
+    package func integer(_ key: String, in range: ClosedRange<Int>) throws(CommandFailure) -> Int? {
         guard let text = self[key] else { return nil }
         guard let number = Int(text), range.contains(number) else {
             throw self.invalid(key, "an integer from \(range.lowerBound) to \(range.upperBound)")
@@ -118,5 +114,5 @@ struct ClientProperties {
     }
 
     /// As in Kafka, white space around a value does not count.
-    subscript(key: String) -> String? { self.properties[key]?.value.trimmed }
+    package subscript(key: String) -> String? { self.properties[key]?.value.trimmed }
 }

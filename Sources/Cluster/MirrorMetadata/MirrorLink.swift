@@ -1,0 +1,139 @@
+package import ApusCore
+package import Authorization
+import BrokerReports
+package import ClusterMetadata
+package import KafkaPrimitives
+
+/// A source cluster, and what this cluster copies from it.
+///
+/// Each link is a config of the broker -2, which no request can change. Its value is the payload in hexadecimal digits.
+package struct MirrorLink: Hashable, Sendable {
+    package var name: String
+    /// Random. It tells links of the same name apart, and the producers of different sources.
+    package var id: Int64
+    /// The name of the client file in `apus.mirror.credentials.dir`.
+    package var file: String
+    /// Nil if the source has none, as before Kafka 0.10.1.
+    package var sourceClusterID: String?
+    package var state = State.active
+    /// Regular expressions for whole names.
+    package var topics = [".*"]
+    package var excludedTopics: [String] = []
+    package var groups = [".*"]
+    package var copiesACLs = false
+    package var copiesSchemas = false
+    /// The bytes per second of each broker; nil without a limit.
+    package var throttle: Int64?
+    /// Of new topics; nil for the cluster's default.
+    package var storage: Storage?
+    package var replicationFactor: Int32?
+
+    /// The raw values are stored.
+    package enum State: String, CaseIterable, ReportPart {
+        case active, paused
+        /// All its topics are promoted, and it copies nothing any more.
+        case ended
+    }
+
+    /// The raw values are stored.
+    package enum Storage: String, CaseIterable, ReportPart {
+        case local, tiered, cloud
+    }
+
+    package static let resource = ConfigResource.broker(-2)
+    package static let countMax = 20
+    private static let prefix = "apus.mirror.link."
+
+    package init(name: String, id: Int64, file: String) {
+        self.name = name
+        self.id = id
+        self.file = file
+    }
+
+    /// Whether a text may be the name of a link or of its file. No such name leads out of a directory.
+    package static func isName(_ text: String) -> Bool {
+        !text.isEmpty && !text.hasPrefix(".")
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+    }
+
+    /// Whether the link has added the ACL with this id. It never removes another one.
+    package func owns(_ id: KafkaUUID) -> Bool { id.high == UInt64(bitPattern: self.id) }
+
+    /// Whether all of `entries` exist, and the link has added no others.
+    package func hasGranted(_ entries: [AccessControlEntry], in image: MetadataImage) -> Bool {
+        let wanted = Set(entries)
+        return entries.allSatisfy(image.accessControl.contains)
+            && !image.accessControl.entries.contains { self.owns($0.key) && !wanted.contains($0.value) }
+    }
+
+    /// The name of its config.
+    package var key: String { Self.prefix + self.name }
+
+    /// The configs of a new topic that choose its storage.
+    package var storageConfigs: [String: String] {
+        switch self.storage {
+        case nil: [:]
+        case .local: [CloudConfigKey.storage: "local"]
+        case .tiered: [CloudConfigKey.storage: "local", CloudConfigKey.tiering: "true"]
+        case .cloud: [CloudConfigKey.storage: CloudConfigKey.cloud]
+        }
+    }
+
+    /// The id that a producer of the source has in our logs. Negative ids mean none, and stay.
+    package func producerID(of source: ProducerID) -> ProducerID {
+        guard source >= 0 else { return source }
+        var hash = SeededRandom(seed: UInt64(bitPattern: self.id ^ source.rawValue))
+        return .firstMirrored + Int64(hash.next() >> 2)
+    }
+
+    /// The links that this release can read, by name.
+    package static func all(in image: MetadataImage) -> [MirrorLink] {
+        image.configuration(of: Self.resource).values.compactMap(Self.init(hexadecimal:)).sorted { $0.name < $1.name }
+    }
+
+    package static func named(_ name: String, in image: MetadataImage) -> MirrorLink? {
+        image.configuration(of: Self.resource)[Self.prefix + name].flatMap(Self.init(hexadecimal:))
+    }
+}
+
+extension ProducerID {
+    /// The ids from here on belong to the producers of mirrored clusters. No cluster hands them out.
+    package static var firstMirrored: ProducerID { ProducerID(1 << 62) }
+}
+
+extension MirrorLink: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(name: try reader.part(), id: try reader.part(), file: try reader.part())
+        self.sourceClusterID = try String?(from: &reader)
+        self.state = try reader.part()
+        self.topics = try reader.part()
+        self.excludedTopics = try reader.part()
+        self.groups = try reader.part()
+        self.copiesACLs = try reader.part()
+        self.copiesSchemas = try reader.part()
+        self.throttle = try Int64?(from: &reader)
+        self.storage = try Storage?(from: &reader)
+        self.replicationFactor = try Int32?(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.name, self.id, self.file, self.sourceClusterID, self.state)
+        writer.put(self.topics, self.excludedTopics, self.groups, self.copiesACLs, self.copiesSchemas)
+        writer.put(self.throttle, self.storage, self.replicationFactor)
+    }
+}
+
+/// The feature that a broker with `apus.mirror.credentials.dir` registers. It is never finalized.
+package enum MirrorFeature {
+    package static let name = "apus.mirror"
+    package static let range = FeatureRange(min: 0, max: 1)
+
+    /// The brokers that would not copy their partitions. Those of Kafka and of 0.2.0 would also accept writes.
+    package static func lacking(in image: MetadataImage) -> [NodeID] {
+        image.brokerIDs.filter { image.brokers[$0]?.features[Self.name]?.contains(1) != true }
+    }
+
+    package static func refusal(for broker: NodeID) -> String {
+        "broker \(broker) cannot mirror; every broker must run Apus 0.3 or later with apus.mirror.credentials.dir"
+    }
+}

@@ -1,0 +1,145 @@
+package import ApusCore
+import BrokerReports
+package import ClusterMetadata
+package import KafkaPrimitives
+
+/// What a link knows about a topic that it has created.
+///
+/// It is a config of the topic, so it is created and deleted with it. No request shows or changes that config. Its value is
+/// the payload in hexadecimal digits.
+///
+/// | From | To | Cause |
+/// |---|---|---|
+/// | mirroring, promoting | failed | the source no longer continues our log |
+/// | failed | mirroring | `apus mirror resume` |
+/// | mirroring, promoting | promoting | a promotion begins, or goes on |
+/// | promoting | mirroring | it has found differences, or was abandoned |
+/// | promoting | promoted | it has found none |
+/// | any but promoted | promoted | a failover |
+package struct MirrorTopic: Hashable, Sendable {
+    package var link: String
+    /// Zero if the source has no topic ids, as before Kafka 2.8.
+    package var sourceID: TopicID
+    package var state = State.mirroring
+    package var changedAt: Timestamp
+    /// Why it has failed.
+    package var reason: String?
+    /// Whether the source tells its configs, which Kafka 0.10 does not.
+    package var followsConfigs: Bool
+    /// No tombstone that matters to our copy is older than this. It is kept only for compacted topics.
+    package var safeSince: Timestamp
+    /// The sum of the source's end offsets at a promotion, which later writes there exceed.
+    package var promotedEnds: Int64?
+
+    /// The raw values are stored.
+    package enum State: String, CaseIterable, ReportPart {
+        case mirroring, failed, promoting, promoted
+    }
+
+    package static let key = "apus.mirror"
+
+    package init(link: String, sourceID: TopicID, followsConfigs: Bool, at time: Timestamp) {
+        self.link = link
+        self.sourceID = sourceID
+        self.followsConfigs = followsConfigs
+        self.changedAt = time
+        self.safeSince = time
+    }
+
+    /// Nil unless a link has created the topic.
+    package init?(of topic: String, in image: MetadataImage) {
+        guard let value = image.configurations[.topic(topic)]?[Self.key] else { return nil }
+        self.init(hexadecimal: value)
+    }
+
+    /// The topics of a link, by name.
+    package static func all(of link: String, in image: MetadataImage) -> [(topic: TopicImage, mirror: MirrorTopic)] {
+        var found: [(topic: TopicImage, mirror: MirrorTopic)] = []
+        image.configurations.forEach { resource, configs in
+            guard resource.kind == .topic, let mirror = configs[Self.key].flatMap(Self.init(hexadecimal:)),
+                mirror.link == link, let topic = image.topic(named: resource.name)
+            else { return }
+            found.append((topic, mirror))
+        }
+        return found.sorted { $0.topic.name < $1.topic.name }
+    }
+
+    /// Whether its records, partitions, configs and group offsets follow the source, unless the link is paused.
+    package var isFollowing: Bool { self.state == .mirroring || self.state == .promoting }
+
+    /// Whether a topic of the source with this id may be the one that was copied.
+    package func mayBeCopy(of id: TopicID) -> Bool { id == .zero || self.sourceID == .zero || id == self.sourceID }
+
+    /// The topic after `move`; nil if its state does not allow that.
+    package func moved(by move: MirrorMove, at time: Timestamp) -> MirrorTopic? {
+        var next = self
+        next.changedAt = time
+        switch (move, self.state) {
+        case (.fail(let reason), .mirroring), (.fail(let reason), .promoting):
+            (next.state, next.reason) = (.failed, reason)
+        case (.retry, .failed), (.endPromotion, .promoting):
+            (next.state, next.reason) = (.mirroring, nil)
+        case (.beginPromotion, .mirroring), (.beginPromotion, .promoting):
+            next.state = .promoting
+        case (.promote(let ends), .promoting):
+            (next.state, next.promotedEnds) = (.promoted, ends)
+        case (.failOver, .mirroring), (.failOver, .failed), (.failOver, .promoting):
+            (next.state, next.reason) = (.promoted, nil)
+        case (.fail, .failed), (.retry, .mirroring), (.endPromotion, .mirroring), (.promote, .promoted),
+            (.failOver, .promoted):
+            // The response to an earlier attempt was lost.
+            return self
+        case (.fail, .promoted), (.retry, _), (.endPromotion, _), (.beginPromotion, _), (.promote, _):
+            return nil
+        }
+        return next
+    }
+}
+
+/// Who writes to a topic.
+package enum TopicWriters: Sendable {
+    case clients
+    case mirror
+    /// The mirror, and soon clients. They should try again.
+    case mirrorUntilPromoted
+
+    package init(_ configs: [String: String]) {
+        guard let value = configs[MirrorTopic.key] else {
+            self = .clients
+            return
+        }
+        switch MirrorTopic(hexadecimal: value)?.state {
+        case .promoted: self = .clients
+        case .promoting: self = .mirrorUntilPromoted
+        case .mirroring, .failed, nil: self = .mirror
+        }
+    }
+}
+
+extension MirrorTopic: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            link: try reader.part(), sourceID: try reader.part(), followsConfigs: try reader.part(),
+            at: try reader.part())
+        self.state = try reader.part()
+        self.reason = try String?(from: &reader)
+        self.safeSince = try reader.part()
+        self.promotedEnds = try Int64?(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.link, self.sourceID, self.followsConfigs, self.changedAt)
+        writer.put(self.state, self.reason, self.safeSince, self.promotedEnds)
+    }
+}
+
+/// The configs of a mirror topic that are the source's. Those of replication, flushing and storage stay ours.
+package enum FollowedConfigs {
+    package static let names: Set<String> = [
+        "cleanup.policy", "compression.type", "compression.gzip.level", "compression.lz4.level",
+        "compression.zstd.level", "delete.retention.ms", "max.compaction.lag.ms", "max.message.bytes",
+        "message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.type",
+        "min.cleanable.dirty.ratio", "min.compaction.lag.ms", "retention.bytes", "retention.ms", "segment.bytes",
+        "segment.jitter.ms", "segment.ms",
+    ]
+}

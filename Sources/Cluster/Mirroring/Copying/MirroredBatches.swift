@@ -1,0 +1,143 @@
+package import ApusCore
+package import KafkaPrimitives
+import KafkaRecords
+package import MirrorMetadata
+
+/// How the batches of a source become those of one of our logs.
+package struct CopyRules: Sendable {
+    package var link: MirrorLink
+    package var leaderEpoch: LeaderEpoch
+    /// The write-ahead log of a cloud partition has no gaps, so they are filled with empty batches.
+    package var fillsGaps: Bool
+    /// `delete.retention.ms` of a compacted topic; nil for others.
+    package var tombstoneMilliseconds: Int64?
+
+    package init(link: MirrorLink, leaderEpoch: LeaderEpoch, fillsGaps: Bool, tombstoneMilliseconds: Int64?) {
+        self.link = link
+        self.leaderEpoch = leaderEpoch
+        self.fillsGaps = fillsGaps
+        self.tombstoneMilliseconds = tombstoneMilliseconds
+    }
+}
+
+/// Batches that continue our log, in format 2, with our leader epoch and our ids for their producers.
+package struct MirroredBatches: Equatable, Sendable {
+    package private(set) var bytes = ByteSlice.empty
+    package private(set) var endOffset: Offset
+    package private(set) var recordCount = 0
+    /// Whether the source lacks a record among these offsets.
+    private(set) var hasHoles = false
+    private var pieces: [ByteSlice] = []
+
+    /// Below the most that the object store takes as one batch.
+    package static let batchBytesMax = 128 << 20
+    /// Leaves room for the records after a promotion.
+    private static let offsetMax = Offset(1 << 62)
+    private static let fillerSpan = Int64(Int32.max)
+    /// Each filler of a long gap takes a segment.
+    private static let fillersMax: Int64 = 4096
+
+    /// Takes the whole entries that end beyond `endOffset`. Batches of format 2 are changed where they are, so `fetched` must
+    /// not be used afterwards.
+    init(_ fetched: ByteSlice, after endOffset: Offset, _ rules: CopyRules, scratch: CompressionScratch)
+        throws(RecordError)
+    {
+        self.endOffset = endOffset
+        var scanner = LogEntryScanner(fetched)
+        // The batches that stay where they are, and have not been added to the pieces.
+        var run = 0..<0
+        while let entry = try scanner.next() {
+            let place = scanner.position - entry.sizeInBytes..<scanner.position
+            guard let batch = try self.continuation(entry, scratch: scratch) else { continue }
+            let header = batch.header
+            let isInPlace = if case .batch = entry { true } else { false }
+            let needsFiller = rules.fillsGaps && header.baseOffset > self.endOffset
+            if needsFiller || !isInPlace || run.upperBound != place.lowerBound {
+                if !run.isEmpty { self.pieces.append(fetched[run]) }
+                run = place.lowerBound..<place.lowerBound
+            }
+            if header.baseOffset > self.endOffset || header.recordCount <= header.lastOffsetDelta {
+                self.hasHoles = true
+            }
+            if needsFiller { try self.fill(upTo: header.baseOffset, rules) }
+            batch.overwrite(producerID: rules.link.producerID(of: header.producerID), leaderEpoch: rules.leaderEpoch)
+            if isInPlace { run = run.lowerBound..<place.upperBound } else { self.pieces.append(batch.bytes) }
+            self.endOffset = header.nextOffset
+            self.recordCount += Int(header.recordCount)
+        }
+        if !run.isEmpty { self.pieces.append(fetched[run]) }
+        self.join()
+    }
+
+    /// Empty batches that move the log end to `upperBound`.
+    init(gap: Range<Offset>, _ rules: CopyRules) throws(RecordError) {
+        self.endOffset = rules.fillsGaps ? gap.lowerBound : gap.upperBound - 1
+        self.hasHoles = true
+        try self.fill(upTo: gap.upperBound, rules)
+        self.join()
+    }
+
+    /// The checked part of an entry that our log lacks; nil if there is none.
+    private func continuation(_ entry: LogEntry, scratch: CompressionScratch) throws(RecordError) -> RecordBatchView? {
+        if case .legacy(let message) = entry, message.offset < self.endOffset { return nil }
+        let batch = try entry.asBatch(scratch: scratch)
+        let header = batch.header
+        guard header.baseOffset >= 0, header.baseOffset < Self.offsetMax, header.lastOffsetDelta >= 0,
+            (0...Int64(header.lastOffsetDelta) + 1).contains(Int64(header.recordCount)), header.compression != nil,
+            batch.hasValidChecksum
+        else { throw RecordError(.corruptBatch, "the batch at offset \(header.baseOffset) is damaged") }
+        guard batch.sizeInBytes <= Self.batchBytesMax else {
+            throw RecordError(.messageTooLarge, "the batch at offset \(header.baseOffset) has more than 128 MiB")
+        }
+        guard header.nextOffset > self.endOffset else { return nil }
+        guard header.baseOffset < self.endOffset else { return batch }
+        guard case .legacy = entry else {
+            throw RecordError(.invalidRecord, "its batch at offset \(header.baseOffset) overlaps the end of our log")
+        }
+        return try self.rest(ofConverted: batch, scratch: scratch)
+    }
+
+    /// An old compressed message may begin before the offset that was asked for.
+    private func rest(
+        ofConverted batch: RecordBatchView, scratch: CompressionScratch
+    ) throws(RecordError) -> RecordBatchView? {
+        var options = RecordBatchBuilder.Options()
+        options.baseOffset = self.endOffset
+        options.compression = CompressionSetting(batch.header.compression ?? .none)
+        if batch.header.timestampType == .logAppendTime { options.logAppendTime = batch.header.maxTimestamp }
+        var builder = RecordBatchBuilder(options, capacity: batch.sizeInBytes)
+        var records = try RecordIterator(batch, scratch: scratch)
+        while let record = try records.next() {
+            guard record.offset >= self.endOffset else { continue }
+            builder.append(offset: record.offset, timestamp: record.timestamp, key: record.key, value: record.value)
+        }
+        guard let bytes = try builder.finish(scratch: scratch) else { return nil }
+        return try RecordBatchView(at: bytes)
+    }
+
+    private mutating func fill(upTo offset: Offset, _ rules: CopyRules) throws(RecordError) {
+        guard offset < Self.offsetMax, (offset - self.endOffset) / Self.fillerSpan < Self.fillersMax else {
+            throw RecordError(.invalidRecord, "its gap before offset \(offset) is too long for this kind of topic")
+        }
+        while self.endOffset < offset {
+            let span = min(offset - self.endOffset, Self.fillerSpan)
+            let header = RecordBatchHeader(
+                baseOffset: self.endOffset, batchLength: 0, leaderEpoch: rules.leaderEpoch, crc: 0,
+                attributes: RecordBatchAttributes(rawValue: 0), lastOffsetDelta: Int32(span - 1), baseTimestamp: .none,
+                maxTimestamp: .none, recordCount: 0)
+            self.pieces.append(header.withoutRecords)
+            self.endOffset += span
+        }
+    }
+
+    private mutating func join() {
+        defer { self.pieces = [] }
+        guard self.pieces.count > 1 else {
+            self.bytes = self.pieces.first ?? .empty
+            return
+        }
+        var writer = ByteWriter(capacity: self.pieces.reduce(0) { $0 + $1.count })
+        for piece in self.pieces { piece.withUnsafeBytes { writer.writeBytes($0) } }
+        self.bytes = writer.finish()
+    }
+}

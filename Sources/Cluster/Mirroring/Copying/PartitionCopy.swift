@@ -1,0 +1,270 @@
+package import ApusCore
+import Inspection
+package import KafkaPrimitives
+package import KafkaRecords
+import MirrorMetadata
+
+/// What a broker of the source answers to a fetch of one partition.
+package struct SourceAnswer: Sendable {
+    package var error: ErrorCode
+    package var highWatermark: Offset
+    /// `unknown` before Kafka 0.11.
+    package var logStartOffset: Offset
+    package var records: ByteSlice
+
+    package init(error: ErrorCode = .noError, highWatermark: Offset, logStartOffset: Offset, records: ByteSlice) {
+        self.error = error
+        self.highWatermark = highWatermark
+        self.logStartOffset = logStartOffset
+        self.records = records
+    }
+}
+
+/// The copy of one partition, by its leader in one epoch.
+///
+/// | From | To | Cause |
+/// |---|---|---|
+/// | preparing | verifying | `prepared`, with the last records of our log |
+/// | verifying | copying | the source has the same, as far as it has any of them |
+/// | verifying | probing | its high watermark is below our end, as after an election there |
+/// | probing | verifying | it has reached our end |
+/// | verifying, probing, copying | locating | the source lacks the offset |
+/// | locating | verifying, copying | `located`: it has deleted that offset |
+/// | any but failed | preparing, verifying | `restart`: the source may have changed unseen |
+/// | any | failed | the source does not continue our log |
+package struct PartitionCopy: Sendable {
+    package enum Phase: Equatable, Sendable {
+        case preparing, verifying, probing, locating, copying
+        case failed(reason: String)
+    }
+
+    package enum Action: Equatable, Sendable {
+        case none
+        /// Append these after `endOffset`, then call `appended` or `restart`.
+        case append(MirroredBatches)
+        /// Find the source's leader again.
+        case reroute(ErrorCode)
+    }
+
+    package private(set) var phase = Phase.preparing
+    /// The end of our log.
+    package private(set) var endOffset: Offset = 0
+    /// The offset of the next fetch. It is beyond `endOffset` if the source has deleted the records between them.
+    package private(set) var position: Offset = 0
+    /// The size of a batch that the source has returned only in part; 0 if there is none.
+    package private(set) var fragmentSize = 0
+    /// The last that is known of the source.
+    package private(set) var sourceStart: Offset?
+    package private(set) var sourceEnd: Offset?
+    /// The offsets that the source has deleted before they were copied.
+    package private(set) var skippedCount: Int64 = 0
+    package private(set) var currency: Currency
+
+    /// The last records of our log; nil unless they were read since the last append.
+    private var tail: [RecordPrint]?
+    private var skippedEnd: Offset = 0
+    /// Since when the source has had a higher end than our position, without returning records.
+    private var emptySince: Instant?
+    /// Whether a high watermark has shown, since the last restart, that the source has our end.
+    private var isVerified = false
+
+    /// `delete.retention.ms` counts as at least this, or no copy could outlive a change of the leader.
+    static let tombstoneMillisecondsMin: Int64 = 30_000
+    private static let gapPatience = Interval.seconds(10)
+
+    /// - Parameter safeSince: see `MirrorTopic.safeSince`.
+    package init(safeSince: Timestamp, time: Timestamp) { self.currency = Currency(safeSince: safeSince, time: time) }
+
+    package var wantsFetch: Bool { [.verifying, .probing, .copying].contains(self.phase) }
+
+    /// The offset up to which our log may follow the source's start.
+    package var deletableEnd: Offset? { self.phase == .copying ? self.sourceStart : nil }
+
+    /// Whether the source may end in a gap; see `sourceIsEmpty`.
+    package var isStalled: Bool { self.emptySince != nil }
+
+    /// The connection or the source's leader has changed, or an append was refused.
+    package mutating func restart() {
+        if case .failed = self.phase { return }
+        (self.emptySince, self.isVerified) = (nil, false)
+        self.phase = self.tail == nil ? .preparing : .verifying
+        self.position = self.tail?.first?.offset ?? self.endOffset
+    }
+
+    package mutating func prepared(endOffset: Offset, tail: [RecordPrint]) {
+        guard self.phase == .preparing else { return }
+        (self.endOffset, self.tail) = (endOffset, tail)
+        self.restart()
+    }
+
+    package mutating func fail(_ reason: String) { self.phase = .failed(reason: reason) }
+
+    package mutating func appended(_ batches: MirroredBatches, time: Timestamp) {
+        if self.endOffset == 0 { self.currency.began(at: time) }
+        self.endOffset = batches.endOffset
+        self.position = max(self.position, batches.endOffset)
+        self.tail = nil
+    }
+
+    /// - Parameter answeredAt: when the source has last confirmed `sourceEnd`.
+    package mutating func committed(upTo highWatermark: Offset, answeredAt: Timestamp) {
+        guard self.phase == .copying, let end = self.sourceEnd else { return }
+        self.currency.note(sourceEnd: end, committed: highWatermark, at: answeredAt)
+    }
+
+    // MARK: - Answers
+
+    package mutating func answered(
+        _ answer: SourceAnswer, _ rules: CopyRules, scratch: CompressionScratch, now: Instant, time: Timestamp
+    ) -> Action {
+        guard self.wantsFetch else { return .none }
+        guard answer.error != .offsetOutOfRange else {
+            self.phase = .locating
+            return .none
+        }
+        guard answer.error == .noError, answer.highWatermark >= 0 else { return .reroute(answer.error) }
+        self.sourceEnd = answer.highWatermark
+        if answer.logStartOffset >= 0 { self.sourceStart = answer.logStartOffset }
+        let isEmpty = answer.records.isEmpty && answer.highWatermark > self.position
+        self.emptySince = isEmpty ? self.emptySince ?? now : nil
+        self.fragmentSize = answer.records.sizeOfFragment ?? (answer.records.isEmpty ? self.fragmentSize : 0)
+        guard self.fragmentSize <= MirroredBatches.batchBytesMax else {
+            self.fail("the source's batch at offset \(self.position) has more than 128 MiB")
+            return .none
+        }
+        guard self.hasReachedOurEnd(answer.highWatermark) else { return .none }
+        return self.attempt(rules, time: time) { (copy) throws(RecordError) in
+            if copy.phase == .verifying { try copy.verify(answer.records, rules, scratch: scratch) }
+            guard copy.phase == .copying else { return nil }
+            // The log is empty at a higher offset than our end.
+            if answer.records.isEmpty, answer.highWatermark == copy.position, copy.position > copy.endOffset {
+                return try MirroredBatches(gap: copy.endOffset..<copy.position, rules)
+            }
+            return try MirroredBatches(answer.records, after: copy.endOffset, rules, scratch: scratch)
+        }
+    }
+
+    /// A whole response had no records, so no limit of its size has kept them back. Compaction before Kafka 3.9 can remove
+    /// the last batches of a log.
+    package mutating func sourceIsEmpty(_ rules: CopyRules, now: Instant, time: Timestamp) -> Action {
+        guard let since = self.emptySince, now - since >= Self.gapPatience, rules.tombstoneMilliseconds != nil,
+            self.phase == .verifying || self.phase == .copying, let end = self.sourceEnd, end >= self.endOffset
+        else { return .none }
+        (self.phase, self.isVerified, self.emptySince) = (.copying, true, nil)
+        self.position = max(self.position, self.endOffset)
+        return self.attempt(rules, time: time) { (copy) throws(RecordError) in
+            end > copy.endOffset ? try MirroredBatches(gap: copy.endOffset..<end, rules) : nil
+        }
+    }
+
+    /// The source has told its first offset.
+    ///
+    /// - Parameter hasOpenTransaction: whether our log has one.
+    package mutating func located(start: Offset, hasOpenTransaction: Bool) {
+        self.sourceStart = start
+        guard self.phase == .locating else { return }
+        guard start > self.position else {
+            return self.fail(
+                "the source ends before offset \(self.endOffset), up to which it was copied; it was truncated or created again"
+            )
+        }
+        guard start <= self.endOffset || !hasOpenTransaction else {
+            return self.fail(
+                "the source has deleted offsets \(self.endOffset) to \(start - 1) before they were copied, which may have "
+                    + "ended an open transaction")
+        }
+        if self.endOffset > 0 { self.skippedCount += max(0, start - max(self.endOffset, self.skippedEnd)) }
+        self.skippedEnd = max(self.skippedEnd, start)
+        self.position = start
+        self.phase = self.isVerified ? .copying : .verifying
+    }
+
+    /// A new leader of the source may not have advanced its high watermark yet. A fetch at our end tells that from a truncation.
+    private mutating func hasReachedOurEnd(_ highWatermark: Offset) -> Bool {
+        switch (self.phase, highWatermark >= self.endOffset) {
+        case (.verifying, false):
+            (self.phase, self.position) = (.probing, max(self.position, self.endOffset))
+        case (.probing, true), (.copying, false):
+            self.restart()
+        case (.verifying, true), (.copying, true):
+            return true
+        case (.probing, false), (.preparing, _), (.locating, _), (.failed, _):
+            break
+        }
+        return false
+    }
+
+    private mutating func verify(_ fetched: ByteSlice, _ rules: CopyRules, scratch: CompressionScratch)
+        throws(RecordError)
+    {
+        let tail = self.tail ?? []
+        var scanner = LogEntryScanner(fetched)
+        while self.position < self.endOffset, let batch = try scanner.next()?.asBatch(scratch: scratch) {
+            guard batch.hasValidChecksum else {
+                throw RecordError(.corruptBatch, "the batch at offset \(batch.header.baseOffset) is damaged")
+            }
+            let producer = rules.link.producerID(of: batch.header.producerID)
+            var records = try RecordIterator(batch, scratch: scratch)
+            while let record = try records.next() {
+                guard record.offset >= self.position, let ours = tail.first(where: { $0.offset == record.offset }),
+                    ours != RecordPrint(record, producer: producer)
+                else { continue }
+                return self.fail(
+                    "the source has another record at offset \(record.offset); it was truncated or created again")
+            }
+            self.position = max(self.position, min(batch.header.nextOffset, self.endOffset))
+        }
+        if self.position >= self.endOffset { (self.phase, self.isVerified) = (.copying, true) }
+    }
+
+    private mutating func attempt(
+        _ rules: CopyRules, time: Timestamp, _ take: (inout PartitionCopy) throws(RecordError) -> MirroredBatches?
+    ) -> Action {
+        do {
+            guard let batches = try take(&self), !batches.bytes.isEmpty else { return .none }
+            guard let kept = rules.tombstoneMilliseconds, batches.hasHoles, self.endOffset > 0,
+                self.position == self.endOffset,
+                time - self.currency.safeSince > max(kept, Self.tombstoneMillisecondsMin)
+            else { return .append(batches) }
+            self.fail(
+                "the copy has been behind since \(Wording.time(self.currency.safeSince)), longer than delete.retention.ms, "
+                    + "so the source may have removed tombstones")
+        } catch {
+            // The next read may be right, or come from another replica.
+            if error.code == .corruptBatch { return .reroute(.corruptMessage) }
+            self.fail("the source's records cannot be copied: \(error.message)")
+        }
+        return .none
+    }
+}
+
+/// How old the newest state of the source is that a copy has in full.
+package struct Currency: Equatable, Sendable {
+    /// When the source last had no more than our high watermark has now; the start of the copy until that is seen.
+    package private(set) var currentAt: Timestamp
+    /// See `MirrorTopic.safeSince`.
+    package private(set) var safeSince: Timestamp
+    /// An end of the source that our log has not reached yet, and its time.
+    private var awaitedEnd: Offset?
+    private var awaitedAt = Timestamp.none
+
+    init(safeSince: Timestamp, time: Timestamp) { (self.safeSince, self.currentAt) = (safeSince, time) }
+
+    /// No tombstone matters to an empty log.
+    mutating func began(at time: Timestamp) { self.safeSince = max(self.safeSince, time) }
+
+    mutating func note(sourceEnd: Offset, committed: Offset, at time: Timestamp) {
+        if committed >= sourceEnd {
+            self.reached(time)
+        } else if let end = self.awaitedEnd, committed >= end {
+            self.reached(self.awaitedAt)
+        }
+        if committed < sourceEnd, self.awaitedEnd == nil { (self.awaitedEnd, self.awaitedAt) = (sourceEnd, time) }
+    }
+
+    private mutating func reached(_ time: Timestamp) {
+        self.currentAt = max(self.currentAt, time)
+        self.safeSince = max(self.safeSince, time)
+        self.awaitedEnd = nil
+    }
+}

@@ -1,0 +1,51 @@
+package import ApusCore
+package import KafkaPrimitives
+package import KafkaRecords
+
+/// What a record is compared by. Prints are valid only within one process.
+package struct RecordPrint: Equatable, Sendable {
+    package let offset: Offset
+    let hash: Int
+
+    /// A truncation removes the end of a log, so its last records show it.
+    private static let tailCount = 32
+
+    /// - Parameter producer: as our log has it.
+    init(_ record: Record, producer: ProducerID) {
+        var hasher = Hasher()
+        hasher.combine(record.timestamp)
+        hasher.combine(record.key)
+        hasher.combine(record.value)
+        for header in record.headers { hasher.combine(header) }
+        hasher.combine(producer)
+        self.offset = record.offset
+        self.hash = hasher.finalize()
+    }
+
+    /// The prints of the last records in the first batch of `bytes`, which are from our log. Nil if there is no batch.
+    package static func tail(of bytes: ByteSlice, scratch: CompressionScratch) throws(RecordError) -> [RecordPrint]? {
+        var scanner = LogEntryScanner(bytes)
+        guard let batch = try scanner.next()?.asBatch(scratch: scratch) else { return nil }
+        var records = try RecordIterator(batch, scratch: scratch)
+        var skipped = Int(batch.header.recordCount) - Self.tailCount
+        var prints: [RecordPrint] = []
+        while let record = try records.next() {
+            if skipped > 0 {
+                skipped -= 1
+            } else {
+                prints.append(RecordPrint(record, producer: batch.header.producerID))
+            }
+        }
+        return prints
+    }
+}
+
+extension ByteSlice {
+    /// The size of the first entry if these bytes are only a part of it.
+    package var sizeOfFragment: Int? {
+        guard self.count >= RecordBatchHeader.lengthPrefixSize else { return nil }
+        let length = self.withUnsafeBytes { Int32(bigEndian: $0.loadUnaligned(fromByteOffset: 8, as: Int32.self)) }
+        let size = Int(length) + RecordBatchHeader.lengthPrefixSize
+        return size > self.count ? size : nil
+    }
+}

@@ -1,0 +1,34 @@
+package import ApusCore
+
+/// A committed offset. Its leader epoch is not copied, because it means nothing in our log.
+package struct GroupPosition: Equatable, Sendable {
+    package var offset: Offset
+    package var metadata: String
+
+    package init(_ offset: Offset, metadata: String = "") { (self.offset, self.metadata) = (offset, metadata) }
+}
+
+/// Decides which offsets of a group are committed here: only forwards, and never beyond what our log has.
+package struct GroupCopy: Equatable, Sendable {
+    package private(set) var commits: [TopicPartition: GroupPosition] = [:]
+    /// The first partition in which the source's offset is beyond our log, and the first in which ours is ahead.
+    package private(set) var clamped: TopicPartition?
+    package private(set) var ahead: TopicPartition?
+
+    /// - Parameter ends: our high watermarks. Other partitions are left alone.
+    package init(
+        source: [TopicPartition: GroupPosition], ours: [TopicPartition: GroupPosition], ends: [TopicPartition: Offset]
+    ) {
+        for (partition, position) in source.sorted(by: { $0.key < $1.key }) where position.offset >= 0 {
+            guard let end = ends[partition] else { continue }
+            let current = ours[partition]?.offset ?? .unknown
+            // The metadata describes the source's offset, not the end of our log.
+            let wanted = position.offset <= end ? position : GroupPosition(end)
+            if position.offset > max(end, current) { self.clamped = self.clamped ?? partition }
+            if current > position.offset { self.ahead = self.ahead ?? partition }
+            if wanted.offset > current || position.offset == current && ours[partition] != position {
+                self.commits[partition] = position.offset == current ? position : wanted
+            }
+        }
+    }
+}

@@ -1,0 +1,155 @@
+package import ApusCore
+package import ClusterMetadata
+import Configuration
+package import MirrorMetadata
+
+/// A topic of the source.
+package struct SourceTopic: Equatable, Sendable {
+    package var name: String
+    package var id: TopicID
+    package var isInternal: Bool
+    package var partitionCount: Int
+
+    package init(name: String, id: TopicID, isInternal: Bool = false, partitionCount: Int) {
+        self.name = name
+        self.id = id
+        self.isInternal = isInternal
+        self.partitionCount = partitionCount
+    }
+}
+
+/// Compares the topics of the source with ours.
+package struct TopicPlan: Equatable, Sendable {
+    /// Those to create.
+    package private(set) var new: [SourceTopic] = []
+    /// Those that have a mirror which follows them.
+    package private(set) var mirrored: [SourceTopic] = []
+    package private(set) var omissions: [Omission] = []
+    /// Mirrors whose source has another id.
+    package private(set) var replaced: [TopicID: String] = [:]
+    /// Mirrors whose source is missing or has fewer partitions. One answer does not prove that; see `Absences`.
+    package private(set) var absent: [TopicID: String] = [:]
+
+    /// - Parameter isChosen: whether the link's patterns select a name.
+    package init(_ link: MirrorLink, source: [SourceTopic], image: MetadataImage, isChosen: (String) -> Bool) {
+        var unseen = Dictionary(MirrorTopic.all(of: link.name, in: image).map { ($0.topic.name, $0) }) { $1 }
+        for topic in source.sorted(by: { $0.name < $1.name }) {
+            if let (ours, mirror) = unseen.removeValue(forKey: topic.name) {
+                if mirror.isFollowing { self.compare(topic, with: ours, mirror) }
+            } else if isChosen(topic.name) {
+                self.consider(topic, image)
+            }
+        }
+        for (ours, mirror) in unseen.values where mirror.isFollowing {
+            self.absent[ours.id] = "the source has deleted the topic, or its user may no longer describe it"
+        }
+    }
+
+    private mutating func compare(_ topic: SourceTopic, with ours: TopicImage, _ mirror: MirrorTopic) {
+        if !mirror.mayBeCopy(of: topic.id) {
+            self.replaced[ours.id] = Self.createdAgain
+        } else if topic.partitionCount < ours.partitions.count {
+            self.absent[ours.id] = "the source has only \(topic.partitionCount) partitions; it was created again"
+        } else {
+            self.mirrored.append(topic)
+        }
+    }
+
+    private mutating func consider(_ topic: SourceTopic, _ image: MetadataImage) {
+        if topic.isInternal || InternalTopic.isInternal(topic.name) || topic.name.hasPrefix("__apus_") {
+            self.omissions.append(Omission(.topic, topic.name, "it is internal"))
+        } else if image.topic(named: topic.name) != nil {
+            let other = MirrorTopic(of: topic.name, in: image).map { "it belongs to mirror '\($0.link)'" }
+            let reason = other ?? "a topic of this name exists here"
+            self.omissions.append(
+                Omission(.topic, topic.name, "\(reason); delete it here, or exclude it", isFault: true))
+        } else if topic.partitionCount > 0 {
+            self.new.append(topic)
+        }
+    }
+
+    package static let createdAgain = "the source has deleted the topic and created it again"
+}
+
+/// A broker that has just started may know fewer topics than the others, so an absence must last.
+package struct Absences: Equatable, Sendable {
+    private var since: [TopicID: Instant] = [:]
+
+    private static let patience = Interval.seconds(12)
+
+    package init() {}
+
+    /// The topics of a plan that have failed, with the reasons.
+    package mutating func failures(in plan: TopicPlan, now: Instant) -> [MovedTopic] {
+        self.since = Dictionary(uniqueKeysWithValues: plan.absent.keys.map { ($0, self.since[$0] ?? now) })
+        let lasting = plan.absent.filter { now - self.since[$0.key, default: now] >= Self.patience }
+        return plan.replaced.merging(lasting) { $1 }.sorted { $0.key < $1.key }.map {
+            MovedTopic($0, .fail(reason: $1))
+        }
+    }
+}
+
+/// The configs that a mirror takes from its source: the effective values, because our defaults may be others.
+package struct ConfigCopy: Equatable, Sendable {
+    package private(set) var configs: [FollowedTopic.Config] = []
+    package private(set) var omissions: [Omission] = []
+
+    /// Before Kafka 3.6, it stood for both limits.
+    private static let difference = "message.timestamp.difference.max.ms"
+    private static let limits = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"]
+
+    /// - Parameter own: the names that are set for the topic itself.
+    package init(of topic: String, values: [String: String], own: Set<String>) {
+        var values = values
+        if let limit = values.removeValue(forKey: Self.difference) {
+            for name in Self.limits where values[name] == nil || own.contains(Self.difference) && !own.contains(name) {
+                values[name] = limit
+            }
+        }
+        for (name, value) in values.sorted(by: { $0.key < $1.key }) {
+            let reason: String
+            if FollowedConfigs.names.contains(name) {
+                guard let problem = ConfigTable.topic.problem(of: name, value) else {
+                    self.configs.append(FollowedTopic.Config(name, value))
+                    continue
+                }
+                reason = problem
+            } else {
+                guard own.contains(name) else { continue }
+                reason = ConfigTable.topic[name] == nil ? "Apus has no such config" : "this cluster chooses it"
+            }
+            self.omissions.append(Omission(.config, "\(topic): \(name)=\(value)", reason))
+        }
+    }
+
+    /// Whether a topic with these configs has them all.
+    package func isApplied(in stored: [String: String]) -> Bool {
+        self.configs.allSatisfy { stored[$0.name] == $0.value.trimmed }
+    }
+}
+
+extension FollowedTopic {
+    package init(_ source: SourceTopic, configs: ConfigCopy?) {
+        self.init(
+            name: source.name, sourceID: source.id, partitionCount: Int32(clamping: source.partitionCount),
+            configs: configs?.configs)
+    }
+
+    /// The change that makes a mirror like its source; nil if it needs none.
+    package init?(changing ours: MirrorStatus.Topic, to source: SourceTopic, configs: ConfigCopy?, image: MetadataImage)
+    {
+        let stored = image.configuration(of: .topic(ours.name))
+        self.init(source, configs: configs?.isApplied(in: stored) == false ? configs : nil)
+        // A new leader must know for how long tombstones may have passed the copy by.
+        let kept = max(stored["delete.retention.ms"].flatMap { Int64($0) } ?? 0, PartitionCopy.tombstoneMillisecondsMin)
+        if stored["cleanup.policy"]?.contains("compact") == true,
+            let since = ours.partitions.map({ $0?.safeSince ?? .none }).min(), since - ours.mirror.safeSince > kept / 4
+        {
+            self.safeSince = since
+        }
+        guard
+            self.configs != nil || self.safeSince != nil || source.partitionCount > ours.partitions.count
+                || ours.mirror.sourceID == .zero && source.id != .zero
+        else { return nil }
+    }
+}

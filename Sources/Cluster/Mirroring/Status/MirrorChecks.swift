@@ -1,0 +1,104 @@
+import ApusCore
+package import ClusterMetadata
+package import Inspection
+package import MirrorMetadata
+
+/// The findings about one link, as one broker sees it.
+package struct MirrorChecks {
+    package static let name = "mirror"
+
+    private let link: MirrorLink
+    private let pace: Pace
+
+    /// A copy that is this far behind and does not catch up is a finding.
+    private static let lagMax = Interval.seconds(60)
+
+    package init(_ link: MirrorLink, pace: Pace) { (self.link, self.pace) = (link, pace) }
+
+    package func observe(_ report: MirrorReport, image: MetadataImage) -> [Observation] {
+        let failed = MirrorTopic.all(of: self.link.name, in: image).filter { $0.mirror.state == .failed }
+        return [
+            self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image),
+            self.progress(report), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
+        ].compactMap(\.self)
+    }
+
+    private var status: String { "'apus mirror status \(self.link.name)'" }
+
+    private func observation(
+        _ aspect: String, _ severity: Severity, value: String, cause: String, remedy: String, minutes: Int64 = 0,
+        topics: [String] = []
+    ) -> Observation {
+        var observation = Observation(
+            check: Self.name, subject: "mirror \(self.link.name): \(aspect)", severity: severity, value: value,
+            cause: cause, remedy: remedy, after: self.pace.minutes(minutes))
+        observation.topics = Array(topics.prefix(10))
+        return observation
+    }
+
+    private static func listed(_ topics: [String]) -> String {
+        Wording.list(topics.prefix(10).map(Wording.topic), total: topics.count)
+    }
+
+    private func failure(_ topics: [(name: String, reason: String)]) -> Observation? {
+        guard let first = topics.first else { return nil }
+        return self.observation(
+            "failed", .critical, value: "\(Self.listed(topics.map(\.name))) no longer copied",
+            cause: "In \(Wording.topic(first.name)), \(first.reason).",
+            remedy: "Delete the topic here to copy it anew, or keep it with 'apus mirror failover --topics'. If the "
+                + "cause is gone, use 'apus mirror resume'.", topics: topics.map(\.name))
+    }
+
+    private func brokers(_ image: MetadataImage) -> Observation? {
+        guard self.link.state != .ended, let broker = MirrorFeature.lacking(in: image).first else { return nil }
+        return self.observation(
+            "brokers", .critical, value: "broker \(broker) cannot mirror",
+            cause:
+                "It copies none of the partitions that it leads. With Kafka or Apus 0.2 it also accepts writes to them.",
+            remedy: "Run it with Apus 0.3 or later and apus.mirror.credentials.dir.")
+    }
+
+    private func progress(_ report: MirrorReport) -> Observation? {
+        guard self.link.state == .active else { return nil }
+        let problems =
+            [report.problem, report.round?.problem].compactMap(\.self) + report.partitions.compactMap(\.problem)
+        if let refusal = problems.first(where: \.isRefusal) {
+            return self.observation(
+                "refused", .critical, value: "the source refuses the mirror", cause: "\(refusal.text).",
+                remedy: "Correct \(self.link.file) in apus.mirror.credentials.dir, or give its user Read, Describe and "
+                    + "DescribeConfigs at the source.", minutes: 1)
+        }
+        let lag = MirrorLag(report.partitions)
+        let isBehind = lag.behind > self.pace.minutes(Self.lagMax.milliseconds / 60_000)
+        guard isBehind && (lag.records == nil || report.timeLeft == nil) || report.round?.problem != nil else {
+            return nil
+        }
+        let behind = Wording.duration(milliseconds: lag.behind.milliseconds)
+        return self.observation(
+            "lag", .warning,
+            value: isBehind ? "\(behind) behind, and not catching up" : "new topics and offsets do not follow",
+            cause: problems.first.map { "\($0.text)." } ?? "The source gets records faster than they are copied.",
+            remedy: "See \(self.status). Check the source and the way to it, or raise the throttle.", minutes: 2)
+    }
+
+    private func omissions(_ round: RoundReport) -> Observation? {
+        let faults = round.omissions.filter(\.isFault)
+        guard let first = faults.first else { return nil }
+        let name = first.kind == .topic ? Wording.topic(first.name) : "a \(first.kind.rawValue)"
+        return self.observation(
+            "incomplete", .warning, value: "\(Wording.count(faults.count, "item")) not copied",
+            cause: "For \(name): \(first.reason).", remedy: "\(self.status) lists them.", minutes: 2,
+            topics: first.kind == .topic ? [first.name] : [])
+    }
+
+    private func lateWrites(_ round: RoundReport) -> Observation? {
+        guard !round.lateTopics.isEmpty else { return nil }
+        return self.observation(
+            "late writes", .critical,
+            value: "\(Self.listed(round.lateTopics)) written at the source after the promotion",
+            cause: "A producer still uses the source, and its records are not copied.",
+            remedy:
+                "Move the producer, and copy its records yourself. 'apus mirror delete \(self.link.name)' ends the watch.",
+            topics: round.lateTopics)
+    }
+}

@@ -1,0 +1,135 @@
+package import ApusCore
+package import ClusterMetadata
+package import MirrorMetadata
+
+/// The lag of some partitions.
+package struct MirrorLag: Equatable, Sendable {
+    /// The offsets that the source had at its last answers, and that are not committed here.
+    package private(set) var lastKnownRecords: Int64 = 0
+    /// The partitions for which the source has never answered their present leader, or whose leader has not reported.
+    package private(set) var unknownCount = 0
+    /// The offsets in our logs.
+    package private(set) var copiedRecords: Int64 = 0
+    package private(set) var skippedRecords: Int64 = 0
+    package private(set) var behindMilliseconds: Int64 = 0
+    package private(set) var silentMilliseconds: Int64 = 0
+    private var isKnown = true
+
+    /// - Parameter partitions: nil for one without a report.
+    package init(_ partitions: some Sequence<PartitionProgress?>) {
+        for partition in partitions {
+            if partition?.isKnown != true { self.isKnown = false }
+            if partition?.lastKnownLag == nil { self.unknownCount += 1 }
+            guard let partition else { continue }
+            let start = max(partition.logStartOffset, partition.sourceStart ?? 0)
+            self.lastKnownRecords = self.lastKnownRecords.addingClamped(partition.lastKnownLag ?? 0)
+            self.copiedRecords = self.copiedRecords.addingClamped(max(0, partition.highWatermark - start))
+            self.skippedRecords = self.skippedRecords.addingClamped(partition.skippedCount)
+            self.behindMilliseconds = max(self.behindMilliseconds, partition.behindMilliseconds)
+            self.silentMilliseconds = max(self.silentMilliseconds, partition.silentMilliseconds)
+        }
+    }
+
+    /// The lag now; nil while the source or a leader is silent.
+    package var records: Int64? { self.isKnown ? self.lastKnownRecords : nil }
+
+    /// The age of the newest state of the source that is here in full.
+    package var behind: Interval { self.records == 0 ? .zero : .milliseconds(self.behindMilliseconds) }
+
+    /// From 0 to 1; nil until the source has answered for all partitions.
+    package var progress: Double? {
+        guard self.unknownCount == 0 else { return nil }
+        let total = Double(self.copiedRecords) + Double(self.lastKnownRecords)
+        return total > 0 ? Double(self.copiedRecords) / total : 1
+    }
+}
+
+/// A link with its topics, from the metadata and the reports of the brokers.
+package struct MirrorStatus: Sendable {
+    /// What a person is told about a link or a topic.
+    package enum Condition: String, CaseIterable, Sendable {
+        case mirroring, paused, failed, promoting, promoted
+    }
+
+    package struct Topic: Sendable {
+        package let name: String
+        package let id: TopicID
+        package let mirror: MirrorTopic
+        package let condition: Condition
+        /// By index; nil if the leader has not reported it.
+        package let partitions: [PartitionProgress?]
+
+        package var lag: MirrorLag { MirrorLag(self.mirror.state == .promoted ? [] : self.partitions) }
+
+        package var problem: String? {
+            self.mirror.reason ?? self.partitions.lazy.compactMap { $0?.problem?.text }.first
+        }
+    }
+
+    package let link: MirrorLink
+    package let topics: [Topic]
+    package let lag: MirrorLag
+    package let bytesPerSecond: Int64
+    /// Nil if a broker's lag does not shrink.
+    package let timeLeft: Interval?
+    package let problems: [MirrorProblem]
+    package let round: RoundReport?
+
+    package init(_ link: MirrorLink, image: MetadataImage, reports: [NodeID: MirrorReport]) {
+        var reported: [TopicIDPartition: PartitionProgress] = [:]
+        for partition in reports.values.flatMap(\.partitions)
+        where image.partition(partition.id)?.leaderEpoch == partition.leaderEpoch {
+            reported[partition.id] = partition
+        }
+        self.link = link
+        self.topics = MirrorTopic.all(of: link.name, in: image).map { topic, mirror in
+            let partitions = topic.partitionIndexes.map { reported[TopicIDPartition(topicID: topic.id, partition: $0)] }
+            return Topic(
+                name: topic.name, id: topic.id, mirror: mirror, condition: Condition(mirror.state, link),
+                partitions: partitions)
+        }
+        self.lag = MirrorLag(self.topics.filter(\.mirror.isFollowing).flatMap(\.partitions))
+        let ordered = reports.sorted { $0.key < $1.key }.map(\.value)
+        self.bytesPerSecond = ordered.reduce(0) { $0.addingClamped($1.bytesPerSecond) }
+        let times = ordered.map(\.timeLeft)
+        self.timeLeft = self.lag.records == nil || times.contains(nil) ? nil : times.compactMap(\.self).max()
+        self.round = ordered.lazy.compactMap(\.round).first
+        var problems = ordered.compactMap(\.problem) + [self.round?.problem].compactMap(\.self)
+        if link.state != .ended, let broker = MirrorFeature.lacking(in: image).first {
+            problems.insert(MirrorProblem("broker \(broker) runs without apus.mirror.credentials.dir"), at: 0)
+        }
+        var seen: Set<MirrorProblem> = []
+        self.problems = problems.filter { seen.insert($0).inserted }
+    }
+
+    /// That of the topics which need attention first.
+    package var condition: Condition {
+        guard self.link.state != .ended else { return .promoted }
+        let conditions = Set(self.topics.map(\.condition))
+        return [.failed, .promoting].first(where: conditions.contains) ?? Condition(.mirroring, self.link)
+    }
+}
+
+extension MirrorStatus.Condition {
+    fileprivate init(_ state: MirrorTopic.State, _ link: MirrorLink) {
+        switch state {
+        case .mirroring: self = link.state == .paused ? .paused : .mirroring
+        case .failed: self = .failed
+        case .promoting: self = .promoting
+        case .promoted: self = .promoted
+        }
+    }
+}
+
+extension MirrorReport {
+    /// A copy that is less behind than this keeps up with a busy source.
+    private static let currentMilliseconds: Int64 = 2000
+
+    /// Until this broker has caught up; nil if its lag does not shrink.
+    package var timeLeft: Interval? {
+        let lag = MirrorLag(self.partitions)
+        guard lag.records != 0 else { return .zero }
+        guard self.gainPerSecond > 0 else { return lag.behindMilliseconds < Self.currentMilliseconds ? .zero : nil }
+        return .seconds(min(lag.lastKnownRecords / self.gainPerSecond + 1, 1 << 30))
+    }
+}

@@ -1,0 +1,74 @@
+package import ApusCore
+package import KafkaPrimitives
+import LogStorage
+import MirrorMetadata
+package import Replication
+import StoredObjects
+
+/// The log of a mirror partition on its leader.
+package struct MirroredLog: Equatable, Sendable {
+    package var bounds: LogBounds
+    package var highWatermark: Offset
+    /// The first offset of the oldest transaction without a marker.
+    package var openTransaction: Offset?
+    /// Why nothing can be appended now, or `noError`.
+    package var refusal: ErrorCode
+}
+
+/// The leader of a mirror partition. Its records come from the source with their offsets; its followers copy as always.
+extension Partition {
+    /// Nil unless this replica leads the mirror in `epoch`.
+    package func mirroredLog(in epoch: LeaderEpoch) -> MirroredLog? {
+        self.withState { state in
+            guard state.leadsMirror(in: epoch) else { return nil }
+            return MirroredLog(
+                bounds: state.bounds, highWatermark: state.replica.highWatermark,
+                openTransaction: state.log.producerStates.firstUndecidedOffset, refusal: state.mirrorAdmission)
+        }
+    }
+
+    /// Appends batches that have their offsets and `epoch`, if the log still ends at `endOffset`. They have the durability of
+    /// `append`. Nothing is appended below `min.insync.replicas`.
+    package func append(
+        mirrored batches: ByteSlice, after endOffset: Offset, in epoch: LeaderEpoch, now: Instant, time: Timestamp
+    ) -> AppendReply {
+        self.change { state, effects in
+            var reply = state.reply()
+            let isCurrent = state.leadsMirror(in: epoch) && state.log.logEndOffset == endOffset
+            reply.error = isCurrent ? state.mirrorAdmission : .notLeaderOrFollower
+            guard reply.error == .noError else { return reply }
+            do throws(LogError) {
+                let result = try state.log.appendAsFollower(batches, now: time)
+                effects.urgency = .immediate
+                state.appended(result, byteCount: batches.count, reply: &reply, now: now, effects: &effects)
+            } catch {
+                reply.error = state.fail(error, effects: &effects)
+            }
+            return reply
+        }
+    }
+
+    /// Advances the log start offset to the source's, as far as the records are committed, with the durability of
+    /// `deleteRecords`.
+    package func followSourceStart(_ offset: Offset, in epoch: LeaderEpoch) {
+        self.change { state, effects in
+            guard state.leadsMirror(in: epoch) else { return }
+            do throws(LogError) {
+                try state.advanceLogStart(to: min(offset, state.replica.highWatermark), effects: &effects)
+            } catch {
+                _ = state.fail(error, effects: &effects)
+            }
+        }
+    }
+}
+
+extension Partition.State {
+    fileprivate var mirrorAdmission: ErrorCode {
+        let isFull = self.policy.log.storage != .local && self.log.trackedProducerCount >= ObjectLimits.producerCountMax
+        return isFull ? .throttlingQuotaExceeded : self.admission(requiredAcks: -1, isMarker: false)
+    }
+
+    fileprivate func leadsMirror(in epoch: LeaderEpoch) -> Bool {
+        self.policy.writers != .clients && self.replica.isLeader && self.replica.leaderEpoch == epoch
+    }
+}

@@ -1,0 +1,6 @@
+extension NodeCallKind {
+    /// A broker sends a `MirrorChange` to the controller. The reply is a list of optional `MirrorRefusal`.
+    package static let mirrorChange = NodeCallKind(82, "mirror-changes")
+    /// The payload is the name of a link, and the reply a `MirrorReport`.
+    package static let mirrorReport = NodeCallKind(83, "mirror-reports")
+}

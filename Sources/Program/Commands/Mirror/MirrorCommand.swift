@@ -1,0 +1,252 @@
+import ApusCore
+import CommandLineArguments
+import Inspection
+import KafkaClient
+import ManagementAPI
+
+/// `apus mirror`: copies another cluster with its offsets, and takes over from it.
+enum MirrorCommand {
+    static var command: Command {
+        Command(
+            CommandDeclaration(
+                "mirror", "Copy any Kafka cluster with its offsets, and take over from it.",
+                discussion: """
+                    The brokers copy batch for batch into read-only topics. New topics and partitions, configs and the \
+                    offsets of groups follow. Every broker needs apus.mirror.credentials.dir.
+                    """,
+                examples: [
+                    "apus mirror create old --source old.properties --topics 'orders.*'", "apus mirror status",
+                    "apus mirror promote old",
+                ]),
+            subcommands: [
+                Command(self.createDeclaration) { try self.create($0, $1) },
+                Command(self.declaration("list", "List the mirrors with their lag.", operands: [])) {
+                    try self.list($0, $1)
+                },
+                Command(self.statusDeclaration) { try self.status($0, $1) },
+                Command(self.alterDeclaration) { try self.alter($0, $1) },
+                self.plain("pause", "Stop copying. The topics stay read-only.", "POST", "/pause", "is paused"),
+                self.plain("resume", "Copy again, and try the failed topics again.", "POST", "/resume", "copies again"),
+                Command(self.declaration("sync", "Copy topics, configs and the offsets of groups now.")) {
+                    try self.synchronize($0, $1)
+                },
+                Command(self.promoteDeclaration) { try self.promote($0, $1) },
+                Command(self.failoverDeclaration) { try self.failOver($0, $1) },
+                self.plain(
+                    "delete", "Delete a mirror whose topics are all promoted.", "DELETE", "",
+                    "is deleted; its topics stay"),
+            ])
+    }
+
+    private static func declaration(
+        _ name: String, _ summary: String, discussion: String = "", options: [OptionDeclaration] = [],
+        exclusive: [[String]] = [],
+        operands: [OperandDeclaration] = [OperandDeclaration("MIRROR", "The name of the mirror.")]
+    ) -> CommandDeclaration {
+        CommandDeclaration(
+            name, summary, discussion: discussion, options: options + RouteCall.options, exclusive: exclusive,
+            operands: operands)
+    }
+
+    private static func patterns(_ name: String, _ help: String) -> OptionDeclaration {
+        OptionDeclaration(name, value: "REGEX", repeated: true, help)
+    }
+
+    private static func settings(isNew: Bool) -> [OptionDeclaration] {
+        [
+            OptionDeclaration(
+                "--source", value: "FILE", required: isNew,
+                "The name of a client file in the brokers' apus.mirror.credentials.dir."),
+            self.patterns("--topics", "The topics whose whole name matches" + (isNew ? "; default: all." : ".")),
+            self.patterns("--exclude", "Topics to leave out; '' for none."),
+            self.patterns(
+                "--groups", "The groups whose offsets are copied; '' for none" + (isNew ? "; default: all." : ".")),
+            .flag("--acls", "Also copy the ACLs of topics, groups and transactional ids."),
+            .flag("--schemas", "Also import the source's schemas into the registry, with their ids."),
+            OptionDeclaration("--throttle", value: "BYTES_PER_SECOND", "What each broker may fetch from the source."),
+        ]
+    }
+
+    private static let createDeclaration = Self.declaration(
+        "create", "Begin to copy another cluster.",
+        options: Self.settings(isNew: true) + [
+            OptionDeclaration(
+                "--storage", value: "KIND", completion: .choices(["local", "tiered", "cloud"]),
+                "local, tiered or cloud; default: that of new topics."),
+            OptionDeclaration("--replication-factor", value: "COUNT", "Default: that of new topics."),
+            .flag("--dry-run", "Only list what would be copied, what would not and why, and the missing rights."),
+        ])
+
+    private static let statusDeclaration = Self.declaration(
+        "status", "Show the progress of each topic, and what is not copied.",
+        operands: [OperandDeclaration("MIRROR", required: false, "The name of the mirror; default: all.")])
+
+    private static let alterDeclaration = Self.declaration(
+        "alter", "Change what a mirror copies, its throttle or its file.",
+        discussion: "New patterns replace the old ones. A topic that is already mirrored stays so.",
+        options: Self.settings(isNew: false) + [
+            .flag("--no-throttle", "Remove the throttle."),
+            .flag("--no-acls", "Stop copying ACLs. The copied ones stay."),
+            .flag("--no-schemas", "Stop importing schemas."),
+        ], exclusive: [["--throttle", "--no-throttle"], ["--acls", "--no-acls"], ["--schemas", "--no-schemas"]])
+
+    private static let promoteDeclaration = Self.declaration(
+        "promote", "Make topics writable once both sides are equal. Exits with 1 if they differ.",
+        discussion: """
+            Stop the source's producers first. It waits until the source has stood still for 10 s, and copies configs and \
+            offsets once more. If the sides still differ, the topics stay mirrors.
+            """,
+        options: [
+            Self.patterns("--topics", "Only these topics. The mirror goes on for the others."),
+            OptionDeclaration(
+                "--verify", value: "RECORDS", completion: .choices(["last", "all"]),
+                "Compare the last records, or read all on both sides; default: last."),
+            OptionDeclaration("--wait", value: "SECONDS", "How long the sides may differ; default: 60."),
+        ])
+
+    private static let failoverDeclaration = Self.declaration(
+        "failover", "Make topics writable now, without the source, and tell what may be missing.",
+        discussion: "Open transactions are aborted. It cannot be undone.",
+        options: [
+            Self.patterns("--topics", "Only these topics. The mirror goes on for the others."),
+            .flag("--dry-run", "Only tell what may be missing."),
+        ])
+
+    // MARK: - Requests
+
+    private static func run<Value: Sendable>(
+        _ parsed: ParsedCommand, _ body: @escaping @Sendable (RouteCall) async throws -> Value
+    ) throws -> Value {
+        let absence = "this broker cannot mirror; it must be one of Apus with apus.mirror.credentials.dir"
+        return try ClientSession.administer(parsed) {
+            try await body(RouteCall(admin: $0, command: parsed, absence: absence))
+        }
+    }
+
+    private static func path(_ name: String) -> String { "/mirrors/\(name.percentEncoded)" }
+
+    /// Null if the option is not given. No name has a comma, so commas outside of braces separate patterns.
+    private static func patterns(_ option: String, _ parsed: ParsedCommand) -> JSONValue {
+        guard parsed.isGiven(option) else { return .null }
+        let parts = parsed.values(option).flatMap {
+            $0.contains("{") ? [$0] : $0.split(separator: ",").map { String($0).trimmed }
+        }
+        return .array(parts.map { .string($0) })
+    }
+
+    private static func number(_ option: String, least: Int, _ parsed: ParsedCommand) throws -> JSONValue {
+        try parsed.integer(option, least: least).map { .integer(Int64($0)) } ?? .null
+    }
+
+    private static func choice(_ name: String, _ parsed: ParsedCommand) -> JSONValue {
+        parsed.has("--\(name)") ? .boolean(true) : parsed.has("--no-\(name)") ? .boolean(false) : .null
+    }
+
+    private static func plain(_ name: String, _ summary: String, _ method: String, _ tail: String, _ result: String)
+        -> Command
+    {
+        Command(self.declaration(name, summary)) { parsed, terminal in
+            let mirror = parsed.operands[0]
+            _ = try self.run(parsed) { try await $0.json(method, self.path(mirror) + tail) }
+            AdminOutput.show(.object(["name": .string(mirror)]), or: ["Mirror \(mirror) \(result)."], parsed, terminal)
+            return 0
+        }
+    }
+
+    private static func create(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let throttle = try self.number("--throttle", least: 1024, parsed)
+        let factor = try self.number("--replication-factor", least: 1, parsed)
+        let json = try self.run(parsed) { call in
+            try await call.json(
+                "POST", "/mirrors",
+                body: [
+                    "name": .string(parsed.operands[0]), "source": .string(parsed.required("--source")),
+                    "topics": self.patterns("--topics", parsed), "exclude": self.patterns("--exclude", parsed),
+                    "groups": self.patterns("--groups", parsed), "acls": self.choice("acls", parsed),
+                    "schemas": self.choice("schemas", parsed), "throttle": throttle,
+                    "storage": AdminOutput.json(text: parsed.value("--storage")), "replication_factor": factor,
+                    "dry_run": self.choice("dry-run", parsed),
+                ])
+        }
+        APIView(json).print(or: MirrorText.preview(json), parsed, terminal)
+        return 0
+    }
+
+    private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let json = try self.run(parsed) { try await $0.json("GET", "/mirrors") }
+        APIView(json).print(or: MirrorText.list(json.rows), parsed, terminal)
+        return 0
+    }
+
+    private static func status(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let mirrors = try self.run(parsed) { call in
+            let names =
+                parsed.operands.isEmpty
+                ? try await call.json("GET", "/mirrors").rows.map { $0.shown("name") } : parsed.operands
+            var mirrors: [JSONValue] = []
+            for name in names { mirrors.append(try await call.json("GET", self.path(name))) }
+            return mirrors
+        }
+        let text = mirrors.isEmpty ? MirrorText.list([]) : mirrors.map(MirrorText.status).joined(separator: "\n")
+        APIView(parsed.operands.isEmpty ? .object(["data": .array(mirrors)]) : mirrors[0]).print(
+            or: text, parsed, terminal)
+        return 0
+    }
+
+    private static func alter(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        guard
+            self.alterDeclaration.options.dropLast(RouteCall.options.count).contains(where: { parsed.isGiven($0.name) })
+        else { throw parsed.misuse("give at least one option that changes the mirror") }
+        let throttle = try self.number("--throttle", least: 1024, parsed)
+        let json = try self.run(parsed) { call in
+            try await call.json(
+                "PATCH", self.path(parsed.operands[0]),
+                body: [
+                    "source": AdminOutput.json(text: parsed.value("--source")),
+                    "topics": self.patterns("--topics", parsed), "exclude": self.patterns("--exclude", parsed),
+                    "groups": self.patterns("--groups", parsed), "acls": self.choice("acls", parsed),
+                    "schemas": self.choice("schemas", parsed), "throttle": throttle,
+                    "no_throttle": self.choice("no-throttle", parsed),
+                ])
+        }
+        APIView(json).print(or: "Changed mirror \(json.shown("name")).\n", parsed, terminal)
+        return 0
+    }
+
+    private static func synchronize(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let json = try self.run(parsed) { try await $0.json("POST", self.path(parsed.operands[0]) + "/sync") }
+        APIView(json).print(or: MirrorText.round(json), parsed, terminal)
+        return json["omissions"]?.array?.contains { $0.flag("fault") } == true ? AdminOutput.partialStatus : 0
+    }
+
+    private static func promote(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let seconds = try parsed.interval("--wait", least: .seconds(1)).map {
+            JSONValue.integer($0.milliseconds / 1000)
+        }
+        let json = try self.run(parsed) { call in
+            while true {
+                let json = try await call.json(
+                    "POST", self.path(parsed.operands[0]) + "/promote",
+                    body: [
+                        "topics": self.patterns("--topics", parsed),
+                        "verify": AdminOutput.json(text: parsed.value("--verify")), "wait_seconds": seconds ?? .null,
+                    ])
+                guard let line = MirrorText.step(json) else { return json }
+                if !parsed.has("--json") { terminal.progress(line) }
+            }
+        }
+        terminal.progress("")
+        APIView(json).print(or: MirrorText.promotion(json), parsed, terminal)
+        return json.text("step") == "promoted" ? 0 : 1
+    }
+
+    private static func failOver(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let json = try self.run(parsed) { call in
+            try await call.json(
+                "POST", self.path(parsed.operands[0]) + "/failover",
+                body: ["topics": self.patterns("--topics", parsed), "dry_run": self.choice("dry-run", parsed)])
+        }
+        APIView(json).print(or: MirrorText.failover(json), parsed, terminal)
+        return 0
+    }
+}

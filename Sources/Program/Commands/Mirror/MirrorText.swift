@@ -1,0 +1,155 @@
+import ApusCore
+import CommandLineArguments
+import Inspection
+
+/// The responses of the routes of mirrors as text.
+enum MirrorText {
+    /// The most lines of a list. JSON has all.
+    private static let linesMax = 20
+
+    private static func text(_ lines: [String]) -> String { lines.map { $0 + "\n" }.joined() }
+
+    private static func listed(_ title: String, _ lines: [String], total: Int? = nil) -> [String] {
+        let more = (total ?? lines.count) - min(lines.count, Self.linesMax)
+        guard !lines.isEmpty else { return [] }
+        return [title] + lines.prefix(Self.linesMax).map { "  " + $0 }
+            + (more > 0 ? ["  and \(more) more; --json shows them"] : [])
+    }
+
+    private static func count(_ member: String, of json: JSONValue) -> Int64? {
+        json.text(member).flatMap { Int64($0) } ?? json[member]?.integer
+    }
+
+    /// The cells of progress, lag and time behind.
+    private static func lag(_ json: JSONValue) -> [String] {
+        guard json.text("state") != "promoted" else { return ["", "", ""] }
+        let lag = self.count("lag_records", of: json)
+        // 100 % would claim that nothing is missing.
+        let percent = json["progress"]?.number.map { "\(min(Int($0 * 100), lag == 0 ? 100 : 99)) %" }
+        return [percent ?? "", lag.map(Wording.digits) ?? "unknown", json.duration("lag_seconds")]
+    }
+
+    private static let lagColumns: [TextTable.Column] = [
+        .init("Copied", .right), .init("Lag", .right), .init("Behind", .right),
+    ]
+
+    private static func omissions(_ json: JSONValue) -> [String] {
+        let all = json["omissions"]?.array ?? []
+        func lines(areFaults: Bool) -> [String] {
+            all.filter { $0.flag("fault") == areFaults }.map {
+                "\($0.shown("kind")) \($0.shown("name")): \($0.shown("reason"))"
+            }
+        }
+        return self.listed("Not copied, although it should be:", lines(areFaults: true))
+            + self.listed("Not copied:", lines(areFaults: false))
+    }
+
+    static func preview(_ json: JSONValue) -> String {
+        let topics = (json["topics"]?.array ?? []).map {
+            "\($0.shown("topic")) (\(Wording.count(self.count("partitions", of: $0) ?? 0, "partition")))"
+        }
+        let (name, groups) = (json.shown("name"), json.texts("groups").map(\.printable))
+        let verb = json.flag("created") ? "copies" : "would copy"
+        let last = json.flag("created") ? "'apus mirror status \(name)' shows its progress." : "Nothing was changed."
+        let first =
+            topics.isEmpty
+            ? ["Mirror \(name) \(verb) no topic yet. Check --topics, and that the source's user has Describe on them."]
+            : self.listed("Mirror \(name) \(verb) \(Wording.count(topics.count, "topic")):", topics)
+        return self.text(
+            first + self.listed("With the offsets of \(Wording.count(groups.count, "group")):", groups)
+                + self.omissions(json) + [last])
+    }
+
+    static func list(_ mirrors: [JSONValue]) -> String {
+        guard !mirrors.isEmpty else { return "There are no mirrors. 'apus mirror create' adds one.\n" }
+        var table = TextTable(
+            [.init("Mirror"), .init("Source"), .init("State"), .init("Topics", .right)] + self.lagColumns + [
+                .init("Problem")
+            ])
+        for row in mirrors {
+            table.add(
+                ["name", "source", "state", "topic_count"].map(row.shown) + self.lag(row) + [
+                    row.texts("problems").first?.printable ?? ""
+                ])
+        }
+        return table.text
+    }
+
+    static func status(_ json: JSONValue) -> String {
+        var head = "Mirror \(json.shown("name")) from \(json.shown("source")): \(json.shown("state"))"
+        if let rate = self.count("bytes_per_second", of: json), rate > 0 { head += ", \(AdminOutput.size(rate))/s" }
+        if let limit = self.count("throttle", of: json) {
+            head += ", throttled to \(AdminOutput.size(limit))/s for each broker"
+        }
+        if json["seconds_left"]?.number ?? 0 > 0 { head += ", about \(json.duration("seconds_left")) left" }
+        let topics = json["topics"]?.array ?? []
+        var table = TextTable([.init("Topic"), .init("State"), .init("Partitions", .right)] + self.lagColumns)
+        for row in topics { table.add(["topic", "state", "partitions"].map(row.shown) + self.lag(row)) }
+        var problems = json.texts("problems").map(\.printable)
+        for row in topics {
+            if row.text("problem") != nil { problems.append("\(row.shown("topic")): \(row.shown("problem"))") }
+            guard let skipped = self.count("skipped_records", of: row), skipped > 0 else { continue }
+            problems.append(
+                "\(row.shown("topic")): the source deleted \(Wording.count(skipped, "offset")) before they were copied")
+        }
+        problems += json.texts("late_topics").map { "\($0.printable): the source was written after the promotion" }
+        let rest = json.flag("paused") || json.text("state") == "promoted" ? "" : self.round(json)
+        return head + ".\n" + (topics.isEmpty ? "It has no topics yet.\n" : table.text)
+            + self.text(self.listed("Problems:", problems)) + rest
+    }
+
+    static func round(_ json: JSONValue) -> String {
+        let groups = Wording.count(self.count("equal_groups", of: json) ?? 0, "group")
+        return self.text(["The offsets of \(groups) are the source's."] + self.omissions(json))
+    }
+
+    private static func differences(_ json: JSONValue) -> [String] {
+        (json["differences"]?.array ?? []).map { row in
+            let name = [row.shown("topic"), row.shown("partition")].filter { !$0.isEmpty }.joined(separator: "-")
+            return (name.isEmpty ? "" : "\(name): ") + row.shown("reason")
+        }
+    }
+
+    /// What a promotion does now; nil if it is over.
+    static func step(_ json: JSONValue) -> String? {
+        switch json.text("step") {
+        case "waiting": "Waiting" + (self.differences(json).first.map { " for \($0)" } ?? "")
+        case "verifying":
+            "Verified \(json.shown("verified_partitions")) of \(json.shown("partitions_to_verify")) partitions"
+        default: nil
+        }
+    }
+
+    static func promotion(_ json: JSONValue) -> String {
+        guard json.text("step") == "promoted" else {
+            let total = self.count("difference_count", of: json).map { Int($0) }
+            return self.text(
+                self.listed("Not promoted, because the sides differ:", self.differences(json), total: total))
+        }
+        let count = json.texts("topics").count
+        guard count > 0 else { return "No topic is left to promote.\n" }
+        return "Promoted \(Wording.count(count, "topic")). Clients can write here now.\n" + self.round(json)
+    }
+
+    static func failover(_ json: JSONValue) -> String {
+        let topics = json["topics"]?.array ?? []
+        let verb = json.flag("failed_over") ? "Failed over" : "Would fail over"
+        let lines = topics.map { row in
+            let lag = Wording.count(self.count("last_known_lag_records", of: row) ?? 0, "offset")
+            var parts = ["\(lag) at the source's last answer, \(row.duration("silent_seconds")) ago, and all since"]
+            if let unknown = self.count("unknown_partitions", of: row), unknown > 0 {
+                let all = unknown == self.count("partitions", of: row)
+                parts =
+                    (all ? [] : parts) + [
+                        "an unknown number in \(Wording.count(unknown, "partition")) without an answer"
+                    ]
+            }
+            if let open = self.count("open_transactions", of: row), open > 0 {
+                parts.append("the open transactions of \(Wording.count(open, "partition")), which are aborted")
+            }
+            return "\(row.shown("topic")): " + parts.joined(separator: "; ")
+        }
+        return self.text(
+            ["\(verb) \(Wording.count(topics.count, "topic"))."] + self.listed("What may be missing:", lines))
+    }
+}

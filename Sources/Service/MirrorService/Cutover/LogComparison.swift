@@ -1,0 +1,93 @@
+import ApusCore
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import MirrorMetadata
+import Mirroring
+
+/// Reads all committed records of a partition on both sides, and compares them.
+struct LogComparison: Sendable {
+    let link: MirrorLink
+    let clients: LinkClients
+    let partition: TopicPartition
+    let offsets: Range<Offset>
+    let isCompacted: Bool
+    /// Whether anyone still waits for the result.
+    let isWanted: @Sendable () -> Bool
+
+    private static let bytesMax = 4 << 20
+    /// How long a side may return nothing.
+    private static let patience = Interval.seconds(30)
+
+    /// Nil if they are equal.
+    func difference() async -> String? {
+        async let source = self.digest(self.clients.source, producer: self.link.producerID)
+        async let ours = self.digest(self.clients.ours) { $0 }
+        do {
+            return try await ours.difference(from: source)
+        } catch {
+            return "its records cannot be compared: \(error)"
+        }
+    }
+
+    private func digest(_ admin: Admin, producer: (ProducerID) -> ProducerID) async throws -> LogDigest {
+        var digest = LogDigest(isCompacted: self.isCompacted)
+        let scratch = CompressionScratch()
+        var (position, bytesMax, leader) = (self.offsets.lowerBound, Self.bytesMax, NodeID.none)
+        var deadline = admin.cluster.now + Self.patience
+        while position < self.offsets.upperBound {
+            guard self.isWanted(), !digest.isFull else {
+                throw MirrorProblem(
+                    digest.isFull ? "it has more than \(LogDigest.keysMax) keys" : "its command has ended")
+            }
+            if leader == .none { leader = try await admin.leaders(of: [self.partition])[self.partition] ?? .none }
+            var request = FetchRequest(self.partition, from: position, bytesMax: bytesMax)
+            (request.isolationLevel, request.maxWaitMs, request.minBytes) = (1, 500, 1)
+            let data = try await admin.cluster.request(
+                request, newest: FetchRequest.newestByName, to: leader == .none ? .anyBroker : .broker(leader),
+                timeout: admin.timeout
+            ).responses.first?.partitions.first
+            let next =
+                try data.map { try self.add($0, from: position, to: &digest, producer: producer, scratch) } ?? position
+            bytesMax = min(max(Self.bytesMax, data?.bytes.sizeOfFragment ?? 0), MirroredBatches.batchBytesMax)
+            if next > position {
+                (position, deadline) = (next, admin.cluster.now + Self.patience)
+                continue
+            }
+            guard admin.cluster.now < deadline, data?.errorCode != .offsetOutOfRange else {
+                // A log that ends in a gap has nothing more to compare.
+                if data?.errorCode == .noError, self.isCompacted { break }
+                throw MirrorProblem(
+                    "offset \(position) is answered with \(data?.errorCode ?? .unknownServerError) and no records")
+            }
+            leader = .none
+            try await admin.cluster.pause(for: .milliseconds(100))
+        }
+        return digest
+    }
+
+    /// Returns the offset after the last whole batch.
+    private func add(
+        _ data: FetchResponse.PartitionData, from position: Offset, to digest: inout LogDigest,
+        producer: (ProducerID) -> ProducerID, _ scratch: CompressionScratch
+    ) throws(RecordError) -> Offset {
+        var filter = AbortedTransactionFilter(
+            (data.abortedTransactions ?? []).map { .init(producerID: $0.producerId, firstOffset: $0.firstOffset) })
+        var (scanner, next) = (LogEntryScanner(data.bytes), position)
+        while let batch = try scanner.next()?.asBatch(scratch: scratch) {
+            guard batch.hasValidChecksum else {
+                throw RecordError(.corruptBatch, "the batch at offset \(batch.header.baseOffset) is damaged")
+            }
+            next = max(next, batch.header.nextOffset)
+            var records = try RecordIterator(batch, scratch: scratch)
+            let control = batch.header.isControl ? try records.next()?.key.flatMap { ControlRecordType(key: $0) } : nil
+            guard filter.accepts(batch.header, control: control) else { continue }
+            while let record = try records.next() {
+                guard record.offset >= position, record.offset < self.offsets.upperBound else { continue }
+                digest.add(record, producer: producer(batch.header.producerID))
+            }
+        }
+        return next
+    }
+}

@@ -1,0 +1,171 @@
+import ApusCore
+import ClusterMetadata
+import KafkaClient
+import KafkaProtocol
+import MirrorMetadata
+import Mirroring
+import Networking
+
+extension LinkRound {
+    /// The groups whose requests are in flight together.
+    private static let groupsAtOnce = 64
+
+    mutating func copyGroups(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
+        var ends: [TopicPartition: Offset] = [:]
+        // The last round of a promotion must not be overtaken by a periodic one that has read older offsets.
+        let states: Set<MirrorTopic.State> = self.kind == .periodic ? [.mirroring] : [.mirroring, .promoting]
+        for topic in status.topics where states.contains(topic.mirror.state) {
+            for partition in topic.partitions.compactMap(\.self) where partition.isVerified {
+                ends[TopicPartition(topic: topic.name, partition: partition.id.partition)] = partition.highWatermark
+            }
+        }
+        for topic in self.newTopics where self.kind == .dryRun {
+            for index in 0..<Int32(topic.partitionCount) {
+                ends[TopicPartition(topic: topic.name, partition: PartitionIndex(index))] = 0
+            }
+        }
+        guard !ends.isEmpty, !self.link.groups.isEmpty else { return }
+        let copier = GroupCopier(clients: self.clients, mirrors: self.mirrors, ends: ends, states: states)
+        let groups = await self.listGroups(on: source.brokers.keys.sorted())
+        for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
+            let part = groups[start...].prefix(Self.groupsAtOnce)
+            let outcomes = await part.concurrentMap { [kind] in await copier.copy($0, kind: kind) }
+            for (group, outcome) in zip(part, outcomes) {
+                switch outcome {
+                case .unrelated: break
+                case .equal where self.kind == .dryRun: self.foundGroups.append(group.listed.id)
+                case .equal: self.report.equalGroupCount += 1
+                case .omitted(let omission): self.report.omissions.append(omission)
+                }
+            }
+        }
+    }
+
+    private mutating func listGroups(on brokers: [NodeID]) async -> [SourceGroup] {
+        let (isChosen, admin) = (Self.matcher(self.link.groups), self.clients.source)
+        var groups: [SourceGroup] = []
+        let outcomes = await admin.onEach(of: brokers) { node throws(ClientError) in
+            let version = try await admin.cluster.version(of: .offsetFetch, at: node, timeout: admin.timeout)
+            return try await admin.groups(on: node).map { SourceGroup(listed: $0, coordinator: node, version: version) }
+        }
+        for outcome in outcomes {
+            if let error = outcome.error {
+                let name = "those of the source's broker \(outcome.subject)"
+                self.report.omissions.append(Omission(.group, name, error.message, isFault: true))
+            }
+            for group in outcome.value ?? [] {
+                let id = group.listed.id
+                guard isChosen(id), !InternalTopic.isProbeGroup(id) else { continue }
+                if group.listed.type.lowercased() == "share" {
+                    let reason = "it is a share group; set its start with 'apus groups reset-offsets --share'"
+                    self.report.omissions.append(Omission(.group, id, reason))
+                } else {
+                    groups.append(group)
+                }
+            }
+        }
+        return groups
+    }
+}
+
+private struct SourceGroup: Sendable {
+    let listed: ListedGroup
+    let coordinator: NodeID
+    /// The coordinator's latest version of OffsetFetch.
+    let version: Int16
+}
+
+/// Copies the offsets of single groups.
+private struct GroupCopier: Sendable {
+    let clients: LinkClients
+    let mirrors: Mirrors
+    /// Our high watermarks.
+    let ends: [TopicPartition: Offset]
+    /// Those in which a topic takes offsets.
+    let states: Set<MirrorTopic.State>
+
+    enum Outcome: Sendable {
+        /// It has no offset for a mirrored partition.
+        case unrelated
+        case equal
+        case omitted(Omission)
+    }
+
+    func copy(_ found: SourceGroup, kind: LinkRound.Kind) async -> Outcome {
+        let group = found.listed
+        func omitted(_ reason: String, isFault: Bool = false) -> Outcome {
+            .omitted(Omission(.group, group.id, reason, isFault: isFault))
+        }
+        var side = "the source"
+        do throws(ClientError) {
+            let source = try await self.positions(of: found)
+            guard source.contains(where: { self.ends[$0.key] != nil && $0.value.offset >= 0 }) else {
+                return .unrelated
+            }
+            guard kind != .dryRun else { return .equal }
+            side = "this cluster"
+            let copy = GroupCopy(source: source, ours: try await self.ownPositions(of: group.id), ends: self.ends)
+            guard try await self.commit(copy.commits, of: group.id) else {
+                return omitted("it has members here, which keep their offsets; the source's are further")
+            }
+            if kind == .whole, !["", "empty", "dead"].contains(group.state.lowercased()) {
+                return omitted("it still has members at the source, so its offsets may move on")
+            }
+            if let name = copy.clamped { return omitted("its offset in \(name) is beyond what is copied yet") }
+            return copy.ahead.map { omitted("its offset in \($0) is further here, and stays") } ?? .equal
+        } catch {
+            return omitted("\(side): \(error)", isFault: true)
+        }
+    }
+
+    private func positions(of group: SourceGroup) async throws(ClientError) -> [TopicPartition: GroupPosition] {
+        let cluster = self.clients.source.cluster
+        var request = OffsetFetchRequest(group: group.listed.id)
+        if group.version < 2 {
+            // Before Kafka 0.10.2, the request must name the partitions.
+            request.topics = Dictionary(grouping: self.ends.keys.sorted(), by: \.topic).sorted { $0.key < $1.key }.map {
+                var topic = OffsetFetchRequest.OffsetFetchRequestTopic()
+                (topic.name, topic.partitionIndexes) = ($0.key, $0.value.map(\.partition))
+                return topic
+            }
+        }
+        return try await cluster.request(
+            request, newest: OffsetFetchRequest.newestByName, to: .broker(group.coordinator), timeout: Mirrors.timeout
+        ).positions()
+    }
+
+    private func ownPositions(of group: String) async throws(ClientError) -> [TopicPartition: GroupPosition] {
+        try await self.clients.ours.ask(
+            coordinatorOf: group, OffsetFetchRequest(group: group), newest: OffsetFetchRequest.newestByName,
+            code: \.onlyCode
+        ).response.positions()
+    }
+
+    /// Returns false if the group has members here, and so refuses the commit.
+    private func commit(_ positions: [TopicPartition: GroupPosition], of group: String) async throws(ClientError)
+        -> Bool
+    {
+        let image = self.mirrors.image
+        let open = Set(positions.keys.map(\.topic)).filter {
+            MirrorTopic(of: $0, in: image).map { self.states.contains($0.state) } == true
+        }
+        let commits = positions.filter { open.contains($0.key.topic) }
+        guard !commits.isEmpty else { return true }
+        do {
+            try await self.clients.ours.commitOffsets(
+                commits.mapValues(\.offset), of: group, metadata: commits.mapValues(\.metadata))
+            return true
+        } catch {
+            guard error.code == .refused(.unknownMemberID) else { throw error }
+            return false
+        }
+    }
+}
+
+extension OffsetFetchResponse {
+    fileprivate func positions() throws(ClientError) -> [TopicPartition: GroupPosition] {
+        let code = self.onlyCode
+        guard code == .noError || code == .groupIDNotFound else { throw .refused(code, nil, "reading its offsets") }
+        return self.commits.mapValues { GroupPosition($0.offset, metadata: $0.metadata ?? "") }
+    }
+}

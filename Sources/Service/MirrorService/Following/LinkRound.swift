@@ -1,0 +1,216 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import KafkaClient
+import MirrorMetadata
+import Mirroring
+import RegularExpressions
+
+/// Copies topics, configs, groups, ACLs and schemas of a link once.
+struct LinkRound {
+    /// What a broker keeps between its rounds.
+    struct Memory: Sendable {
+        var absences = Absences()
+        /// The last topic whose configs were compared, and the configs that each has left out.
+        var configured = ""
+        var omittedConfigs: [String: [Omission]] = [:]
+        var schemas = SchemaCopy()
+    }
+
+    enum Kind {
+        /// One of those that the keeper makes all the time.
+        case periodic
+        /// It compares everything, because a person waits for it.
+        case whole
+        /// Like `whole`, but changes nothing.
+        case dryRun
+    }
+
+    let link: MirrorLink
+    let kind: Kind
+    let mirrors: Mirrors
+    let clients: LinkClients
+    var memory = Memory()
+    var report = RoundReport()
+    /// In a dry run, the groups that have offsets for the new topics.
+    var foundGroups: [String] = []
+    private(set) var newTopics: [SourceTopic] = []
+
+    /// The configs of this many mirrored topics are compared in a periodic round.
+    private static let configuredMax = 500
+    /// Keeps a report small. Faults come first.
+    private static let omissionsMax = 1000
+
+    init(_ kind: Kind, of link: MirrorLink, _ mirrors: Mirrors, _ clients: LinkClients) {
+        (self.kind, self.link, self.mirrors, self.clients) = (kind, link, mirrors, clients)
+    }
+
+    mutating func run() async {
+        do {
+            let source = try await self.clients.describeSource(nil, of: self.link)
+            await self.findLateWrites(source)
+            guard self.link.state == .active else { return }
+            let status = await self.mirrors.status(of: self.link)
+            try await self.copyTopics(source, status)
+            try await self.copyGroups(source, status)
+            if self.link.copiesACLs { try await self.copyACLs() }
+            if self.link.copiesSchemas {
+                self.report.omissions += await self.memory.schemas.copy(source, self.clients, kind: self.kind)
+            }
+        } catch let error as ClientError {
+            self.report.problem = MirrorProblem(source: error)
+        } catch {
+            self.report.problem = error as? MirrorProblem ?? MirrorProblem("\(error)")
+        }
+        self.report.omissions = Array(self.report.omissions.sorted().prefix(Self.omissionsMax))
+    }
+
+    /// Whether one of `patterns` matches all of a name.
+    static func matcher(_ patterns: [String]) -> (String) -> Bool {
+        let expressions = patterns.compactMap(RegularExpression.init)
+        return { name in expressions.contains { $0.matches(name) } }
+    }
+
+    // MARK: - Topics
+
+    private mutating func copyTopics(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
+        let (isIncluded, isExcluded) = (Self.matcher(self.link.topics), Self.matcher(self.link.excludedTopics))
+        let topics = source.topics.values.map {
+            SourceTopic(name: $0.name, id: $0.id, isInternal: $0.isInternal, partitionCount: $0.partitions.count)
+        }
+        let image = self.mirrors.image
+        let plan = TopicPlan(self.link, source: topics, image: image) { isIncluded($0) && !isExcluded($0) }
+        self.report.omissions += plan.omissions
+        let unreadable = Set(try await self.clients.source.unreadable(among: plan.new.map(\.name)))
+        self.report.omissions += unreadable.map {
+            Omission(.topic, $0, "the source's user lacks Read on it", isFault: true)
+        }
+        let new = plan.new.filter { !unreadable.contains($0.name) }
+        let configs = try await self.configs(of: new.map(\.name) + self.nextToConfigure(plan.mirrored.map(\.name)))
+        let kept = Set((new + plan.mirrored).map(\.name))
+        self.memory.omittedConfigs = self.memory.omittedConfigs.filter { kept.contains($0.key) }
+        self.report.omissions += self.memory.omittedConfigs.values.joined()
+        // A topic that was created without its configs would lose records at its promotion.
+        self.newTopics = new.filter { configs == nil || configs?[$0.name] != nil }
+        guard self.kind != .dryRun else { return }
+
+        let ours = Dictionary(status.topics.map { ($0.name, $0) }) { $1 }
+        let changed = plan.mirrored.compactMap { topic in
+            ours[topic.name].flatMap {
+                FollowedTopic(changing: $0, to: topic, configs: configs?[topic.name], image: image)
+            }
+        }
+        try await self.follow(self.newTopics.map { FollowedTopic($0, configs: configs?[$0.name]) } + changed)
+        let failures = self.memory.absences.failures(in: plan, now: self.mirrors.now)
+        _ = try await self.mirrors.move(failures, of: self.link)
+    }
+
+    /// - Parameter mirrored: in ascending order.
+    private mutating func nextToConfigure(_ mirrored: [String]) -> [String] {
+        guard self.kind == .periodic, mirrored.count > Self.configuredMax else { return mirrored }
+        let later = Array(mirrored.drop { $0 <= self.memory.configured }.prefix(Self.configuredMax))
+        self.memory.configured = later.count < Self.configuredMax ? "" : later.last ?? ""
+        return later
+    }
+
+    /// Nil if the source cannot tell configs. Topics whose configs it refuses are left out.
+    private mutating func configs(of topics: [String]) async throws(ClientError) -> [String: ConfigCopy]? {
+        var copies: [String: ConfigCopy] = [:]
+        let outcomes: [AdminOutcome<SettingOwner, [DescribedSetting]>]
+        do {
+            outcomes = try await self.clients.source.settings(of: topics.map { .topic($0) })
+        } catch {
+            guard error.code == .unsupported else { throw error }
+            self.report.omissions.append(
+                Omission(
+                    .config, "all topics",
+                    "Kafka 0.10 does not tell them. Mirrors keep their records forever; set their configs here before the promotion"
+                ))
+            return nil
+        }
+        for outcome in outcomes {
+            let name = outcome.subject.resourceName
+            switch outcome.result {
+            case .success(let settings):
+                let values = Dictionary(settings.compactMap { one in one.value.map { (one.name, $0) } }) { $1 }
+                copies[name] = ConfigCopy(of: name, values: values, own: Set(settings.filter(\.isOwn).map(\.name)))
+                self.memory.omittedConfigs[name] = copies[name]?.omissions
+            case .failure(let error):
+                let isDenied = error.code == .refused(.topicAuthorizationFailed)
+                let reason = isDenied ? "the source's user lacks DescribeConfigs on it" : "the source refuses \(error)"
+                self.memory.omittedConfigs[name] = [Omission(.topic, name, reason, isFault: true)]
+            }
+        }
+        return copies
+    }
+
+    private mutating func follow(_ topics: [FollowedTopic]) async throws(MirrorRefusal) {
+        var rest = topics[...]
+        while !rest.isEmpty {
+            // The records of the topics before the last one must stay below half a batch.
+            var weight = 0
+            let part = Array(
+                rest.prefix { topic in
+                    defer { weight += Int(topic.partitionCount) + 25 }
+                    return weight < MirrorChange.partitionsMax
+                })
+            rest = rest.dropFirst(part.count)
+            let known = self.mirrors.image.topicIDs
+            for (topic, refusal) in zip(part, try await self.mirrors.send(.follow(part, link: self.link.id))) {
+                if let refusal {
+                    self.report.omissions.append(Omission(.topic, topic.name, refusal.description, isFault: true))
+                } else if known[topic.name] == nil {
+                    self.report.createdTopics.append(topic.name)
+                }
+            }
+        }
+    }
+
+    private mutating func findLateWrites(_ source: ClientMetadata) async {
+        let promoted = MirrorTopic.all(of: self.link.name, in: self.mirrors.image).filter { topic, mirror in
+            mirror.promotedEnds != nil && source.topics[topic.name].map { mirror.mayBeCopy(of: $0.id) } == true
+        }
+        let ends = await self.clients.source.offsets(.end, of: promoted.compactMap { source.topics[$0.topic.name] })
+        self.report.lateTopics = promoted.filter { PromotionCheck.sum(ends[$0.name] ?? []) > $1.promotedEnds ?? .max }
+            .map(\.topic.name)
+    }
+
+    // MARK: - ACLs
+
+    private mutating func copyACLs() async throws {
+        let entries: [AccessControlEntry]
+        do throws(ClientError) {
+            entries = try await self.clients.source.accessControlEntries()
+        } catch {
+            guard error.code != .timedOut, error.code != .closed else { throw error }
+            let isAbsent = error.code == .unsupported || error.code == .refused(.securityDisabled)
+            let reason =
+                isAbsent
+                ? "the source has none, or cannot tell them" : "the source's user lacks Describe on the cluster"
+            return self.report.omissions.append(Omission(.acl, "all", reason, isFault: !isAbsent))
+        }
+        // These would let the source's administrators change this cluster.
+        let isCopied = { (entry: AccessControlEntry) in [.topic, .group, .transactionalID].contains(entry.resourceType)
+        }
+        self.report.omissions += entries.filter { !isCopied($0) }.map {
+            Omission(.acl, "\($0)", "only those of topics, groups and transactional ids are copied")
+        }
+        await self.findMissingUsers()
+        let copied = entries.filter(isCopied)
+        guard self.kind != .dryRun, !self.link.hasGranted(copied, in: self.mirrors.image),
+            case let refusal?? = try await self.mirrors.send(.grant(copied, link: self.link.id)).first
+        else { return }
+        self.report.omissions.append(Omission(.acl, "some", refusal.description, isFault: true))
+    }
+
+    private mutating func findMissingUsers() async {
+        do {
+            let ours = Set(try await self.clients.ours.scramUsers().map(\.name))
+            self.report.omissions += try await self.clients.source.scramUsers().filter { !ours.contains($0.name) }.map {
+                Omission(.user, $0.name, "passwords cannot be read; add it with 'apus users'")
+            }
+        } catch {
+            self.report.omissions.append(Omission(.user, "all", "they cannot be compared: \(error)"))
+        }
+    }
+}

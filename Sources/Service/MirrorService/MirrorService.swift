@@ -1,0 +1,237 @@
+import ApusCore
+import BrokerReports
+package import ClusterMetadata
+package import Configuration
+import EventLoop
+package import Inspection
+package import Inspector
+import KafkaClient
+import KafkaPrimitives
+import MirrorMetadata
+import Mirroring
+package import Replicas
+package import ServiceContext
+package import Serving
+import Synchronization
+package import Telemetry
+
+/// The mirrors on one broker: it copies the partitions that it leads, and may keep the links.
+package final class MirrorService: NodeComponent, @unchecked Sendable {
+    // Unchecked: the mutable state outside of locks is accessed on the mirror's loop only.
+
+    /// A link as of the last second, for metrics and findings.
+    struct Figures: Sendable {
+        let link: MirrorLink
+        let report: MirrorReport
+        let copied: (bytes: Int64, records: Int64)
+    }
+
+    private final class Flag: Sendable { let value = Atomic(false) }
+
+    let mirrors: Mirrors
+    let figures = Mutex<[Figures]>([])
+    private let services: CopyServices
+    private let replicas: ReplicaRegistry
+    private var copiers: [String: LinkCopier] = [:]
+    private var keepers: [Int64: LinkKeeper] = [:]
+    private var isServing = false
+    private var isTicking = false
+    private var image = MetadataImage()
+
+    private static let tickInterval = Interval.seconds(1)
+
+    private var loop: EventLoop { self.services.runtime.loop }
+
+    /// Nil without `apus.mirror.credentials.dir`.
+    ///
+    /// - Parameter copying: makes the clients on the mirror's own loop.
+    package init?<Failure: Error>(
+        _ mirrors: Mirrors, replication: ReplicaServices, metrics: MetricRegistry,
+        copying: () throws(Failure) -> ServiceClients
+    ) throws(Failure) {
+        guard let files = mirrors.files else { return nil }
+        let clients = try copying()
+        let log = replication.log
+        let isFailing = Flag()
+        self.mirrors = mirrors
+        self.replicas = replication.replicas
+        self.services = CopyServices(
+            localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: "apus-mirror"),
+            files: files, storageWork: replication.storageWork, log: log
+        ) { topics, link in
+            guard !isFailing.value.exchange(true, ordering: .relaxed) else { return }
+            Task {
+                defer { isFailing.value.store(false, ordering: .relaxed) }
+                _ = try await mirrors.move(topics, of: link)
+            }
+        }
+        mirrors.calls.serve(.mirrorReport) { [weak self] payload, reply in
+            guard let self, self.loop.execute({ reply(self.answer(payload)) }) else {
+                return reply(.failure(.stopping))
+            }
+        }
+        self.register(in: metrics)
+    }
+
+    // MARK: - The component
+
+    package func brokerServes() {
+        self.loop.execute {
+            self.isServing = true
+            self.keep()
+            self.startTicking()
+        }
+    }
+
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        guard
+            publication.image.configurations[MirrorLink.resource] != nil
+                || publication.delta.changedConfigurations.contains(MirrorLink.resource)
+        else { return }
+        self.loop.execute { self.follow(publication.image, publication.delta) }
+    }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.loop.execute {
+            self.isServing = false
+            self.keep()
+            for name in self.copiers.keys.sorted() { self.copiers.removeValue(forKey: name)?.disconnect() }
+            self.services.ownClient.close()
+            completion()
+        }
+    }
+
+    package func abandon() {
+        (self.isServing, self.copiers) = (false, [:])
+        self.keep()
+    }
+
+    // MARK: - The metadata
+
+    private func follow(_ image: MetadataImage, _ delta: MetadataDelta) {
+        let before = exchange(&self.image, with: image)
+        let links = MirrorLink.all(in: image)
+        for (name, copier) in self.copiers.sorted(by: { $0.key < $1.key })
+        where !links.contains(where: { $0.id == copier.link.id }) {
+            self.copiers.removeValue(forKey: name)?.disconnect()
+        }
+        for link in links {
+            self.copiers[link.name] = self.copiers[link.name] ?? LinkCopier(link, services: self.services)
+            self.copiers[link.name]?.follow(link)
+        }
+        for topic in delta.deletedTopics.keys.sorted().compactMap(before.topic(id:)) {
+            for index in topic.partitionIndexes { self.drop(TopicPartition(topic: topic.name, partition: index)) }
+        }
+        var changed = delta.changedPartitions
+        for resource in delta.changedConfigurations where resource.kind == .topic {
+            guard let topic = image.topic(named: resource.name) else { continue }
+            self.logChange(of: topic.name, since: before)
+            changed.formUnion(topic.partitionIndexes.map { TopicIDPartition(topicID: topic.id, partition: $0) })
+        }
+        for id in changed.sorted() { self.follow(id) }
+        self.keep()
+        self.startTicking()
+        guard self.isServing, !changed.isEmpty || delta.changedConfigurations.contains(MirrorLink.resource) else {
+            return
+        }
+        for name in self.copiers.keys.sorted() { self.copiers[name]?.tick() }
+    }
+
+    private func follow(_ id: TopicIDPartition) {
+        guard let topic = self.image.topic(id: id.topicID) else { return }
+        guard let state = topic[id.partition], state.leader == self.mirrors.localID,
+            let mirror = MirrorTopic(of: topic.name, in: self.image), mirror.state != .promoted,
+            let copier = self.copiers[mirror.link], let partition = self.replicas[id]
+        else { return self.drop(TopicPartition(topic: topic.name, partition: id.partition)) }
+        copier.lead(partition, in: state.leaderEpoch, mirror: mirror)
+    }
+
+    private func drop(_ name: TopicPartition) { for copier in self.copiers.values { copier.remove(name) } }
+
+    private func logChange(of topic: String, since before: MetadataImage) {
+        guard self.isServing, let mirror = MirrorTopic(of: topic, in: self.image),
+            mirror.state != MirrorTopic(of: topic, in: before)?.state
+        else { return }
+        let fields: LogFields = ["mirror": LogValue(mirror.link), "topic": LogValue(topic)]
+        if mirror.state == .promoted { self.services.log.info("a mirror topic is promoted", fields) }
+        guard let reason = mirror.reason else { return }
+        self.services.log.error(
+            "a mirror topic has failed",
+            ["mirror": LogValue(mirror.link), "topic": LogValue(topic), "reason": LogValue(reason)])
+    }
+
+    /// The active broker with the lowest id makes the rounds.
+    private func keep() {
+        let isKeeper = self.isServing && self.image.brokerIDs.first(where: self.image.isActive) == self.mirrors.localID
+        let links = isKeeper ? MirrorLink.all(in: self.image) : []
+        for id in self.keepers.keys.sorted() where !links.contains(where: { $0.id == id }) {
+            self.keepers.removeValue(forKey: id)?.stop()
+        }
+        for link in links where self.keepers[link.id] == nil {
+            self.keepers[link.id] = LinkKeeper(of: link, mirrors: self.mirrors, log: self.services.log)
+        }
+    }
+
+    // MARK: - Reports
+
+    /// There is no timer without a link.
+    private func startTicking() {
+        guard self.isServing, !self.copiers.isEmpty, !self.isTicking else { return }
+        self.isTicking = true
+        self.tick()
+    }
+
+    private func tick() {
+        var figures: [Figures] = []
+        for (_, copier) in self.copiers.sorted(by: { $0.key < $1.key }) {
+            copier.tick()
+            let report = self.report(of: copier)
+            copier.account(report)
+            figures.append(Figures(link: copier.link, report: report, copied: copier.copied))
+        }
+        self.figures.withLock { [figures] in $0 = figures }
+        self.isTicking = !self.copiers.isEmpty
+        if self.isTicking { _ = self.loop.schedule(after: Self.tickInterval) { [weak self] in self?.tick() } }
+    }
+
+    private func report(of copier: LinkCopier) -> MirrorReport {
+        var report = copier.report()
+        report.round = self.keepers[copier.link.id]?.report
+        return report
+    }
+
+    private func answer(_ payload: ByteSlice) -> Result<ByteSlice, NodeCallError> {
+        do {
+            return .success((self.copiers[try String(payload: payload)].map(self.report) ?? MirrorReport()).payload)
+        } catch {
+            return .failure(.unsupported)
+        }
+    }
+
+    package func findings(pace: Pace) -> some FindingSource { MirrorFindings(service: self, pace: pace) }
+}
+
+private struct MirrorFindings: FindingSource {
+    let service: MirrorService
+    let pace: Pace
+    let checks = [MirrorChecks.name]
+
+    func observe(at time: Timestamp) -> [Observation]? {
+        self.service.figures.withLock { $0 }.flatMap {
+            MirrorChecks($0.link, pace: self.pace).observe($0.report, image: self.service.mirrors.image)
+        }
+    }
+}
+
+extension Mirrors {
+    package init(
+        configuration: BrokerConfiguration, metadata: PublishedMetadata, calls: NodeCalls, clients: ServiceClients,
+        platform: NodePlatform
+    ) {
+        self.init(
+            localID: configuration.nodeID, metadata: metadata, calls: calls, clients: clients,
+            files: configuration.mirrorDirectory.map {
+                SourceFiles(directory: $0, fileSystem: platform.fileSystem, pool: platform.pool)
+            })
+    }
+}

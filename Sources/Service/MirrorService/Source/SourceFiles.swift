@@ -1,0 +1,109 @@
+import ApusCore
+import ClientFiles
+import Configuration
+import EventLoop
+import FileSystem
+import Glibc
+import KafkaClient
+import KafkaPrimitives
+import MirrorMetadata
+import Mirroring
+import Networking
+
+/// The client file of a link, as it was read last.
+struct SourceFile: Sendable {
+    /// With the values of their variables.
+    let values: [String: String]
+    let configuration: ClientConfiguration
+}
+
+/// Reads the client files in `apus.mirror.credentials.dir`. Thread-safe.
+struct SourceFiles: Sendable {
+    let directory: String
+    let fileSystem: FileSystemPort
+    let pool: BlockingPool
+
+    /// Reads a file on a thread that may block, and calls `completion` there. The result is `known` if it has not changed.
+    func read(
+        _ name: String, known: SourceFile?, completion: @escaping @Sendable (Result<SourceFile, MirrorProblem>) -> Void
+    ) {
+        let isAccepted = self.pool.submit {
+            completion(
+                Result { try self.read(name, known: known) }.mapError { MirrorProblem("\($0)", isRefusal: true) })
+        }
+        if !isAccepted { completion(.failure(MirrorProblem("the broker is too busy to read \(name)"))) }
+    }
+
+    func read(_ name: String, known: SourceFile? = nil) async throws(MirrorProblem) -> SourceFile {
+        try await awaitCompletion(ifDropped: Result<SourceFile, MirrorProblem>.failure(.stopping)) {
+            self.read(name, known: known, completion: $0)
+        }.get()
+    }
+
+    private func read(_ name: String, known: SourceFile?) throws -> SourceFile {
+        guard MirrorLink.isName(name) else { throw MirrorProblem("'\(name)' is not the name of a file") }
+        let providers = ConfigProviders(file: self.bytes, environment: { getenv($0).map { String(cString: $0) } })
+        let resolved = try providers.resolve(
+            try PropertyFile.parse(try self.bytes(of: "\(self.directory)/\(name)"), file: name))
+        if let known, known.values == resolved.values { return known }
+        let properties = ClientProperties(resolved, file: name)
+        guard let servers = properties["bootstrap.servers"] else {
+            throw MirrorProblem("\(name) has no bootstrap.servers")
+        }
+        var configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(servers))
+        configuration.clientID = properties["client.id"] ?? "apus-mirror"
+        configuration.login = try properties.login()
+        configuration.tls = try properties.tls().map { try TLSContextSource($0, side: .client) }
+        configuration.file = name
+        // Makes requests fail at once, with the cause, if the listener needs TLS or a login.
+        configuration.notice = { _ in }
+        configuration.refreshBackoff = .milliseconds(500)
+        configuration.reconnectBackoff = ReconnectBackoff(initial: .milliseconds(50), maximum: .seconds(1))
+        return SourceFile(values: resolved.values, configuration: configuration)
+    }
+
+    private func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {
+        let bytes: ByteSlice?
+        do {
+            bytes = try self.fileSystem.contents(of: path, maxBytes: PropertyFile.bytesMax)
+        } catch {
+            throw ConfigurationError(.unreadableFile, "\(error)")
+        }
+        guard let bytes else { throw ConfigurationError(.unreadableFile, "\(path) does not exist") }
+        return bytes.array
+    }
+}
+
+extension MirrorProblem {
+    static let stopping = MirrorProblem("the broker stops")
+
+    /// An error in talking to the source.
+    init(source error: ClientError) {
+        if case .refused(let code) = error.code {
+            self.init("the source refuses \(error)", isRefusal: code.isDenial)
+        } else {
+            self.init("the source: \(error)", isRefusal: error.code == .unauthenticated)
+        }
+    }
+
+    /// The source's error for a topic.
+    init(_ code: ErrorCode) {
+        self.init(
+            code.isDenial ? "the source's user lacks Read on the topic" : "the source answers with \(code)",
+            isRefusal: code.isDenial)
+    }
+
+    /// Nil if the metadata is that of the link's source.
+    init?(otherClusterIn metadata: ClientMetadata, _ link: MirrorLink) {
+        guard let expected = link.sourceClusterID, metadata.clusterID != expected else { return nil }
+        self.init(
+            "\(link.file) leads to cluster \(metadata.clusterID?.excerpt ?? "without an id"), and not to \(expected)",
+            isRefusal: true)
+    }
+}
+
+extension ErrorCode {
+    var isDenial: Bool {
+        [.topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed].contains(self)
+    }
+}

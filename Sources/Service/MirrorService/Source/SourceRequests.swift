@@ -1,0 +1,107 @@
+import ApusCore
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import Mirroring
+
+extension FetchRequest {
+    /// The latest version with topic names.
+    static let newestByName: Int16 = 12
+
+    /// A fetch of one partition that does not wait.
+    init(_ partition: TopicPartition, id: TopicID = .zero, from offset: Offset, bytesMax: Int) {
+        self.init()
+        self.add(partition, id: id, from: offset, leaderEpoch: .unknown, bytesMax: bytesMax)
+    }
+
+    mutating func add(_ name: TopicPartition, id: TopicID, from offset: Offset, leaderEpoch: LeaderEpoch, bytesMax: Int)
+    {
+        var entry = FetchPartition()
+        (entry.partition, entry.currentLeaderEpoch) = (name.partition, leaderEpoch)
+        (entry.fetchOffset, entry.partitionMaxBytes) = (offset, Int32(clamping: bytesMax))
+        if self.topics.last?.topic != name.topic {
+            var topic = FetchTopic()
+            (topic.topic, topic.topicId) = (name.topic, id)
+            self.topics.append(topic)
+        }
+        self.topics[self.topics.count - 1].partitions.append(entry)
+    }
+}
+
+extension FetchResponse.PartitionData {
+    var bytes: ByteSlice { if case .bytes(let bytes) = self.records { bytes } else { .empty } }
+}
+
+extension ListOffsetsRequest {
+    enum Bound: Timestamp.RawValue {
+        case start = -2
+        case end = -1
+    }
+
+    /// - Parameter partitions: in ascending order.
+    init(_ bound: Bound, of partitions: [(name: TopicPartition, leaderEpoch: LeaderEpoch)]) {
+        self.init()
+        (self.replicaId, self.timeoutMs) = (.none, 10_000)
+        for (name, epoch) in partitions {
+            var entry = ListOffsetsPartition()
+            (entry.partitionIndex, entry.currentLeaderEpoch) = (name.partition, epoch)
+            entry.timestamp = Timestamp(bound.rawValue)
+            if self.topics.last?.name != name.topic {
+                var topic = ListOffsetsTopic()
+                topic.name = name.topic
+                self.topics.append(topic)
+            }
+            self.topics[self.topics.count - 1].partitions.append(entry)
+        }
+    }
+}
+
+extension ListOffsetsResponse {
+    /// Partitions with an error are left out.
+    var offsets: [TopicPartition: Offset] {
+        var offsets: [TopicPartition: Offset] = [:]
+        for topic in self.topics {
+            for entry in topic.partitions where entry.errorCode == .noError {
+                let offset = entry.oldStyleOffsets.first ?? entry.offset
+                if offset >= 0 { offsets[TopicPartition(topic: topic.name, partition: entry.partitionIndex)] = offset }
+            }
+        }
+        return offsets
+    }
+}
+
+extension Admin {
+    /// The first offsets or the high watermarks of topics, by index; nil for a partition whose leader does not tell it.
+    func offsets(_ bound: ListOffsetsRequest.Bound, of topics: [TopicMetadata]) async -> [String: [Offset?]] {
+        var byLeader: [NodeID: [(name: TopicPartition, leaderEpoch: LeaderEpoch)]] = [:]
+        for topic in topics {
+            for (index, partition) in topic.partitions.enumerated() where partition.leader >= 0 {
+                let name = TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(index)))
+                byLeader[partition.leader, default: []].append((name, partition.leaderEpoch))
+            }
+        }
+        let outcomes = await self.onEach(of: Array(byLeader.keys)) { [byLeader] (node) async throws(ClientError) in
+            let request = ListOffsetsRequest(bound, of: byLeader[node] ?? [])
+            return try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).offsets
+        }
+        let found = outcomes.compactMap(\.value).reduce(into: [:]) { $0.merge($1) { $1 } }
+        return topics.reduce(into: [:]) { offsets, topic in
+            offsets[topic.name] = topic.partitions.indices.map {
+                found[TopicPartition(topic: topic.name, partition: PartitionIndex(Int32($0)))]
+            }
+        }
+    }
+
+    /// Those of the topics that the user may not read. Any broker tells that, because it checks the rights first.
+    func unreadable(among topics: [String]) async throws(ClientError) -> [String] {
+        guard !topics.isEmpty else { return [] }
+        var request = FetchRequest()
+        for topic in topics {
+            request.add(
+                TopicPartition(topic: topic, partition: 0), id: .zero, from: Offset(.max), leaderEpoch: .unknown,
+                bytesMax: 1)
+        }
+        let response = try await self.cluster.request(request, newest: FetchRequest.newestByName, timeout: self.timeout)
+        return response.responses.filter { $0.partitions.contains(where: \.errorCode.isDenial) }.map(\.topic)
+    }
+}

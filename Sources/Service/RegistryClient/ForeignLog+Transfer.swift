@@ -1,0 +1,78 @@
+import ApusCore
+import KafkaClient
+package import SchemaCatalog
+import SchemaLanguage
+import SchemaRegistry
+
+extension RegistryCall {
+    /// All versions and configs of the registry.
+    package func exported() async throws -> ForeignLog {
+        var log = ForeignLog()
+        for config in try await self.json("GET", "/apus/v1/schemas/configs")["data"]?.elements ?? [] {
+            log.configure(Subject(config["subject"]?.string ?? ""), config)
+        }
+        var count = 0
+        while let page = try await self.json("GET", "/schemas?deleted=true&limit=10&offset=\(count)").elements,
+            !page.isEmpty
+        {
+            for document in page.compactMap(VersionDocument.init) { log.add(document) }
+            count += page.count
+        }
+        if let last = log.highestIDs[Subject.defaultContext],
+            let highest = try await self.json("GET", "/schemas/ids/\(last)?fetchMaxId=true")["maxId"]?.int32
+        {
+            log.reserve(through: highest, in: Subject.defaultContext)
+        }
+        return log
+    }
+
+    /// Imports another registry, and returns how much of it is new or has changed.
+    package func take(_ log: ForeignLog, isDryRun: Bool) async throws -> (versions: Int64, configs: Int64) {
+        let requests = log.importRequests
+        var changes = (versions: Int64(0), configs: Int64(0))
+        // The preview always comes first, so that a difference in the last part stops the first.
+        for request in requests {
+            let answer = try await self.json(
+                "POST", "/apus/v1/schemas/import", .object(request + [.init("dry_run", .boolean(true))]))
+            changes.versions += answer["versions"]?.integer ?? 0
+            changes.configs += answer["configs"]?.integer ?? 0
+        }
+        for request in requests where !isDryRun {
+            _ = try await self.json("POST", "/apus/v1/schemas/import", .object(request))
+        }
+        return changes
+    }
+}
+
+extension ForeignLog {
+    /// Of one request. The records of its change must fit into a batch.
+    private static let partCountMax = 1000
+
+    /// The ids are reserved first, so that an import that is cut short leaves none to a new schema.
+    fileprivate var importRequests: [[ExactJSON.Member]] {
+        let highest = self.highestIDs.sorted { $0.key < $1.key }.map {
+            ExactJSON.Member($0.key.text, .number("\($0.value)"))
+        }
+        let configs = self.configs.sorted { $0.key < $1.key }.map { $0.value.json(of: $0.key) }
+        let versions = Self.parts(of: self.documents, size: \.schema.size).map {
+            [ExactJSON.Member("versions", .array($0.map(\.json)))]
+        }
+        return [[.init("highest_ids", .object(highest))]] + versions
+            + Self.parts(of: configs) { _ in 2000 }.map { [.init("configs", .array($0))] }
+    }
+
+    /// `items` in parts that each fit into a request.
+    package static func parts<Item>(of items: [Item], bytesMax: Int = 2 << 20, size: (Item) -> Int) -> [[Item]] {
+        var parts: [[Item]] = []
+        var bytes = 0
+        for item in items {
+            bytes += size(item)
+            if bytes > bytesMax || parts.last?.count ?? .max >= Self.partCountMax {
+                parts.append([])
+                bytes = size(item)
+            }
+            parts[parts.count - 1].append(item)
+        }
+        return parts
+    }
+}
