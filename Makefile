@@ -11,7 +11,7 @@ PROGRAM = $(if $(SUDO_USER),$(wildcard .build/release/apus))
 PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
-.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
+.PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-mirror demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
 .PHONY: setup-build setup-verify install uninstall deb image test-packaging verify
 
 help:
@@ -118,6 +118,10 @@ chaos-cloud: release
 ## make demo-cloud  write to a cloud topic, kill a broker and delete its disk, and add another
 demo-cloud: release
 	.build/release/apus demo-cloud
+
+## make demo-mirror  move a busy cluster to another, and check every record and offset
+demo-mirror: release
+	.build/release/apus demo-mirror
 
 ## make demo-zones  start three zones of two nodes, and kill a zone
 demo-zones: release

@@ -213,7 +213,7 @@ let targets: [Target] =
                 "Mirroring",
                 [
                     "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
-                    "KafkaRecords", "MirrorMetadata", "Replication",
+                    "KafkaRecords", "MirrorMetadata", "Replication", "Authorization",
                 ]),
             target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
@@ -511,7 +511,7 @@ let targets: [Target] =
                     "KafkaClient", "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving",
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
-                    "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry",
+                    "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),
@@ -646,6 +646,9 @@ let targets: [Target] =
             tests(
                 "Balancing",
                 ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages", "TestSupport"]),
+            tests(
+                "Mirroring",
+                ["ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata"]),
             tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",

@@ -91,6 +91,10 @@ package struct MirrorLink: Hashable, Sendable {
         image.configuration(of: Self.resource).values.compactMap(Self.init(hexadecimal:)).sorted { $0.name < $1.name }
     }
 
+    package static func with(id: Int64, in image: MetadataImage) -> MirrorLink? {
+        Self.all(in: image).first { $0.id == id }
+    }
+
     package static func named(_ name: String, in image: MetadataImage) -> MirrorLink? {
         image.configuration(of: Self.resource)[Self.prefix + name].flatMap(Self.init(hexadecimal:))
     }

@@ -2,6 +2,7 @@ import ApusCore
 package import ClusterMetadata
 package import EventLoop
 package import Groups
+import KafkaPrimitives
 import KafkaProtocol
 import MirrorMetadata
 package import Replicas
@@ -117,14 +118,16 @@ package final class BrokerCoordinators: NodeComponent {
         self.watchForeignTransactions(after: .zero)
     }
 
-    /// Partitions get their leaders one by one, so it goes on looking, but ever less often while it finds nothing.
-    private func watchForeignTransactions(after pause: Interval) {
+    /// Partitions get their leaders one by one, so it goes on looking, but ever less often while it finds nothing new.
+    private func watchForeignTransactions(after pause: Interval, before: [ProducerID] = []) {
         if let timer = self.foreignTimer { self.storage.cancel(timer) }
         self.foreignTimer = self.storage.schedule(after: pause) {
             guard !self.isStopped.load(ordering: .relaxed) else { return }
             let longer = min(Interval(nanoseconds: pause.nanoseconds * 3 / 2), HangingTransactions.interval)
-            let hasFound = self.hangingTransactions.abortForeign()
-            self.watchForeignTransactions(after: hasFound ? Self.foreignPause : max(longer, Self.foreignPause))
+            let found = self.hangingTransactions.abortForeign()
+            // A marker is refused below `min.insync.replicas`, and readers wait for it.
+            let retry = found == before ? min(longer, .seconds(5)) : .zero
+            self.watchForeignTransactions(after: max(found.isEmpty ? longer : retry, Self.foreignPause), before: found)
         }
     }
 

@@ -43,7 +43,9 @@ final class NodeListeners: NodeComponent {
         try self.bind(credentials: ScramCredentials(metadata: node.metadata, tokens: node.tokens)) { name in
             let isForNodes = name == node.configuration.listeners.interBrokerName
             let hasRegistry = node.configuration.settings.boolean("apus.schema.registry.enable")
-            let takesCalls = isForNodes || node.configuration.inspection.isEnabled || hasRegistry
+            let takesCalls =
+                isForNodes || node.configuration.inspection.isEnabled || hasRegistry
+                || node.configuration.mirrorDirectory != nil
             let apis = node.components.apis(at: .broker).filter { takesCalls || $0.key != .nodeCall }
             // The dispatcher opens envelopes.
             let table = Self.table(apis + (isForNodes ? [ServedAPI(.envelope, 0...0) { _ in }] : []))

@@ -73,6 +73,7 @@ package final class MirrorRoutes: Sendable {
         }
         var changed = link
         change(&changed)
+        if !link.copiesACLs { try Self.checkAuthorizer(for: changed, call) }
         if changed.file != link.file { try await self.mirrors.checkSource(of: changed) }
         try await call.audit("mirror:\(link.name)") { try await self.mirrors.commit(.replace(link, by: changed)) }
         return changed
@@ -94,7 +95,13 @@ package final class MirrorRoutes: Sendable {
 
     private var show: Route {
         self.route(.get, id: "getMirror", "Show the topics of a mirror, and what it does not copy.") { r, find in
-            r.returns(MirrorShapes.status) { await self.mirrors.status(of: try find($0)) }
+            r.returns(MirrorShapes.status) { call in
+                var status = await self.mirrors.status(of: try find(call))
+                status.keep(
+                    topics: { call.allows(.describe, on: .topic, $0) },
+                    groups: { call.allows(.describe, on: .group, $0) })
+                return status
+            }
         }
     }
 
@@ -135,9 +142,7 @@ package final class MirrorRoutes: Sendable {
         if let broker = MirrorFeature.lacking(in: call.node.image).first {
             throw APIError.conflict(MirrorFeature.refusal(for: broker))
         }
-        guard !link.copiesACLs || call.node.authorizer != nil else {
-            throw APIError.invalid("needs an authorizer in this cluster; set authorizer.class.name", field: "acls")
-        }
+        try Self.checkAuthorizer(for: link, call)
         var draft = TopicDraft(
             "mirror-check-\(link.id.magnitude)", partitionCount: 1,
             replicationFactor: link.replicationFactor.map(Int16.init))
@@ -148,6 +153,12 @@ package final class MirrorRoutes: Sendable {
             guard case .refused(let code) = error.code, code != .topicAuthorizationFailed else { return }
             throw APIError.invalid(
                 "its topics cannot be created here: \(error.message.drop { $0 != ":" }.dropFirst(2))")
+        }
+    }
+
+    private static func checkAuthorizer(for link: MirrorLink, _ call: Call) throws {
+        guard !link.copiesACLs || call.node.authorizer != nil else {
+            throw APIError.invalid("needs an authorizer in this cluster; set authorizer.class.name", field: "acls")
         }
     }
 
@@ -246,9 +257,8 @@ package final class MirrorRoutes: Sendable {
                 try Self.requireMatch(call[topics], of: link, call)
                 let request = Promotion.Request(
                     topics: call[topics], verifiesAll: call[verifiesAll], patience: .seconds(Int64(call[seconds])))
-                let progress = try await self.cutovers.promote(link, request)
-                if progress.step == .promoted { try await call.audit("mirror:\(link.name)") {} }
-                return progress
+                guard !self.cutovers.isPromoting(link) else { return try await self.cutovers.promote(link, request) }
+                return try await call.audit("mirror:\(link.name)") { try await self.cutovers.promote(link, request) }
             }
         }
     }
@@ -264,7 +274,7 @@ package final class MirrorRoutes: Sendable {
                 let topics = Cutovers.topics(call[patterns], in: await self.mirrors.status(of: link))
                 guard !call[isDryRun] else { return (topics, false) }
                 try await call.audit("mirror:\(link.name)") {
-                    try await self.cutovers.failOver(topics, of: link, endsLink: call[patterns] == nil)
+                    try await self.cutovers.failOver(topics, of: link, patterns: call[patterns])
                 }
                 return (topics, true)
             }

@@ -58,11 +58,11 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         self.services = CopyServices(
             localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: "apus-mirror"),
             files: files, storageWork: replication.storageWork, log: log
-        ) { topics, link in
+        ) { verdicts, link, refuted in
             guard !isFailing.value.exchange(true, ordering: .relaxed) else { return }
             Task {
                 defer { isFailing.value.store(false, ordering: .relaxed) }
-                _ = try await mirrors.move(topics, of: link)
+                refuted(try await mirrors.fail(verdicts, of: link))
             }
         }
         mirrors.calls.serve(.mirrorReport) { [weak self] payload, reply in

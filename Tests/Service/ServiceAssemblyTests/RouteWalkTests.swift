@@ -3,7 +3,6 @@ import Foundation
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
-import KafkaRecords
 import Testing
 
 /// Calls every route of the OpenAPI description on the resources of `acme`, and expects what docs/routes.md says.
@@ -35,7 +34,8 @@ struct RouteWalkTests {
 
     /// The values of required parameters, by their name. A part of the path before the name is for a special case.
     private static let parameters: KeyValuePairs = [
-        "ids id": "1", "schema": "1", "guid": "095d71cf-1255-6b9d-5e33-0ad575b3df5d", "subject": "acme.t-value",
+        "mirror": "old", "ids id": "1", "schema": "1", "guid": "095d71cf-1255-6b9d-5e33-0ad575b3df5d",
+        "subject": "acme.t-value",
         "version": "1",
         "group_name": "acme.r", "instances instance": "i",
         "silences id": "<silence>", "voters id": "1", "alerts name": "acme", "configs name": "compression.type",
@@ -55,6 +55,8 @@ struct RouteWalkTests {
 
     /// Valid bodies, by the end of the method and the path. A change that has none here needs none.
     private static let bodies: KeyValuePairs = [
+        "/mirrors": #"{"name":"new","source":"source.properties"}"#, "{mirror}": "{}", "/promote": "{}",
+        "/failover": "{}",
         "v1/topics": #"{"name":"acme.a"}"#, "/topics": #"{"topic_name":"acme.b"}"#, "{topic}": #"{"partitions":2}"#,
         "{topic_name}": #"{"partitions_count":2}"#, "/delete-records": #"{"all":true}"#, "/records": "{}",
         ":batch": #"{"entries":[{"id":"a"}]}"#, "/abort-transaction": #"{"start_offset":1}"#,
@@ -95,7 +97,8 @@ struct RouteWalkTests {
 
     /// These come last and in this order, because they take away what others need.
     private static let destructive = [
-        "deleteVersion", "deleteSubject", "proxyDeleteConsumer", "expireToken", "deleteSilence", "deleteAlertRule",
+        "promoteMirror", "failOverMirror", "deleteMirror", "deleteVersion", "deleteSubject", "proxyDeleteConsumer",
+        "expireToken", "deleteSilence", "deleteAlertRule",
         "deleteRecords", "deleteOffsets", "deleteGroup",
         "emptyLogDir",
         "cordonLogDir",
@@ -173,6 +176,7 @@ struct RouteWalkTests {
         try api.play(
             #"""
             GET overview -> 200 cluster_id>cluster
+            POST mirrors {"name":"old","source":"source.properties"} -> 200
             acme: POST v3/topics/acme.t/records {} -> 200 error_code=200
             POST group/offsets?id=acme.g {"offsets":[{"topic":"acme.t","partition":0,"offset":0}]} -> 204
             POST group/offsets?id=acme.live {"offsets":[{"topic":"acme.v3","partition":0,"offset":0}]} -> 204
@@ -196,30 +200,9 @@ struct RouteWalkTests {
             (join.groupId, join.memberId, join.rebalanceTimeoutMs) = ("acme.live", "m", 60_000)
             (join.subscribedTopicNames, join.topicPartitions) = (["acme.v3"], [])
             _ = try await kafka.request(join)
-            try await Self.openTransaction(kafka)
+            try await kafka.openTransaction("acme.g", in: "acme.t")
         }
         try api.play("until GET reports/today -> 200\nuntil GET usage -> 200 data.topic~acme.t")
-    }
-
-    private static func openTransaction(_ kafka: ClusterClient) async throws {
-        var find = FindCoordinatorRequest()
-        (find.keyType, find.coordinatorKeys) = (1, ["acme.g"])
-        _ = try await kafka.request(find)
-        var begin = InitProducerIdRequest()
-        (begin.transactionalId, begin.transactionTimeoutMs) = ("acme.g", 600_000)
-        var producer: InitProducerIdResponse
-        repeat { producer = try await kafka.request(begin) } while producer.errorCode != .noError
-        var options = RecordBatchBuilder.Options()
-        (options.producerID, options.producerEpoch) = (producer.producerId, producer.producerEpoch)
-        (options.baseSequence, options.isTransactional) = (SequenceNumber(0), true)
-        var batch = RecordBatchBuilder(options)
-        batch.append(timestamp: 0, key: ByteSlice?.none, value: nil)
-        var topic = ProduceRequest.TopicProduceData()
-        (topic.name, topic.partitionData) = ("acme.t", [ProduceRequest.PartitionProduceData()])
-        topic.partitionData[0].records = .bytes(try batch.finish(scratch: CompressionScratch()) ?? .empty)
-        var produce = ProduceRequest()
-        (produce.transactionalId, produce.acks, produce.timeoutMs, produce.topicData) = ("acme.g", -1, 5000, [topic])
-        _ = try await kafka.request(produce, newest: 12)
     }
 
     private func isRight(_ response: SimulatedRequest, to step: Step, of caller: Caller, least: Caller) -> Bool {
@@ -241,7 +224,9 @@ struct RouteWalkTests {
         let documented = try self.documented()
         // The owner deletes what the operator would need.
         for callers in [[Caller.stranger, .neighbour, .owner], [.operator]] {
-            try APICluster.run(APICluster.inspection.merging(["apus.schema.registry.enable": "true"]) { $1 }) { api in
+            try APICluster.run(
+                APICluster.inspection.merging(["apus.schema.registry.enable": "true"]) { $1 }, hasSource: true
+            ) { api in
                 try self.prepare(api)
                 let steps = try self.steps(api)
                 let changes = steps.map(\.route).sorted().difference(from: documented.map(\.route).sorted())

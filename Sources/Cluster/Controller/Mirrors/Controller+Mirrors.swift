@@ -42,7 +42,7 @@ extension Controller {
     // MARK: - Links
 
     private static func link(_ id: Int64, in image: MetadataImage) throws(ControllerError) -> MirrorLink {
-        guard let link = MirrorLink.all(in: image).first(where: { $0.id == id }) else {
+        guard let link = MirrorLink.with(id: id, in: image) else {
             throw ControllerError(.resourceNotFound, "the mirror was deleted")
         }
         return link
@@ -85,7 +85,7 @@ extension Controller {
     }
 
     private static func delete(_ id: Int64, in draft: inout RecordDraft) throws(ControllerError) {
-        guard let link = MirrorLink.all(in: draft.image).first(where: { $0.id == id }) else { return }
+        guard let link = MirrorLink.with(id: id, in: draft.image) else { return }
         try Self.checkPromoted(link, in: draft.image)
         for (topic, _) in MirrorTopic.all(of: link.name, in: draft.image) {
             draft.set(MirrorTopic.key, to: nil, of: .topic(topic.name))

@@ -37,18 +37,31 @@ package struct MirroredBatches: Equatable, Sendable {
     /// Each filler of a long gap takes a segment.
     private static let fillersMax: Int64 = 4096
 
-    /// Takes the whole entries that end beyond `endOffset`. Batches of format 2 are changed where they are, so `fetched` must
+    /// Takes the whole entries that end beyond `endOffset`. Batches of format 2 are changed where they are, so the answer must
     /// not be used afterwards.
-    init(_ fetched: ByteSlice, after endOffset: Offset, _ rules: CopyRules, scratch: CompressionScratch)
+    ///
+    /// It ends before a damaged entry, and throws only if that is the first.
+    init(_ answer: SourceAnswer, after endOffset: Offset, _ rules: CopyRules, scratch: CompressionScratch)
         throws(RecordError)
     {
         self.endOffset = endOffset
+        let fetched = answer.records
         var scanner = LogEntryScanner(fetched)
         // The batches that stay where they are, and have not been added to the pieces.
         var run = 0..<0
-        while let entry = try scanner.next() {
+        while true {
+            let (entry, batch): (LogEntry, RecordBatchView)
+            do {
+                guard let next = try scanner.next() else { break }
+                guard let rest = try self.continuation(next, below: answer.highWatermark, scratch: scratch) else {
+                    continue
+                }
+                (entry, batch) = (next, rest)
+            } catch {
+                guard self.endOffset > endOffset else { throw error }
+                break
+            }
             let place = scanner.position - entry.sizeInBytes..<scanner.position
-            guard let batch = try self.continuation(entry, scratch: scratch) else { continue }
             let header = batch.header
             let isInPlace = if case .batch = entry { true } else { false }
             let needsFiller = rules.fillsGaps && header.baseOffset > self.endOffset
@@ -78,11 +91,15 @@ package struct MirroredBatches: Equatable, Sendable {
     }
 
     /// The checked part of an entry that our log lacks; nil if there is none.
-    private func continuation(_ entry: LogEntry, scratch: CompressionScratch) throws(RecordError) -> RecordBatchView? {
+    private func continuation(_ entry: LogEntry, below highWatermark: Offset, scratch: CompressionScratch)
+        throws(RecordError) -> RecordBatchView?
+    {
         if case .legacy(let message) = entry, message.offset < self.endOffset { return nil }
         let batch = try entry.asBatch(scratch: scratch)
         let header = batch.header
-        guard header.baseOffset >= 0, header.baseOffset < Self.offsetMax, header.lastOffsetDelta >= 0,
+        // The checksum does not cover the offset. A batch without a gap before it may be newer than the high watermark.
+        guard header.baseOffset <= max(self.endOffset, highWatermark - 1), header.baseOffset >= 0,
+            header.baseOffset < Self.offsetMax, header.lastOffsetDelta >= 0,
             (0...Int64(header.lastOffsetDelta) + 1).contains(Int64(header.recordCount)), header.compression != nil,
             batch.hasValidChecksum
         else { throw RecordError(.corruptBatch, "the batch at offset \(header.baseOffset) is damaged") }

@@ -44,6 +44,8 @@ package struct PartitionCopy: Sendable {
         case append(MirroredBatches)
         /// Find the source's leader again.
         case reroute(ErrorCode)
+        /// The same, because the next read may be right, or come from another replica.
+        case reread(reason: String)
     }
 
     package private(set) var phase = Phase.preparing
@@ -140,7 +142,7 @@ package struct PartitionCopy: Sendable {
             if answer.records.isEmpty, answer.highWatermark == copy.position, copy.position > copy.endOffset {
                 return try MirroredBatches(gap: copy.endOffset..<copy.position, rules)
             }
-            return try MirroredBatches(answer.records, after: copy.endOffset, rules, scratch: scratch)
+            return try MirroredBatches(answer, after: copy.endOffset, rules, scratch: scratch)
         }
     }
 
@@ -184,8 +186,10 @@ package struct PartitionCopy: Sendable {
         switch (self.phase, highWatermark >= self.endOffset) {
         case (.verifying, false):
             (self.phase, self.position) = (.probing, max(self.position, self.endOffset))
-        case (.probing, true), (.copying, false):
-            self.restart()
+        case (.probing, true) where self.tail?.isEmpty == true:
+            self.phase = .verifying
+            return true
+        case (.probing, true), (.copying, false): self.restart()
         case (.verifying, true), (.copying, true):
             return true
         case (.probing, false), (.preparing, _), (.locating, _), (.failed, _):
@@ -228,10 +232,9 @@ package struct PartitionCopy: Sendable {
             else { return .append(batches) }
             self.fail(
                 "the copy has been behind since \(Wording.time(self.currency.safeSince)), longer than delete.retention.ms, "
-                    + "so the source may have removed tombstones")
+                    + "so the source may have removed tombstones; raise that config at the source")
         } catch {
-            // The next read may be right, or come from another replica.
-            if error.code == .corruptBatch { return .reroute(.corruptMessage) }
+            if error.code == .corruptBatch { return .reread(reason: "at the source, \(error.message)") }
             self.fail("the source's records cannot be copied: \(error.message)")
         }
         return .none

@@ -56,7 +56,7 @@ package struct TopicPlan: Equatable, Sendable {
     }
 
     private mutating func consider(_ topic: SourceTopic, _ image: MetadataImage) {
-        if topic.isInternal || InternalTopic.isInternal(topic.name) || topic.name.hasPrefix("__apus_") {
+        if topic.isInternal || Self.isInternal(topic.name) {
             self.omissions.append(Omission(.topic, topic.name, "it is internal"))
         } else if image.topic(named: topic.name) != nil {
             let other = MirrorTopic(of: topic.name, in: image).map { "it belongs to mirror '\($0.link)'" }
@@ -67,6 +67,9 @@ package struct TopicPlan: Equatable, Sendable {
             self.new.append(topic)
         }
     }
+
+    /// Brokers and cloud providers keep writing to their own topics, and mark only some of them as internal.
+    static func isInternal(_ topic: String) -> Bool { topic.hasPrefix("__") }
 
     package static let createdAgain = "the source has deleted the topic and created it again"
 }

@@ -67,13 +67,13 @@ package struct MirrorStatus: Sendable {
     }
 
     package let link: MirrorLink
-    package let topics: [Topic]
+    package private(set) var topics: [Topic]
     package let lag: MirrorLag
     package let bytesPerSecond: Int64
     /// Nil if a broker's lag does not shrink.
     package let timeLeft: Interval?
     package let problems: [MirrorProblem]
-    package let round: RoundReport?
+    package private(set) var round: RoundReport?
 
     package init(_ link: MirrorLink, image: MetadataImage, reports: [NodeID: MirrorReport]) {
         var reported: [TopicIDPartition: PartitionProgress] = [:]
@@ -88,7 +88,7 @@ package struct MirrorStatus: Sendable {
                 name: topic.name, id: topic.id, mirror: mirror, condition: Condition(mirror.state, link),
                 partitions: partitions)
         }
-        self.lag = MirrorLag(self.topics.filter(\.mirror.isFollowing).flatMap(\.partitions))
+        self.lag = MirrorLag(self.topics.filter { $0.mirror.state != .promoted }.flatMap(\.partitions))
         let ordered = reports.sorted { $0.key < $1.key }.map(\.value)
         self.bytesPerSecond = ordered.reduce(0) { $0.addingClamped($1.bytesPerSecond) }
         let times = ordered.map(\.timeLeft)
@@ -100,6 +100,19 @@ package struct MirrorStatus: Sendable {
         }
         var seen: Set<MirrorProblem> = []
         self.problems = problems.filter { seen.insert($0).inserted }
+    }
+
+    /// Removes the topics and groups that a caller may not know of.
+    package mutating func keep(topics isTopic: (String) -> Bool, groups isGroup: (String) -> Bool) {
+        self.topics.removeAll { !isTopic($0.name) }
+        self.round?.lateTopics.removeAll { !isTopic($0) }
+        self.round?.omissions.removeAll { omission in
+            switch omission.kind {
+            case .topic, .config: !isTopic(String(omission.name.prefix { $0 != ":" }))
+            case .group: !isGroup(omission.name)
+            case .schema, .acl, .user: false
+            }
+        }
     }
 
     /// That of the topics which need attention first.

@@ -1,7 +1,7 @@
 /// Something that is not copied, and why.
 package struct Omission: Hashable, Comparable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
-        case topic, config, group, acl, user, schema
+        case topic, group, schema, acl, user, config
     }
 
     package var kind: Kind
@@ -14,10 +14,10 @@ package struct Omission: Hashable, Comparable, Sendable {
         (self.kind, self.name, self.reason, self.isFault) = (kind, name, reason, isFault)
     }
 
-    /// Faults first.
+    /// Faults first, and then in the order of the kinds.
     package static func < (lhs: Omission, rhs: Omission) -> Bool {
-        (lhs.isFault ? 0 : 1, lhs.kind.rawValue, lhs.name, lhs.reason) < (
-            rhs.isFault ? 0 : 1, rhs.kind.rawValue, rhs.name, rhs.reason
-        )
+        (lhs.rank, lhs.name, lhs.reason) < (rhs.rank, rhs.name, rhs.reason)
     }
+
+    private var rank: Int { (Kind.allCases.firstIndex(of: self.kind) ?? 0) + (self.isFault ? 0 : Kind.allCases.count) }
 }

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import Configuration
 import EventLoop
+import MirrorMetadata
 import Replicas
 import Serving
 import StateMachine
@@ -62,12 +63,12 @@ final class HangingTransactions: Sendable {
     /// Aborts a transaction in each partition that was open when the cluster was restored from an object store, or when its
     /// mirror was failed over.
     ///
-    /// - Returns: whether there was one.
-    func abortForeign() -> Bool {
+    /// - Returns: their producers.
+    func abortForeign() -> [ProducerID] {
         let first = self.services.metadata.current.image.firstRestoredProducerID ?? 0
         let open = self.replicas.all.compactMap { $0.foreignTransaction(below: first) }
         for transaction in open { self.abort(transaction) }
-        return !open.isEmpty
+        return open.map(\.producer.id).sorted()
     }
 
     func stop() { self.search.stop() }
@@ -84,7 +85,9 @@ final class HangingTransactions: Sendable {
 
     private func abort(_ transaction: LateTransaction) {
         self.services.log.warn(
-            "aborting a hanging transaction",
+            transaction.producer.id >= .firstMirrored
+                ? "aborting a transaction that was open at the failover of its mirror"
+                : "aborting a hanging transaction",
             [
                 "partition": LogValue(transaction.partition), "producer": LogValue(transaction.producer.id),
                 "offset": LogValue(transaction.firstOffset),

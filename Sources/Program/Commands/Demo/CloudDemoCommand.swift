@@ -44,35 +44,26 @@ struct CloudDemoCommand {
         let writer = try stage.makeWriter(topic, client)
         writer.start()
 
-        self.follow(writer, until: writer.recordCount / 4)
+        writer.follow(until: writer.recordCount / 4, on: self.terminal)
         let lost = try self.partitionCount(of: Self.victim, in: topic, session)
         try cluster.kill(Self.victim)
         try cluster.replaceDisk(of: Self.victim)
         self.terminal.line(
             "killed broker \(Self.victim), which had the only replica of \(lost) partitions, and deleted its disk")
 
-        self.follow(writer, until: writer.recordCount / 2)
+        writer.follow(until: writer.recordCount / 2, on: self.terminal)
         let began = ContinuousClock.now
         let added = try self.addBroker(to: &cluster)
         let share = try self.awaitShare(of: added, in: topic, session)
         let seconds = (ContinuousClock.now - began) / .seconds(1)
         self.terminal.line("broker \(added) has \(share) partitions \(seconds.text(places: 1)) s after its start")
 
-        self.follow(writer, until: writer.recordCount)
+        writer.follow(until: writer.recordCount, on: self.terminal)
         let written = writer.progress()
         let verdict = try stage.readBack(topic, written, session)
         if !self.parsed.has("--stop") { try cluster.start(Self.victim) }
         try stage.tellHowToGoOn(topic, cluster)
         return verdict.isGood && written.failed == 0 ? 0 : 1
-    }
-
-    /// Shows the progress until this many records have ended.
-    private func follow(_ writer: DemoWriter, until count: Int) {
-        while writer.progress().ended < count, writer.ended.wait(seconds: 0.05) == nil {
-            self.terminal.progress(
-                "\(writer.progress().ledger.verdict.acknowledged) of \(writer.recordCount) records acknowledged")
-        }
-        self.terminal.progress("")
     }
 
     private func addBroker(to cluster: inout LocalCluster) throws -> Int {

@@ -41,10 +41,13 @@ struct DemoStage {
     ///   - zoneCount: nil for one zone per node.
     ///   - hasStore: whether the cluster has an object store in its directory. An earlier demo may have added brokers then.
     ///   - properties: further configs of a new cluster that has a console.
-    func startCluster(nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false, properties: [String] = []) throws
-        -> LocalCluster
-    {
-        let folder = try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
+    ///   - part: for one of several clusters, its directory within the demo's, and how much higher its ports are.
+    func startCluster(
+        nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false, properties: [String] = [],
+        part: (name: String, portDistance: Int)? = nil
+    ) throws -> LocalCluster {
+        let base = try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
+        let folder = part.map { "\(base)/\($0.name)" } ?? base
         let program = try ClusterCommand.program(self.parsed)
         self.terminal.line("starting \(nodeCount) nodes in \(folder)")
         let store = "\(folder)/store"
@@ -60,9 +63,10 @@ struct DemoStage {
             }
         } else {
             let port = try self.parsed.integer("--port", least: 1024) ?? 19092
-            guard port <= 65_000 else { throw self.parsed.invalid("--port", "1024 to 65000") }
+            let distance = part?.portDistance ?? 0
+            guard port <= 65_000 - distance else { throw self.parsed.invalid("--port", "1024 to \(65_000 - distance)") }
             var layout = ClusterLayout(
-                nodeCount: nodeCount, firstPort: port, clusterID: RandomUUID.next(), zoneCount: zoneCount)
+                nodeCount: nodeCount, firstPort: port + distance, clusterID: RandomUUID.next(), zoneCount: zoneCount)
             if ClusterCommand.canServeConsole(self.parsed) { layout.turnOnServices() }
             layout.extraProperties += hasStore ? ["apus.cloud.store=\(store)"] : layout.hasConsole ? properties : []
             cluster = try LocalCluster(creating: layout, in: folder, program: program)

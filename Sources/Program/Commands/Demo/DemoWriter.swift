@@ -1,4 +1,5 @@
 import ApusCore
+import CommandLineArguments
 import EventLoop
 import KafkaClient
 import RecordTools
@@ -57,6 +58,15 @@ final class DemoWriter: ProducerHandler, @unchecked Sendable {
 
     /// The current progress. May be called on any thread.
     func progress() -> Progress { self.shared.withLock { $0 } }
+
+    /// Shows the progress until this many records have ended. Do not call it on the loop.
+    func follow(until count: Int, on terminal: Terminal) {
+        while self.progress().ended < count, self.ended.wait(seconds: 0.05) == nil {
+            terminal.progress(
+                "\(self.progress().ledger.verdict.acknowledged) of \(self.recordCount) records acknowledged")
+        }
+        terminal.progress("")
+    }
 
     /// Injects a fault and measures how long partitions are unavailable after it. Do not call it on the loop.
     func watchRecovery(from harm: () throws -> Void) rethrows {

@@ -101,7 +101,8 @@ enum MirrorCommand {
             OptionDeclaration(
                 "--verify", value: "RECORDS", completion: .choices(["last", "all"]),
                 "Compare the last records, or read all on both sides; default: last."),
-            OptionDeclaration("--wait", value: "SECONDS", "How long the sides may differ; default: 60."),
+            OptionDeclaration(
+                "--wait", value: "SECONDS", "How long the sides may differ, besides those 10 s; default: 60."),
         ])
 
     private static let failoverDeclaration = Self.declaration(

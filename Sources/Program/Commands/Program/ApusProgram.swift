@@ -23,7 +23,7 @@ package enum ApusProgram {
             LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
             FeaturesCommand.command,
             PerfCommand.command, DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command,
-            CloudDemoCommand.command,
+            CloudDemoCommand.command, MirrorDemoCommand.command,
             SecureDemoCommand.command, ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
             ManualCommand.command,
         ]

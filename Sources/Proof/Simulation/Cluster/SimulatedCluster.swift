@@ -22,11 +22,15 @@ package final class SimulatedCluster {
     let logLevels: LogLevels
 
     /// Adds the machines to the world and formats their disks. Does not start the nodes.
-    package init(_ shape: ClusterShape, in world: World, logLevels: LogLevels = LogLevels(.info)) {
+    ///
+    /// - Parameter name: differs between the clusters of one world, as must the ids of their nodes.
+    package init(
+        _ shape: ClusterShape, in world: World, name: String = "cluster", logLevels: LogLevels = LogLevels(.info)
+    ) {
         self.world = world
         self.shape = shape
         self.logLevels = logLevels
-        let random = world.random.branch("cluster")
+        let random = world.random.branch(name)
         var generator = random.generator
         self.clusterID = KafkaUUID.random(using: &generator).description
         self.environment = SimulatedEnvironment(in: world)

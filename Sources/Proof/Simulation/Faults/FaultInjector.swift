@@ -55,8 +55,7 @@ package final class FaultInjector {
     /// Undoes all current faults and ignores the later ones. Then all nodes run except those in `dead`, which are
     /// killed.
     package func heal(but dead: Set<NodeID> = []) {
-        self.isHealed = true
-        for number in self.undoing.keys.sorted() { self.undoing.removeValue(forKey: number)?() }
+        self.endFaults()
         self.network.mendAll()
         for node in self.cluster.nodes { node.cancelCrash() }
         for node in self.cluster.nodes where dead.contains(node.id) { node.kill() }
@@ -64,6 +63,12 @@ package final class FaultInjector {
         for node in self.cluster.nodes { self.startsAtHealing[node.id] = node.starts }
         self.killNodesWithFailedLogs()
         self.supervise()
+    }
+
+    /// The first step of `heal`, which leaves the faults of other clusters alone.
+    func endFaults() {
+        self.isHealed = true
+        for number in self.undoing.keys.sorted() { self.undoing.removeValue(forKey: number)?() }
     }
 
     // MARK: - Striking

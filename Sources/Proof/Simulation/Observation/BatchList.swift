@@ -60,6 +60,8 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
     /// The size in bytes, and the time of the newest record.
     var size = 0
     var timestamp = Timestamp(0)
+    /// A hash of the bytes after the header.
+    var records: UInt64 = 0
     var producer = ProducerID.none
     var isTransactional = false
     var isMarker = false
@@ -77,6 +79,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
             baseOffset: batch.header.baseOffset, endOffset: batch.header.nextOffset, epoch: batch.header.leaderEpoch,
             bytes: batch.bytes.withUnsafeBytes { UInt64.digest($0) })
         (self.size, self.timestamp) = (batch.header.sizeInBytes, batch.header.maxTimestamp)
+        self.records = batch.records.withUnsafeBytes { UInt64.digest($0) }
         self.producer = batch.header.producerID
         (self.isTransactional, self.isMarker) = (batch.header.isTransactional, batch.header.isControl)
         let end = Result { () throws(RecordError) in try TransactionEnd(header: batch.header, records: batch.records) }

@@ -82,6 +82,12 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case oneSchema = "one-schema"
     /// A read of the registry finds each id that was acknowledged before.
     case keptSchemas = "kept-schemas"
+    /// Each batch that a mirror commits is committed at its source, with the same offsets, and none is left out.
+    case sameCopy = "same-copy"
+    /// A mirror topic fails only if its source has lost records, has deleted it, or may have removed tombstones.
+    case trueMirrorFailure = "true-mirror-failure"
+    /// A promoted topic has all records and group offsets that its source had when the promotion began.
+    case wholePromotion = "whole-promotion"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"
     /// The balancer keeps the replication factor, and new partitions avoid decommissioned brokers.

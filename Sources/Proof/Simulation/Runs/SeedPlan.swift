@@ -51,6 +51,8 @@ package struct SeedPlan: Sendable {
     /// The number of members in the share group.
     package var shareMembers = 0
     package var hasSchemas = false
+    /// Whether a second cluster mirrors this one.
+    package var isMirrored = false
     /// Whether the cluster inspects itself and notifies a receiver.
     package var inspects = false
     /// Whether the cluster has ceilings, and clients that want more.
@@ -130,6 +132,7 @@ package struct SeedPlan: Sendable {
         self.drawTenants(RandomTree(seed: seed).branch("tenants"))
         self.drawSchemas(RandomTree(seed: seed).branch("schemas"))
         self.drawFailover(RandomTree(seed: seed).branch("failover"))
+        self.drawMirror(RandomTree(seed: seed).branch("mirror"))
     }
 
     // MARK: - The cluster

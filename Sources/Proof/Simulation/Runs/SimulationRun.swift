@@ -16,6 +16,9 @@ package final class SimulationRun {
     private let context: WorkloadContext
     private let writing: WritingWorkload
     private let injector: FaultInjector
+    private var mirror: MirrorWorkload?
+    /// The jobs of tasks that have not run yet, the oldest first.
+    private var jobs: [() -> Void] = []
     private var workloads: [any Workload] = []
     /// The kinds of topics in the object store, by which seeds can be selected like by workloads.
     private var storageKinds: [String] = []
@@ -91,11 +94,16 @@ package final class SimulationRun {
         // These two wait for the traffic of others to end, which some stop only when they are asked whether they are quiet.
         if scenario.hasCeilings { self.workloads.append(ThroughputWorkload(self.context)) }
         if scenario.inspects { self.workloads.append(InspectionWorkload(self.context)) }
+        self.mirror = scenario.isMirrored ? MirrorWorkload(self.context) : nil
+        if let mirror = self.mirror { self.workloads.append(mirror) }
         if scenario.plan.steps.contains(where: \.fault.unregisters) {
             self.injector.unregister = BrokerRemoval(self.context).unregister
         }
         if let sink { self.world.trace.sink = { sink($0.line) } }
-        self.world.afterEvent = { [unowned self] in self.watch.lookAfterEvent() }
+        self.world.afterEvent = { [unowned self] in
+            self.watch.lookAfterEvent()
+            self.mirror?.lookAfterEvent()
+        }
     }
 
     private func addStorage() {
@@ -120,7 +128,17 @@ package final class SimulationRun {
     package var workloadNames: Set<String> { Set(self.workloads.map(\.name) + self.storageKinds) }
 
     /// Runs the simulation to its end.
-    package func run() -> Outcome { self.run(playing: nil) }
+    package func run() -> Outcome {
+        guard self.mirror != nil else { return self.run(playing: nil) }
+        return CapturedTasks.with { [unowned self] job in
+            self.jobs.append(job)
+            self.world.schedule(outsideOfHosts: { [unowned self] in self.jobs.removeFirst()() }, after: .zero)
+        } body: {
+            // Tasks end by themselves once their processes have ended.
+            defer { while !self.jobs.isEmpty { self.jobs.removeFirst()() } }
+            return self.run(playing: nil)
+        }
+    }
 
     /// Runs the simulation with a script at the start of its faulty phase.
     func run(script: (Scenario) -> Void) -> Outcome {
@@ -144,6 +162,7 @@ package final class SimulationRun {
         self.world.afterEvent = nil
         self.context.close()
         self.cluster.close()
+        self.mirror?.close()
     }
 
     private func live(_ script: ((Scenario) -> Void)?) -> Verdict? {

@@ -22,10 +22,11 @@ package final class SimulatedClient {
         self.runtime = ClientRuntime(loop: loop, network: host.sockets)
     }
 
-    /// Creates a connection to the cluster.
-    package func makeCluster() -> ClusterClient {
+    /// Creates a connection to a cluster, by default that of the simulation.
+    package func makeCluster(of cluster: SimulatedCluster? = nil) -> ClusterClient {
+        let servers = (cluster ?? self.context.cluster).bootstrap
         var configuration = ClientConfiguration(
-            bootstrapServers: self.context.cluster.bootstrap.map { BootstrapServer(host: $0.host, port: $0.port) })
+            bootstrapServers: servers.map { BootstrapServer(host: $0.host, port: $0.port) })
         configuration.clientID = self.machine.name
         configuration.requestTimeout = .seconds(5)
         configuration.metadataMaxAge = .seconds(20)

@@ -22,6 +22,12 @@ final class CopiedPartition: @unchecked Sendable {
     var isDiskBehind = false
     /// When it is looked at again, while it waits.
     var retryAt = Instant(nanoseconds: 0)
+    /// Its next pause while it waits for our log.
+    var pause = Interval.zero
+    /// When its leader is looked up again, and the pause before that.
+    private(set) var lookup = (at: Instant(nanoseconds: 0), pause: Interval.zero)
+    /// The route of the source's last answer.
+    var answeringRoute: Route?
     /// The last answer for it before its present route, or the start of the copy.
     var answeredAt: Timestamp
 
@@ -50,6 +56,14 @@ final class CopiedPartition: @unchecked Sendable {
 
     var isWanted: Bool { self.rules.link.state == .active && self.mirror.isFollowing && self.failure == nil }
 
+    /// One partition that the source keeps refusing must not flood it with lookups.
+    func delayLookup(now: Instant) {
+        let pause = min(max(self.lookup.pause + self.lookup.pause, .milliseconds(10)), .seconds(2))
+        self.lookup = (now + pause, pause)
+    }
+
+    func works() { self.lookup.pause = .zero }
+
     /// Notes what is committed, and follows the source's start.
     ///
     /// - Parameter confirmedAt: the last response of the source's leader.
@@ -75,7 +89,7 @@ final class CopiedPartition: @unchecked Sendable {
         progress.behindMilliseconds = max(0, time - self.machine.currency.currentAt)
         progress.safeSince = self.machine.currency.safeSince
         progress.skippedCount = self.machine.skippedCount
-        progress.problem = self.isWanted ? self.problem : nil
+        progress.problem = self.isWanted ? self.problem : self.failure.map { MirrorProblem($0) }
         return progress
     }
 }

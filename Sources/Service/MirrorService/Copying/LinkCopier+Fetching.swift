@@ -22,7 +22,7 @@ extension LinkCopier {
     private static let tailReadsMax = 32
     /// How often a source is asked for its first offsets if its fetches lack them.
     private static let startInterval = Interval.seconds(10)
-    /// A source without leader epochs may change its leader and back unseen while a partition is not fetched for this long.
+    /// A source without topic ids may replace a log unseen while its partition is not fetched for this long.
     private static let unwatchedMillisecondsMax: Int64 = 5000
 
     /// Does all that is due, and sets the timer for the rest.
@@ -64,7 +64,7 @@ extension LinkCopier {
             copy.problem = copy.log.map { MirrorProblem("our partition takes no records: \($0.refusal)") }
             return self.wait(copy, for: Self.refusalPause)
         }
-        if !route.isAnswered, route.leaderEpoch < 0,
+        if !route.isAnswered, route.topicID == .zero,
             self.loop.clock.wall - copy.answeredAt > Self.unwatchedMillisecondsMax,
             copy.machine.phase == .copying
         {
@@ -77,7 +77,8 @@ extension LinkCopier {
         case .verifying, .probing, .copying:
             guard copy.window.isOpen(endOffset: log.bounds.endOffset, committed: log.highWatermark, now: self.loop.now),
                 !copy.isDiskBehind
-            else { return self.wait(copy, for: Self.shortWait) }
+            else { return self.waitForOurLog(copy) }
+            copy.pause = .zero
             position = SourceSession.Position(
                 offset: copy.machine.position, leaderEpoch: route.leaderEpoch, fragmentSize: copy.machine.fragmentSize)
         }
@@ -88,6 +89,11 @@ extension LinkCopier {
         self.waiting.insert(copy.name)
     }
 
+    private func waitForOurLog(_ copy: CopiedPartition) {
+        copy.pause = min(max(copy.pause + copy.pause, Self.shortWait), Self.refusalPause)
+        self.wait(copy, for: copy.pause)
+    }
+
     /// Reads the last batch of our log like a consumer, because it may be in the object store.
     private func readTail(of copy: CopiedPartition, _ log: MirroredLog) {
         let end = log.bounds.endOffset
@@ -96,9 +102,8 @@ extension LinkCopier {
             return self.wait(copy, for: .zero)
         }
         guard !copy.isReadingTail else { return }
-        guard log.highWatermark == end, self.tailReadCount < Self.tailReadsMax else {
-            return self.wait(copy, for: Self.shortWait)
-        }
+        guard log.highWatermark == end else { return self.waitForOurLog(copy) }
+        guard self.tailReadCount < Self.tailReadsMax else { return self.tailQueue.append(copy.name) }
         (copy.isReadingTail, self.tailReadCount) = (true, self.tailReadCount + 1)
         var request = FetchRequest(copy.name, id: copy.partition.id.topicID, from: end - 1, bytesMax: 1)
         (request.maxWaitMs, request.minBytes) = (Int32(Self.waitMax.milliseconds), 1)
@@ -106,17 +111,23 @@ extension LinkCopier {
         client.ask(request, of: .broker(self.services.localID), deadline: deadline) { [weak self] result in
             guard let self else { return }
             (copy.isReadingTail, self.tailReadCount) = (false, self.tailReadCount - 1)
+            defer {
+                while self.tailReadCount < Self.tailReadsMax, let next = self.tailQueue.popLast() {
+                    if let waiting = self.copies[next] { self.offer(waiting) }
+                }
+                if self.tailReadCount == 0 { self.drive() }
+            }
             guard self.copies[copy.name] === copy else { return }
             do {
-                let bytes = try result.get().responses.first?.partitions.first?.bytes ?? .empty
-                let tail = try RecordPrint.tail(of: bytes, scratch: self.scratch)
+                let data = try result.get().responses.first?.partitions.first
+                if let code = data?.errorCode, code != .noError { throw MirrorProblem("\(code)") }
+                let tail = try RecordPrint.tail(of: data?.bytes ?? .empty, scratch: self.scratch)
                 if let tail { copy.machine.prepared(endOffset: end, tail: tail) }
             } catch {
                 copy.problem = MirrorProblem("the end of our log cannot be read: \(error)")
             }
             guard copy.route != nil else { return }
             self.wait(copy, for: copy.machine.phase == .preparing ? Self.refusalPause : .zero)
-            if self.tailReadCount == 0 { self.drive() }
         }
     }
 
@@ -196,6 +207,7 @@ extension LinkCopier {
                 }
                 // What was known of it has held until the response before this one.
                 self.settle(copy)
+                copy.answeringRoute = copy.route
                 let answer = SourceAnswer(
                     error: data.errorCode, highWatermark: data.highWatermark, logStartOffset: data.logStartOffset,
                     records: records)
@@ -215,14 +227,20 @@ extension LinkCopier {
         }
         // Later versions are those of brokers whose logs never end in a gap.
         guard byteCount == 0, version <= 16 else { return }
-        for copy in line.stalled.sorted().compactMap({ line.copies[$0] }) {
+        // The response says nothing about a partition that has left the session.
+        for copy in line.stalled.sorted().compactMap({ line.copies[$0] }) where copy.route?.isAnswered == true {
             self.perform(copy.machine.sourceIsEmpty(copy.rules, now: now, time: time), copy, line)
         }
     }
 
     private func perform(_ action: PartitionCopy.Action, _ copy: CopiedPartition, _ line: SourceLine) {
         switch action {
-        case .none: self.routeWorks()
+        case .none:
+            self.routeWorks()
+            if copy.machine.phase == .copying, copy.machine.sourceEnd == copy.machine.endOffset { copy.works() }
+        case .reread(let reason):
+            copy.problem = MirrorProblem(reason)
+            return self.unroute(copy)
         case .append(let batches): self.append(batches, to: copy)
         case .reroute(let code):
             copy.problem = MirrorProblem(code)
@@ -244,9 +262,11 @@ extension LinkCopier {
         self.services.storageWork.follow(reply, of: partition)
         guard reply.error == .noError else {
             copy.problem = MirrorProblem("our partition takes no records: \(reply.error)")
-            return self.unroute(copy)
+            // Our log is as it was, so the same position is fetched again.
+            return reply.error == .notEnoughReplicas ? () : self.unroute(copy)
         }
         self.routeWorks()
+        copy.works()
         copy.machine.appended(batches, time: time)
         copy.window.appended(batches.bytes.count)
         copy.isDiskBehind = self.services.storageWork.isDiskBehind(reply.cachedByteCount)

@@ -19,8 +19,8 @@ struct CopyServices: Sendable {
     let files: SourceFiles
     let storageWork: StorageWork
     let log: Logger
-    /// Asks the controller to fail topics. The copier repeats that until the metadata shows it.
-    let fail: @Sendable ([MovedTopic], MirrorLink) -> Void
+    /// See `Mirrors.fail`. The copier repeats the verdicts until the metadata shows them.
+    let fail: @Sendable ([CopyVerdict], MirrorLink, _ refuted: @escaping @Sendable ([CopyVerdict]) -> Void) -> Void
 }
 
 /// Copies the partitions of one link that this broker leads. This file finds their leaders at the source, and
@@ -38,6 +38,8 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
     /// The partitions with a route that wait for their `retryAt`.
     var waiting: Set<TopicPartition> = []
     var tailReadCount = 0
+    /// The partitions that wait for one of those reads to end.
+    var tailQueue: [TopicPartition] = []
     var throttle = ByteRateLimit()
     var throttledUntil = Instant(nanoseconds: 0)
     var copied = (bytes: Int64(0), records: Int64(0))
@@ -116,7 +118,9 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         }
         if self.fileReadAt.map({ now - $0 >= Self.fileInterval }) ?? true { self.readFile() }
         for node in self.lines.keys.sorted() {
-            guard let since = self.lines[node]?.closedSince, now - since >= Self.routePauseMax else { continue }
+            guard let since = self.lines[node]?.closedSince, now - since >= Self.routePauseMax,
+                self.source?.channel(to: node) == nil
+            else { continue }
             self.noteUnreachable(node, isLasting: now - since >= Self.connectPatience)
         }
         self.drive()
@@ -140,15 +144,19 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
     func account(_ report: MirrorReport) {
         self.rates.sample(
             bytes: self.copied.bytes, lag: MirrorLag(report.partitions).lastKnownRecords, now: self.loop.now)
-        var failed: [TopicID: MovedTopic] = [:]
-        for copy in self.copies.values.filter({ $0.failure != nil && $0.mirror.isFollowing }).sorted(by: {
-            $0.name > $1.name
-        }) {
-            let id = copy.partition.id
-            failed[id.topicID] = MovedTopic(
-                id.topicID, .fail(reason: "partition \(id.partition): \(copy.failure ?? "")"))
+        let verdicts = self.copies.values.compactMap(CopyVerdict.init).sorted { $0.id < $1.id }
+        guard !verdicts.isEmpty else { return }
+        self.services.fail(verdicts, self.link) { refuted in
+            self.loop.execute {
+                for verdict in refuted {
+                    guard let copy = self.copies[verdict.name], CopyVerdict(copy) == verdict else { continue }
+                    self.remove(copy.name)
+                    self.lead(copy.partition, in: copy.rules.leaderEpoch, mirror: copy.mirror)
+                }
+                // Its broker may be the one that is behind.
+                if !refuted.isEmpty { self.disconnect() }
+            }
         }
-        if !failed.isEmpty { self.services.fail(failed.values.sorted { $0.id < $1.id }, self.link) }
     }
 
     @discardableResult
@@ -211,6 +219,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         copy.machine.restart()
         self.waiting.remove(copy.name)
         self.unrouted.insert(copy.name)
+        self.routing.nextAt = min(self.routing.nextAt, self.loop.now + self.routing.pause)
     }
 
     /// The leaders of a line without a connection may have changed, so they are looked up again.
@@ -230,9 +239,13 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         guard let source = self.source, !self.unrouted.isEmpty, !self.routing.isUnderWay else { return nil }
         let now = self.loop.now
         guard now >= self.routing.nextAt else { return self.routing.nextAt }
-        let topics = Set(self.unrouted.lazy.filter { self.copies[$0]?.isWanted == true }.map(\.topic))
-        self.routing.nextAt = now + Self.routePauseMax
-        guard !topics.isEmpty else { return nil }
+        let wanted = self.unrouted.compactMap { self.copies[$0] }.filter(\.isWanted)
+        let topics = Set(wanted.lazy.filter { $0.lookup.at <= now }.map(\.name.topic))
+        guard !topics.isEmpty else {
+            let soonest = wanted.map(\.lookup.at).min()
+            self.routing.nextAt = soonest ?? now + Self.routePauseMax
+            return soonest
+        }
         self.routing.isUnderWay = true
         source.ask(MetadataRequest(describing: topics.sorted()), of: .anyBroker, deadline: now + Self.connectPatience) {
             [weak self, weak source] result in
@@ -262,10 +275,12 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         guard self.problem == nil else { return }
         source.learn(Array(metadata.brokers.values))
         for name in self.unrouted.sorted() where topics.contains(name.topic) {
-            guard let copy = self.copies[name], copy.isWanted else { continue }
+            guard let copy = self.copies[name], copy.isWanted, copy.lookup.at <= self.loop.now else { continue }
+            copy.delayLookup(now: self.loop.now)
             let id = metadata.topics[name.topic]?.id ?? .zero
             guard copy.mirror.mayBeCopy(of: id) else {
-                copy.machine.fail(TopicPlan.createdAgain)
+                // The keeper fails the topic.
+                copy.problem = MirrorProblem(TopicPlan.createdAgain)
                 self.unroute(copy)
                 continue
             }

@@ -10,10 +10,10 @@ package final class Cutovers: Sendable {
     /// By the id of the link.
     private let promotions = Mutex<[Int64: Promotion]>([:])
 
-    /// How long one request waits for the end of a promotion.
-    private static let requestWait = Interval.seconds(2)
-
     package init(_ mirrors: Mirrors) { self.mirrors = mirrors }
+
+    /// Whether this broker runs a promotion of the link.
+    package func isPromoting(_ link: MirrorLink) -> Bool { self.promotions.withLock { $0[link.id]?.isWanted == true } }
 
     /// Begins a promotion, or continues the one that this broker runs. Returns after a short time.
     package func promote(_ link: MirrorLink, _ request: Promotion.Request) async throws(MirrorRefusal)
@@ -29,9 +29,7 @@ package final class Cutovers: Sendable {
             throw MirrorRefusal(
                 .policyViolation, "another promotion of this mirror is under way; it ends 30 s after its command")
         }
-        let deadline = self.mirrors.now + Self.requestWait
-        await self.mirrors.wait { promotion.progress.isOver || self.mirrors.now >= deadline }
-        let progress = promotion.progress
+        let progress = await promotion.poll()
         if progress.isOver { self.promotions.withLock { if $0[link.id] === promotion { $0[link.id] = nil } } }
         return progress
     }
@@ -45,28 +43,30 @@ package final class Cutovers: Sendable {
     }
 
     /// Makes topics writable without the source.
-    package func failOver(_ topics: [MirrorStatus.Topic], of link: MirrorLink, endsLink: Bool)
+    package func failOver(_ topics: [MirrorStatus.Topic], of link: MirrorLink, patterns: [String]?)
         async throws(MirrorRefusal)
     {
         let moves = topics.map { MovedTopic($0.id, .failOver) }
-        _ = try await self.mirrors.release(moves, of: link, endsLink: endsLink)
+        _ = try await self.mirrors.release(moves, of: link, patterns: patterns)
     }
 }
 
 extension Mirrors {
     /// Promotes topics, and waits until their leaders take writes. Returns the topics that are not promoted.
     ///
-    /// - Parameter endsLink: whether the link then stops copying new topics too.
-    func release(_ moves: [MovedTopic], of link: MirrorLink, endsLink: Bool) async throws(MirrorRefusal) -> [TopicID:
+    /// - Parameter patterns: the link copies no new topics with such names afterwards. Nil ends the link.
+    func release(_ moves: [MovedTopic], of link: MirrorLink, patterns: [String]?) async throws(MirrorRefusal)
+        -> [TopicID:
         MirrorRefusal]
     {
         let refused = try await self.move(moves, of: link)
         let promoted = Set(moves.map(\.id)).subtracting(refused.keys)
-        if endsLink, refused.isEmpty, let current = MirrorLink.named(link.name, in: self.image), current.id == link.id {
-            var ended = current
-            ended.state = .ended
+        if refused.isEmpty, let current = MirrorLink.with(id: link.id, in: self.image) {
+            var rest = current
+            rest.excludedTopics += (patterns ?? []).filter { !current.excludedTopics.contains($0) }
+            if patterns == nil { rest.state = .ended }
             do {
-                try await self.commit(.replace(current, by: ended))
+                try await self.commit(.replace(current, by: rest))
             } catch {
                 throw MirrorRefusal(
                     error.code, "the topics are writable, but the mirror goes on: \(error); repeat the command")

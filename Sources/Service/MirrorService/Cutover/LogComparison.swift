@@ -11,7 +11,7 @@ struct LogComparison: Sendable {
     let link: MirrorLink
     let clients: LinkClients
     let partition: TopicPartition
-    let offsets: Range<Offset>
+    let endOffset: Offset
     let isCompacted: Bool
     /// Whether anyone still waits for the result.
     let isWanted: @Sendable () -> Bool
@@ -20,23 +20,46 @@ struct LogComparison: Sendable {
     /// How long a side may return nothing.
     private static let patience = Interval.seconds(30)
 
+    /// Retention has deleted records while they were compared.
+    private struct Overtaken: Error {}
+
+    private static let attemptsMax = 5
+
     /// Nil if they are equal.
     func difference() async -> String? {
-        async let source = self.digest(self.clients.source, producer: self.link.producerID)
-        async let ours = self.digest(self.clients.ours) { $0 }
-        do {
-            return try await ours.difference(from: source)
-        } catch {
-            return "its records cannot be compared: \(error)"
+        for _ in 0..<Self.attemptsMax {
+            do {
+                let start = try await self.sourceStart()
+                async let source = self.digest(self.clients.source, from: start, producer: self.link.producerID)
+                async let ours = self.digest(self.clients.ours, from: start) { $0 }
+                return try await ours.difference(from: source)
+            } catch is Overtaken {
+                continue
+            } catch {
+                return "its records cannot be compared: \(error)"
+            }
         }
+        return "its first records are missing on one side, or are deleted faster than they can be compared"
     }
 
-    private func digest(_ admin: Admin, producer: (ProducerID) -> ProducerID) async throws -> LogDigest {
+    private func sourceStart() async throws -> Offset {
+        let admin = self.clients.source
+        let request = ListOffsetsRequest(.start, of: [(self.partition, .unknown)])
+        guard let leader = try await admin.leaders(of: [self.partition])[self.partition], leader != .none,
+            let start = try await admin.cluster.request(request, to: .broker(leader), timeout: admin.timeout).offsets[
+                self.partition]
+        else { throw MirrorProblem("the source does not tell its start") }
+        return start
+    }
+
+    private func digest(_ admin: Admin, from start: Offset, producer: (ProducerID) -> ProducerID) async throws
+        -> LogDigest
+    {
         var digest = LogDigest(isCompacted: self.isCompacted)
         let scratch = CompressionScratch()
-        var (position, bytesMax, leader) = (self.offsets.lowerBound, Self.bytesMax, NodeID.none)
+        var (position, bytesMax, leader) = (start, Self.bytesMax, NodeID.none)
         var deadline = admin.cluster.now + Self.patience
-        while position < self.offsets.upperBound {
+        while position < self.endOffset {
             guard self.isWanted(), !digest.isFull else {
                 throw MirrorProblem(
                     digest.isFull ? "it has more than \(LogDigest.keysMax) keys" : "its command has ended")
@@ -55,7 +78,8 @@ struct LogComparison: Sendable {
                 (position, deadline) = (next, admin.cluster.now + Self.patience)
                 continue
             }
-            guard admin.cluster.now < deadline, data?.errorCode != .offsetOutOfRange else {
+            guard data?.errorCode != .offsetOutOfRange else { throw Overtaken() }
+            guard admin.cluster.now < deadline else {
                 // A log that ends in a gap has nothing more to compare.
                 if data?.errorCode == .noError, self.isCompacted { break }
                 throw MirrorProblem(
@@ -84,7 +108,7 @@ struct LogComparison: Sendable {
             let control = batch.header.isControl ? try records.next()?.key.flatMap { ControlRecordType(key: $0) } : nil
             guard filter.accepts(batch.header, control: control) else { continue }
             while let record = try records.next() {
-                guard record.offset >= position, record.offset < self.offsets.upperBound else { continue }
+                guard record.offset >= position, record.offset < self.endOffset else { continue }
                 digest.add(record, producer: producer(batch.header.producerID))
             }
         }

@@ -40,26 +40,38 @@ package final class Promotion: Sendable {
     let request: Request
     private let link: MirrorLink
     private let mirrors: Mirrors
-    private let state: Mutex<(progress: Progress, askedAt: Instant, renewedAt: Instant?)>
+    private let state: Mutex<State>
+
+    private struct State {
+        var progress = Progress()
+        var askedAt: Instant
+        var renewedAt: Instant?
+        /// Whether it waits for another request, which shows that its command has not been interrupted.
+        var needsRequest = false
+    }
 
     private static let lookPause = Interval.milliseconds(500)
     private static let renewal = Interval.milliseconds(LinkKeeper.promotionMillisecondsMax / 3)
     /// It gives up after this time without a request.
     private static let attentionSpan = Interval.seconds(30)
+    /// How long one request waits for the end.
+    private static let requestWait = Interval.seconds(2)
     private static let partitionsAtOnce = 4
 
     init(_ request: Request, of link: MirrorLink, mirrors: Mirrors) {
         (self.request, self.link, self.mirrors) = (request, link, mirrors)
-        self.state = Mutex((Progress(), mirrors.now, nil))
+        self.state = Mutex(State(askedAt: mirrors.now))
         Task { await self.run() }
     }
 
-    /// Counts as asking.
-    var progress: Progress {
-        self.state.withLock { state in
-            state.askedAt = self.mirrors.now
-            return state.progress
+    /// Answers a request, after a short time at most.
+    func poll() async -> Progress {
+        let now = self.mirrors.now
+        self.state.withLock { ($0.askedAt, $0.needsRequest) = (now, false) }
+        await self.mirrors.wait {
+            self.state.withLock { $0.progress.isOver || $0.needsRequest } || self.mirrors.now - now >= Self.requestWait
         }
+        return self.state.withLock { $0.progress }
     }
 
     var isWanted: Bool { self.mirrors.now - self.state.withLock { $0.askedAt } < Self.attentionSpan }
@@ -92,8 +104,8 @@ package final class Promotion: Sendable {
     private func promote(_ clients: LinkClients) async throws -> [Difference] {
         var check = PromotionCheck()
         let deadline = self.mirrors.now + self.request.patience + PromotionCheck.stillness
-        // The ends at which everything was compared. They must still hold afterwards.
-        var compared: [String: Int64]?
+        // The ends at which the records were compared, and everything else was copied. They must still hold afterwards.
+        var (verified, copied): ([String: Int64]?, [String: Int64]?)
         while true {
             let topics = Cutovers.topics(self.request.topics, in: await self.mirrors.status(of: self.link))
             let failed = topics.compactMap { topic in
@@ -101,16 +113,23 @@ package final class Promotion: Sendable {
             }
             guard failed.isEmpty else { return failed }
             try await self.hold(topics)
-            let differences = await self.look(at: topics, with: &check, clients)
-            self.update { ($0.step, $0.topics, $0.differences) = (.waiting, topics.map(\.name), differences) }
+            var differences = await self.look(at: topics, with: &check, clients)
             let ends = Dictionary(topics.map { ($0.name, check.sumOfEnds(of: $0.name)) }) { $1 }
-            if differences.isEmpty, ends == compared { return try await self.finish(topics, ends: ends) }
+            if differences.isEmpty, ends == copied { return try await self.finish(topics, ends: ends) }
+            if differences.isEmpty, self.request.verifiesAll, ends != verified {
+                differences = try await self.verify(topics, clients)
+                guard differences.isEmpty else { return differences }
+                verified = ends
+            }
+            if differences.isEmpty { differences = await self.copyTheRest(of: topics, clients) }
+            self.update { ($0.step, $0.topics, $0.differences) = (.waiting, topics.map(\.name), differences) }
+            copied = differences.isEmpty ? ends : nil
             if differences.isEmpty {
-                let found = try await self.compare(topics, clients)
-                guard found.isEmpty else { return found }
-                compared = ends
+                self.state.withLock { $0.needsRequest = true }
+                guard await self.mirrors.wait(until: { self.state.withLock { !$0.needsRequest } }) else {
+                    return [Difference(nil, nil, "the command of the promotion has ended")]
+                }
             } else {
-                compared = nil
                 guard self.mirrors.now < deadline, self.isWanted, await self.mirrors.pause(for: Self.lookPause) else {
                     return differences
                 }
@@ -136,24 +155,28 @@ package final class Promotion: Sendable {
         do {
             let source = try await clients.describeSource(topics.map(\.name), of: self.link)
             let ends = await clients.source.offsets(.end, of: topics.compactMap { source.topics[$0.name] })
-            return check.differences(topics, source: ends, now: self.mirrors.now)
+            let differences = check.differences(topics, source: ends, now: self.mirrors.now)
+            guard differences.isEmpty else { return differences }
+            let views = try await clients.viewsOfAllBrokers(topics.map(\.name), of: self.link)
+            func leaders(_ topic: String, _ view: ClientMetadata) -> [NodeID]? {
+                view.topics[topic]?.partitions.map(\.leader)
+            }
+            return topics.filter { topic in views.contains { leaders(topic.name, $0) != leaders(topic.name, source) } }
+                .map { Difference($0.name, nil, "the source's brokers disagree about its leaders") }
         } catch {
             check = PromotionCheck()
             return [Difference(nil, nil, error.text)]
         }
     }
 
-    /// Compares the records if that was asked for, and copies everything else once more.
-    private func compare(_ topics: [MirrorStatus.Topic], _ clients: LinkClients) async throws -> [Difference] {
-        if self.request.verifiesAll, case let differences = try await self.verify(topics, clients), !differences.isEmpty
-        {
-            return differences
-        }
-        guard let link = MirrorLink.named(self.link.name, in: self.mirrors.image) else { return [] }
+    /// Copies topics, configs and offsets once more.
+    private func copyTheRest(of topics: [MirrorStatus.Topic], _ clients: LinkClients) async -> [Difference] {
+        guard let link = MirrorLink.with(id: self.link.id, in: self.mirrors.image) else { return [] }
         var round = LinkRound(.whole, of: link, self.mirrors, clients)
+        round.promoted = Set(topics.map(\.name))
         await round.run()
         self.update { [report = round.report] in $0.round = report }
-        if let problem = round.report.problem { throw problem }
+        if let problem = round.report.problem { return [Difference(nil, nil, problem.text)] }
         let created = round.report.createdTopics
         await self.mirrors.wait { created.allSatisfy { self.mirrors.image.topicIDs[$0] != nil } }
         let isChosen = LinkRound.matcher(self.request.topics ?? [".*"])
@@ -165,15 +188,13 @@ package final class Promotion: Sendable {
     }
 
     private func verify(_ topics: [MirrorStatus.Topic], _ clients: LinkClients) async throws -> [Difference] {
-        let source = try await clients.describeSource(topics.map(\.name), of: self.link)
-        let starts = await clients.source.offsets(.start, of: topics.compactMap { source.topics[$0.name] })
         let policies = try await clients.ours.setting("cleanup.policy", of: topics.map(\.name))
         let comparisons = topics.flatMap { topic in
-            zip(topic.partitions.compactMap(\.self), starts[topic.name] ?? []).map { ours, start in
+            topic.partitions.compactMap(\.self).map { ours in
                 LogComparison(
                     link: self.link, clients: clients,
                     partition: TopicPartition(topic: topic.name, partition: ours.id.partition),
-                    offsets: min(start ?? ours.logStartOffset, ours.highWatermark)..<ours.highWatermark,
+                    endOffset: ours.highWatermark,
                     isCompacted: policies[topic.name]?.contains("compact") == true
                 ) { self.isWanted }
             }
@@ -187,8 +208,11 @@ package final class Promotion: Sendable {
             }
         }
         var differences: [Difference] = []
-        for start in stride(from: 0, to: comparisons.count, by: Self.partitionsAtOnce) {
-            let part = comparisons[start...].prefix(Self.partitionsAtOnce)
+        var rest = comparisons[...]
+        while !rest.isEmpty {
+            // A compacted partition takes memory for all its keys.
+            let part = rest.prefix(max(1, rest.prefix(Self.partitionsAtOnce).prefix { !$0.isCompacted }.count))
+            rest = rest.dropFirst(part.count)
             for (comparison, reason) in zip(part, await part.concurrentMap { await $0.difference() }) {
                 guard let reason else { continue }
                 differences.append(Difference(comparison.partition.topic, comparison.partition.partition, reason))
@@ -201,9 +225,8 @@ package final class Promotion: Sendable {
     }
 
     private func finish(_ topics: [MirrorStatus.Topic], ends: [String: Int64]) async throws -> [Difference] {
-        guard self.isWanted else { return [Difference(nil, nil, "the command of the promotion has ended")] }
         let moves = topics.map { MovedTopic($0.id, .promote(ends: ends[$0.name] ?? 0)) }
-        let refused = try await self.mirrors.release(moves, of: self.link, endsLink: self.request.topics == nil)
+        let refused = try await self.mirrors.release(moves, of: self.link, patterns: self.request.topics)
         return topics.compactMap { topic in refused[topic.id].map { Difference(topic.name, nil, $0.description) } }
     }
 }

@@ -40,9 +40,9 @@ final class LinkKeeper: Sendable {
 
     private func run() async {
         var memory = LinkRound.Memory()
-        await self.mirrors.wait { MirrorLink.all(in: self.mirrors.image).contains { $0.id == self.id } }
+        await self.mirrors.wait { MirrorLink.with(id: self.id, in: self.mirrors.image) != nil }
         repeat {
-            guard let link = MirrorLink.all(in: self.mirrors.image).first(where: { $0.id == self.id }) else { continue }
+            guard let link = MirrorLink.with(id: self.id, in: self.mirrors.image) else { continue }
             await self.endAbandonedPromotions(of: link)
             let report = await self.round(of: link, &memory)
             for topic in report?.createdTopics ?? [] {

@@ -14,7 +14,12 @@ extension LinkRound {
         var ends: [TopicPartition: Offset] = [:]
         // The last round of a promotion must not be overtaken by a periodic one that has read older offsets.
         let states: Set<MirrorTopic.State> = self.kind == .periodic ? [.mirroring] : [.mirroring, .promoting]
-        for topic in status.topics where states.contains(topic.mirror.state) {
+        for topic in status.topics
+        where states.contains(topic.mirror.state) && self.promoted?.contains(topic.name) != false {
+            if self.kind == .whole, !topic.partitions.allSatisfy({ $0?.isVerified == true }) {
+                let reason = "it is not compared with the source yet, so the offsets of groups wait"
+                self.report.omissions.append(Omission(.topic, topic.name, reason, isFault: true))
+            }
             for partition in topic.partitions.compactMap(\.self) where partition.isVerified {
                 ends[TopicPartition(topic: topic.name, partition: partition.id.partition)] = partition.highWatermark
             }
@@ -25,7 +30,8 @@ extension LinkRound {
             }
         }
         guard !ends.isEmpty, !self.link.groups.isEmpty else { return }
-        let copier = GroupCopier(clients: self.clients, mirrors: self.mirrors, ends: ends, states: states)
+        let copier = GroupCopier(
+            clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil)
         let groups = await self.listGroups(on: source.brokers.keys.sorted())
         for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
             let part = groups[start...].prefix(Self.groupsAtOnce)
@@ -83,6 +89,8 @@ private struct GroupCopier: Sendable {
     let ends: [TopicPartition: Offset]
     /// Those in which a topic takes offsets.
     let states: Set<MirrorTopic.State>
+    /// Whether the topics are about to be promoted, after which no offset is copied.
+    let isLast: Bool
 
     enum Outcome: Sendable {
         /// It has no offset for a mirrored partition.
@@ -106,16 +114,35 @@ private struct GroupCopier: Sendable {
             side = "this cluster"
             let copy = GroupCopy(source: source, ours: try await self.ownPositions(of: group.id), ends: self.ends)
             guard try await self.commit(copy.commits, of: group.id) else {
-                return omitted("it has members here, which keep their offsets; the source's are further")
+                return omitted(
+                    "it has members here, which keep their offsets; the source's are further", isFault: kind == .whole)
             }
-            if kind == .whole, !["", "empty", "dead"].contains(group.state.lowercased()) {
-                return omitted("it still has members at the source, so its offsets may move on")
+            side = "the source"
+            if kind == .whole, try await self.hasMembers(found) {
+                let isBehind = source.contains { self.ends[$0.key] ?? 0 > max($0.value.offset, 0) }
+                return omitted(
+                    "it still has members at the source, so its offsets may move on", isFault: self.isLast && isBehind)
             }
-            if let name = copy.clamped { return omitted("its offset in \(name) is beyond what is copied yet") }
+            if let name = copy.clamped {
+                // At a promotion, the offset is beyond the source's end too.
+                return omitted(
+                    "its offset in \(name) is beyond what is copied yet", isFault: kind == .whole && !self.isLast)
+            }
             return copy.ahead.map { omitted("its offset in \($0) is further here, and stays") } ?? .equal
         } catch {
             return omitted("\(side): \(error)", isFault: true)
         }
+    }
+
+    private func hasMembers(_ group: SourceGroup) async throws(ClientError) -> Bool {
+        // Before Kafka 2.6, the list of groups lacks their states.
+        guard group.listed.state.isEmpty else { return !["empty", "dead"].contains(group.listed.state.lowercased()) }
+        var request = DescribeGroupsRequest()
+        request.groups = [group.listed.id]
+        return try await self.clients.source.cluster.request(
+            request, to: .broker(group.coordinator), timeout: Mirrors.timeout
+        )
+        .groups.contains { !$0.members.isEmpty }
     }
 
     private func positions(of group: SourceGroup) async throws(ClientError) -> [TopicPartition: GroupPosition] {

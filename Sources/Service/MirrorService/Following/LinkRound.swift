@@ -31,6 +31,8 @@ struct LinkRound {
     let mirrors: Mirrors
     let clients: LinkClients
     var memory = Memory()
+    /// The topics of a promotion. Only their offsets are copied then.
+    var promoted: Set<String>?
     var report = RoundReport()
     /// In a dry run, the groups that have offsets for the new topics.
     var foundGroups: [String] = []
@@ -74,12 +76,8 @@ struct LinkRound {
     // MARK: - Topics
 
     private mutating func copyTopics(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
-        let (isIncluded, isExcluded) = (Self.matcher(self.link.topics), Self.matcher(self.link.excludedTopics))
-        let topics = source.topics.values.map {
-            SourceTopic(name: $0.name, id: $0.id, isInternal: $0.isInternal, partitionCount: $0.partitions.count)
-        }
         let image = self.mirrors.image
-        let plan = TopicPlan(self.link, source: topics, image: image) { isIncluded($0) && !isExcluded($0) }
+        let plan = TopicPlan(self.link, source: source.sourceTopics, image: image, isChosen: self.isChosen)
         self.report.omissions += plan.omissions
         let unreadable = Set(try await self.clients.source.unreadable(among: plan.new.map(\.name)))
         self.report.omissions += unreadable.map {
@@ -102,7 +100,21 @@ struct LinkRound {
         }
         try await self.follow(self.newTopics.map { FollowedTopic($0, configs: configs?[$0.name]) } + changed)
         let failures = self.memory.absences.failures(in: plan, now: self.mirrors.now)
-        _ = try await self.mirrors.move(failures, of: self.link)
+        guard !failures.isEmpty else { return }
+        let names = failures.compactMap { image.topic(id: $0.id)?.name }
+        let plans = try await self.clients.viewsOfAllBrokers(names, of: self.link).map {
+            TopicPlan(self.link, source: $0.sourceTopics, image: image) { _ in false }
+        }
+        let certain = failures.filter { topic in
+            plans.allSatisfy { $0.absent[topic.id] ?? $0.replaced[topic.id] != nil }
+        }
+        _ = try await self.mirrors.move(certain, of: self.link)
+    }
+
+    /// Whether the link's patterns select a topic.
+    private var isChosen: (String) -> Bool {
+        let (isIncluded, isExcluded) = (Self.matcher(self.link.topics), Self.matcher(self.link.excludedTopics))
+        return { isIncluded($0) && !isExcluded($0) }
     }
 
     /// - Parameter mirrored: in ascending order.
@@ -189,14 +201,12 @@ struct LinkRound {
                 ? "the source has none, or cannot tell them" : "the source's user lacks Describe on the cluster"
             return self.report.omissions.append(Omission(.acl, "all", reason, isFault: !isAbsent))
         }
-        // These would let the source's administrators change this cluster.
-        let isCopied = { (entry: AccessControlEntry) in [.topic, .group, .transactionalID].contains(entry.resourceType)
-        }
-        self.report.omissions += entries.filter { !isCopied($0) }.map {
-            Omission(.acl, "\($0)", "only those of topics, groups and transactional ids are copied")
-        }
+        let copy = AccessCopy(
+            entries, of: self.link, new: self.newTopics.map(\.name), image: self.mirrors.image, isTopic: self.isChosen,
+            isGroup: Self.matcher(self.link.groups))
+        self.report.omissions += copy.omissions
         await self.findMissingUsers()
-        let copied = entries.filter(isCopied)
+        let copied = copy.entries
         guard self.kind != .dryRun, !self.link.hasGranted(copied, in: self.mirrors.image),
             case let refusal?? = try await self.mirrors.send(.grant(copied, link: self.link.id)).first
         else { return }
@@ -211,6 +221,14 @@ struct LinkRound {
             }
         } catch {
             self.report.omissions.append(Omission(.user, "all", "they cannot be compared: \(error)"))
+        }
+    }
+}
+
+extension ClientMetadata {
+    fileprivate var sourceTopics: [SourceTopic] {
+        self.topics.values.map {
+            SourceTopic(name: $0.name, id: $0.id, isInternal: $0.isInternal, partitionCount: $0.partitions.count)
         }
     }
 }

@@ -4,6 +4,7 @@ package import ClusterMetadata
 import EventLoop
 import KafkaClient
 import KafkaPrimitives
+import KafkaProtocol
 package import MirrorMetadata
 package import Mirroring
 import Networking
@@ -87,7 +88,7 @@ package struct Mirrors: Sendable {
         await self.wait {
             switch change {
             case .create(let link), .replace(_, let link): MirrorLink.named(link.name, in: self.image) == link
-            case .delete(let id): !MirrorLink.all(in: self.image).contains { $0.id == id }
+            case .delete(let id): MirrorLink.with(id: id, in: self.image) == nil
             case .follow, .move, .grant: true
             }
         }
@@ -167,6 +168,28 @@ struct LinkClients: Sendable {
         guard !metadata.brokers.isEmpty else { throw MirrorProblem("the source knows no brokers yet") }
         if let problem = MirrorProblem(otherClusterIn: metadata, link) { throw problem }
         return metadata
+    }
+
+    /// What each broker of the source says about some topics. One that is cut off from its cluster goes on answering with
+    /// old leaders and topics, so a failure or a promotion needs all of them.
+    func viewsOfAllBrokers(_ topics: [String], of link: MirrorLink) async throws(MirrorProblem) -> [ClientMetadata] {
+        let (first, cluster) = (try await self.describeSource(topics, of: link), self.source.cluster)
+        var views = [first]
+        for outcome in await self.source.onEach(
+            of: first.brokers.keys.sorted(),
+            { node throws(ClientError) in
+                try await cluster.request(
+                    MetadataRequest(describing: topics), to: .broker(node), timeout: Mirrors.timeout)
+            })
+        {
+            guard let response = outcome.value else {
+                throw MirrorProblem("broker \(outcome.subject) of the source does not answer")
+            }
+            var view = ClientMetadata()
+            view.apply(response)
+            views.append(view)
+        }
+        return views
     }
 }
 

@@ -12,7 +12,7 @@ import Networking
 
 /// The client file of a link, as it was read last.
 struct SourceFile: Sendable {
-    /// With the values of their variables.
+    /// With the values of their variables, and the bytes of the TLS stores.
     let values: [String: String]
     let configuration: ClientConfiguration
 }
@@ -45,21 +45,30 @@ struct SourceFiles: Sendable {
         let providers = ConfigProviders(file: self.bytes, environment: { getenv($0).map { String(cString: $0) } })
         let resolved = try providers.resolve(
             try PropertyFile.parse(try self.bytes(of: "\(self.directory)/\(name)"), file: name))
-        if let known, known.values == resolved.values { return known }
+        var values = resolved.values
+        for key in ["ssl.keystore.location", "ssl.truststore.location"] {
+            values[key] = try values[key].map { String(decoding: Base64.encode(try self.bytes(of: $0)), as: UTF8.self) }
+        }
+        if let known, known.values == values { return known }
         let properties = ClientProperties(resolved, file: name)
         guard let servers = properties["bootstrap.servers"] else {
             throw MirrorProblem("\(name) has no bootstrap.servers")
         }
         var configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(servers))
         configuration.clientID = properties["client.id"] ?? "apus-mirror"
-        configuration.login = try properties.login()
+        do {
+            configuration.login = try properties.login()
+        } catch  where "\(error)".contains("JAAS config") {
+            // The parser's message may have a part of the password, and callers of the API get this one.
+            throw MirrorProblem("\(name): sasl.jaas.config is malformed; quote its values, and end it with ';'")
+        }
         configuration.tls = try properties.tls().map { try TLSContextSource($0, side: .client) }
         configuration.file = name
         // Makes requests fail at once, with the cause, if the listener needs TLS or a login.
         configuration.notice = { _ in }
         configuration.refreshBackoff = .milliseconds(500)
         configuration.reconnectBackoff = ReconnectBackoff(initial: .milliseconds(50), maximum: .seconds(1))
-        return SourceFile(values: resolved.values, configuration: configuration)
+        return SourceFile(values: values, configuration: configuration)
     }
 
     private func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {

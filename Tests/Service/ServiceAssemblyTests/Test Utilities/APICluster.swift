@@ -12,10 +12,13 @@ import Testing
 final class APICluster {
     let world: World
     let cluster: SimulatedCluster
+    /// A cluster of the node 101, to which the client file `source.properties` leads.
+    let source: SimulatedCluster?
     /// The values that transcripts have kept, by their names.
     var captures: [String: String] = [:]
     private let client: SimulatedHost
     private let kafka: ClusterClient
+    private let sourceKafka: ClusterClient?
     /// Makes a client like that of `withKafka`, with connections of its own.
     let makeKafka: @Sendable () -> ClusterClient
     private var requests: [SimulatedRequest] = []
@@ -48,25 +51,27 @@ final class APICluster {
 
     /// Starts a cluster, runs `test` when all brokers serve, and ends the cluster. Nothing uses a real socket or disk.
     static func run(
-        brokers: Int = 1, _ properties: [String: String] = [:], _ test: (APICluster) throws -> Void
+        brokers: Int = 1, _ properties: [String: String] = [:], hasSource: Bool = false, _ test: (APICluster) throws -> Void
     ) throws {
         var shape = ClusterShape.combined(brokers)
         shape.isSecured = true
         shape.properties = Self.properties.merging(properties) { $1 }
+        if hasSource { shape.properties[ClusterShape.mirrorKey] = ClusterShape.credentialsDirectory }
         weak var current: World?
         try CapturedTasks.with {
             current?.schedule(after: .zero, .client, label: "task", $0)
         } body: {
-            let api = APICluster(shape)
+            let api = APICluster(shape, hasSource: hasSource)
             current = api.world
             defer { api.close() }
             api.cluster.start()
-            try api.wait(until: "all brokers serve") { api.cluster.isWhole }
+            api.source?.start()
+            try api.wait(until: "all brokers serve") { api.cluster.isWhole && api.source?.isWhole != false }
             try test(api)
         }
     }
 
-    private init(_ shape: ClusterShape) {
+    private init(_ shape: ClusterShape, hasSource: Bool) {
         self.world = World(seed: 1)
         self.cluster = SimulatedCluster(shape, in: self.world)
         for node in self.cluster.nodes {
@@ -83,11 +88,21 @@ final class APICluster {
         let runtime = ClientRuntime(loop: self.client.makeLoop("client"), network: self.client.sockets)
         self.makeKafka = { ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime) }
         self.kafka = self.makeKafka()
+        let single = ClusterShape(
+            nodes: [NodeShape(id: 101, zone: "zone-1")],
+            properties: Self.properties.filter { $0.key.hasPrefix("offsets.") || $0.key.hasPrefix("transaction.") })
+        self.source = hasSource ? SimulatedCluster(single, in: self.world, name: "source") : nil
+        self.sourceKafka = self.source.map { source in
+            let servers = source.bootstrap.map { BootstrapServer(host: $0.host, port: $0.port) }
+            return ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime)
+        }
+        if let source = self.source { self.cluster.addClientFile(for: source) }
     }
 
     private func close() {
         for request in self.requests { request.close() }
         self.cluster.close()
+        self.source?.close()
         self.client.end()
         self.world.run(for: .seconds(1))
     }
@@ -150,6 +165,11 @@ final class APICluster {
         let request = self.open(line, headers)
         try self.wait(until: "\(line) is answered") { request.isClosed }
         return request
+    }
+
+    func withSource(_ work: @escaping @Sendable (Admin) async throws -> Void) throws {
+        let source = try #require(self.sourceKafka)
+        try self.withKafka { _ in try await work(Admin(source)) }
     }
 
     /// Runs `work` with a Kafka client that may do everything.

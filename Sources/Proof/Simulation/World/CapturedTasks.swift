@@ -4,7 +4,7 @@ import Glibc
 ///
 /// The runtime passes each job for its thread pool to a hook. Jobs that other threads enqueue still go to the pool, so
 /// other tests may run at the same time. `Task.sleep` bypasses the hook; routes use `ClusterClient.sleep` instead.
-final class CapturedTasks {
+package final class CapturedTasks {
     private typealias Enqueue = @convention(c) (_ job: UnsafeMutableRawPointer) -> Void
     private typealias Hook = @convention(c) (_ job: UnsafeMutableRawPointer, _ original: Enqueue) -> Void
 
@@ -24,14 +24,16 @@ final class CapturedTasks {
     private init(schedule: @escaping (_ job: @escaping () -> Void) -> Void) { self.schedule = schedule }
 
     /// Until `body` returns, `schedule` gets each job that this thread enqueues. It must not run the job at once.
-    static func with(_ schedule: @escaping (_ job: @escaping () -> Void) -> Void, body: () throws -> Void) rethrows {
+    package static func with<Value>(
+        _ schedule: @escaping (_ job: @escaping () -> Void) -> Void, body: () throws -> Value
+    ) rethrows -> Value {
         let instance = Unmanaged.passRetained(CapturedTasks(schedule: schedule))
         pthread_setspecific(Self.key, instance.toOpaque())
         defer {
             pthread_setspecific(Self.key, nil)
             instance.release()
         }
-        try body()
+        return try body()
     }
 
     private static func enqueue(_ job: UnsafeMutableRawPointer, otherwise original: Enqueue) {

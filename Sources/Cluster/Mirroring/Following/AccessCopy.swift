@@ -1,0 +1,55 @@
+import ApusCore
+package import Authorization
+package import ClusterMetadata
+import KafkaPrimitives
+package import MirrorMetadata
+
+/// Decides which ACLs of the source a link copies: those about what it mirrors.
+package struct AccessCopy: Equatable, Sendable {
+    package private(set) var entries: [AccessControlEntry] = []
+    package private(set) var omissions: [Omission] = []
+
+    /// - Parameters:
+    ///   - new: the topics that the link is about to create.
+    ///   - isTopic: whether the link's patterns select a name; likewise `isGroup`.
+    package init(
+        _ source: [AccessControlEntry], of link: MirrorLink, new: [String], image: MetadataImage,
+        isTopic: (String) -> Bool, isGroup: (String) -> Bool
+    ) {
+        let mirrored = Set(MirrorTopic.all(of: link.name, in: image).map(\.topic.name) + new)
+        let own = image.topicIDs.sortedKeys().filter { !mirrored.contains($0) && !TopicPlan.isInternal($0) }
+        let ordered = mirrored.sorted()
+        for entry in source {
+            var reason: String?
+            switch entry.resourceType {
+            case .topic:
+                guard isTopic(entry.resourceName) || entry.firstCovered(among: ordered) != nil else { continue }
+                // One that is copied already stays, or a new topic would lock the source's clients out.
+                if entry.permission == .allow, !image.accessControl.contains(entry) {
+                    reason = entry.firstCovered(among: own).map { "it would also open topic '\($0)' of this cluster" }
+                }
+            case .group:
+                let isOne = entry.patternType == .literal && entry.resourceName != AccessControlEntry.wildcard
+                guard isOne ? isGroup(entry.resourceName) : !link.groups.isEmpty else { continue }
+            case .transactionalID: break
+            // These would let the source's administrators change this cluster.
+            default: reason = "only those of topics, groups and transactional ids are copied"
+            }
+            if let reason {
+                self.omissions.append(Omission(.acl, "\(entry)", reason))
+            } else {
+                self.entries.append(entry)
+            }
+        }
+    }
+}
+
+extension AccessControlEntry {
+    /// - Parameter names: in ascending order.
+    fileprivate func firstCovered(among names: [String]) -> String? {
+        if self.patternType == .literal, self.resourceName == Self.wildcard { return names.first }
+        return names[names.partitioningIndex { $0 >= self.resourceName }...].first.flatMap {
+            $0 == self.resourceName || self.patternType == .prefixed && $0.hasPrefix(self.resourceName) ? $0 : nil
+        }
+    }
+}

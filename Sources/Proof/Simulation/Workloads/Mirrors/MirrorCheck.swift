@@ -1,0 +1,65 @@
+import ApusCore
+import ClusterMetadata
+import KafkaPrimitives
+import KafkaRecords
+import MirrorMetadata
+
+/// Compares what a standby commits with what its source has committed.
+final class MirrorCheck: Check {
+    private let source: ClusterMemory
+    private let faults: FaultModel
+    /// The end of the last batch of each partition that came from the source.
+    private var copiedEnds: [TopicIDPartition: Offset] = [:]
+
+    init(source: ClusterWatch) { (self.source, self.faults) = (source.memory, source.cluster.faultModel) }
+
+    func check(_ observation: ClusterObservation, in memory: ClusterMemory) throws(Violation) {
+        guard case .committed(let id, let from, _) = observation, let ours = memory.committed[id],
+            let name = memory.metadata.topic(id: id.topicID)?.name,
+            let mirror = MirrorTopic(of: name, in: memory.metadata), mirror.state != .promoted,
+            let link = MirrorLink.named(mirror.link, in: memory.metadata)
+        else { return }
+        let sourceID = TopicIDPartition(topicID: mirror.sourceID, partition: id.partition)
+        guard !self.mayHaveLost(mirror.sourceID), let theirs = self.source.committed[sourceID] else { return }
+        let isCompacted = self.source.mayCompact(sourceID)
+        let mayHaveGaps = isCompacted || name == "expiring"
+        for batch in ours.batches[ours.index(after: from)...] where batch.size > RecordBatchHeader.size {
+            let original = theirs.batch(at: batch.baseOffset)
+            guard let original, original.endOffset == batch.endOffset, original.isAbort == batch.isAbort,
+                link.producerID(of: original.producer) == batch.producer,
+                isCompacted || original.records == batch.records && original.timestamp == batch.timestamp
+            else {
+                throw Violation(
+                    .sameCopy,
+                    "\(memory.name(id)) has \(batch), but the source has \(original?.description ?? "nothing")")
+            }
+            let before = self.copiedEnds.updateValue(batch.endOffset, forKey: id) ?? 0
+            guard mayHaveGaps || before == batch.baseOffset else {
+                throw Violation(.sameCopy, "\(memory.name(id)) lacks offsets \(before)..<\(batch.baseOffset)")
+            }
+        }
+    }
+
+    /// Whether a topic of the source is deleted, or may have lost committed records.
+    func mayHaveLost(_ topic: TopicID) -> Bool {
+        self.source.metadata.topic(id: topic) == nil || self.faults.hasDamaged
+            || self.source.mayHaveLost.contains { $0.topicID == topic }
+    }
+
+    /// Whether the source has given a reason for the failure of a topic.
+    func explainsFailure(of mirror: MirrorTopic) -> Bool {
+        let first = TopicIDPartition(topicID: mirror.sourceID, partition: 0)
+        return self.mayHaveLost(mirror.sourceID)
+            || mirror.reason?.contains("tombstones") == true && self.source.mayDeleteTombstones(of: first)
+    }
+}
+
+extension BatchList {
+    /// The producers of another cluster that have a transaction without a marker.
+    var openForeignProducers: Set<ProducerID> {
+        self.batches.reduce(into: []) { open, batch in
+            guard batch.isTransactional, batch.producer >= .firstMirrored else { return }
+            if batch.isMarker { open.remove(batch.producer) } else { open.insert(batch.producer) }
+        }
+    }
+}

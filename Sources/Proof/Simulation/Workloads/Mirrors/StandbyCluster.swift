@@ -1,0 +1,105 @@
+import ApusCore
+import FileSystem
+import KafkaClient
+import KafkaPrimitives
+import MirrorMetadata
+import SimulatedStorage
+
+/// A second cluster that can mirror the one of a simulation. It has its own checks, and faults that lose no committed
+/// record.
+final class StandbyCluster {
+    let cluster: SimulatedCluster
+    let watch: ClusterWatch
+    /// Of its mirror topics.
+    let storage: MirrorLink.Storage
+    private let source: SimulatedCluster
+    private let injector: FaultInjector
+    private var random: SeededRandom
+    /// Mends the links between the clusters that are cut now.
+    private var mend: (() -> Void)?
+    private var isHealed = false
+
+    private static let duration = Interval.seconds(300)
+
+    init(of source: SimulatedCluster) {
+        let tree = source.world.random.branch("standby")
+        var random = tree.generator
+        let storage = [MirrorLink.Storage.local, .local, .tiered, .cloud][Int.random(in: 0..<4, using: &random)]
+        let count: Int32 = Int.random(in: 0..<4, using: &random) == 0 ? 1 : 3
+        var shape = ClusterShape(
+            nodes: (1...count).map { NodeShape(id: NodeID(100 + $0), zone: "standby-\($0)") },
+            properties: [
+                ClusterShape.mirrorKey: ClusterShape.credentialsDirectory, ClusterShape.silenceKey: "0",
+                "broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "500",
+                "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "\(count)",
+            ].merging(ClusterShape.promptRetention) { $1 })
+        if storage != .local { shape = shape.withObjectStore }
+        var plan = FaultSchedule.draw(tree.branch("plan"), shape: shape, duration: Self.duration)
+        if storage != .local { plan.addStoreFaults(tree.branch("store"), shape: shape, duration: Self.duration) }
+        let share = [1, 2, 8][Int.random(in: 0..<3, using: &random)]
+        plan.steps.removeAll { !$0.fault.keepsCommittedRecords || Int.random(in: 0..<share, using: &random) > 0 }
+        self.cluster = SimulatedCluster(shape, in: source.world, name: "standby")
+        self.watch = ClusterWatch(self.cluster)
+        self.injector = FaultInjector(plan, cluster: self.cluster)
+        (self.source, self.storage, self.random) = (source, storage, random)
+        self.cluster.addClientFile(for: source)
+    }
+
+    func begin() {
+        self.cluster.start()
+        self.injector.begin()
+        self.cutLater()
+    }
+
+    /// Call it before the source's faults end.
+    func heal() {
+        self.isHealed = true
+        self.mend.take()?()
+        self.injector.endFaults()
+        // That mends the whole network, so it must follow the source's healing.
+        self.cluster.world.schedule(after: .zero, .fault, label: "the standby heals") { [injector] in injector.heal() }
+    }
+
+    /// Takes turns between a whole network and one in which some nodes cannot reach some of the other cluster.
+    private func cutLater() {
+        let pause = Interval.milliseconds(Int64.random(in: 1...(self.mend == nil ? 8000 : 4000), using: &self.random))
+        let label = self.mend == nil ? "the clusters are cut apart" : "the clusters reach each other"
+        self.cluster.world.schedule(after: pause, .fault, label: label) { [weak self] in
+            guard let self, !self.isHealed else { return }
+            if let mend = self.mend.take() { mend() } else { self.cut() }
+            self.cutLater()
+        }
+    }
+
+    private func cut() {
+        let network = self.cluster.world.network
+        let share = Int.random(in: 1...3, using: &self.random)
+        let links = self.cluster.nodes.flatMap { ours in
+            self.source.nodes.flatMap { [(ours.machine, $0.machine), ($0.machine, ours.machine)] }
+        }.filter { _ in Int.random(in: 0..<share, using: &self.random) == 0 }
+        for (one, two) in links { network.cut(from: one, to: two) }
+        self.mend = { for (one, two) in links { network.mend(from: one, to: two) } }
+    }
+}
+
+extension ClusterShape {
+    package static let mirrorKey = "apus.mirror.credentials.dir"
+    package static let credentialsDirectory = "/credentials"
+}
+
+extension SimulatedCluster {
+    /// Gives each node the client file `source.properties`.
+    package func addClientFile(for source: SimulatedCluster) {
+        let text = "bootstrap.servers=" + source.bootstrap.map { "\($0.host):\($0.port)" }.joined(separator: ",")
+        for node in self.nodes {
+            do {
+                try node.disk.createDirectory(ClusterShape.credentialsDirectory)
+                try node.disk.synchronizeDirectory("/")
+                try node.disk.replaceContents(
+                    of: ClusterShape.credentialsDirectory + "/source.properties", with: Array(text.utf8))
+            } catch {
+                preconditionFailure("cannot write the client file of node \(node.id): \(error)")
+            }
+        }
+    }
+}

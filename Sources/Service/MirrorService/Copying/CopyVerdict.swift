@@ -1,0 +1,41 @@
+import ApusCore
+import KafkaClient
+import KafkaPrimitives
+import MirrorMetadata
+
+/// A leader of the source does not continue one of our logs.
+struct CopyVerdict: Equatable, Sendable {
+    let id: TopicIDPartition
+    let name: TopicPartition
+    let reason: String
+    let leader: NodeID
+    let leaderEpoch: LeaderEpoch
+
+    /// Nil unless the copy has failed, and the metadata does not show that yet.
+    init?(_ copy: CopiedPartition) {
+        guard let reason = copy.failure, copy.mirror.isFollowing, let route = copy.answeringRoute else { return nil }
+        (self.id, self.name, self.reason) = (copy.partition.id, copy.name, reason)
+        (self.leader, self.leaderEpoch) = (route.leader, route.leaderEpoch)
+    }
+}
+
+extension Mirrors {
+    /// Fails the topics whose verdict comes from the true leader. Returns the other verdicts.
+    func fail(_ verdicts: [CopyVerdict], of link: MirrorLink) async throws -> [CopyVerdict] {
+        let views = try await self.withClients(of: link) {
+            try await $0.viewsOfAllBrokers(Set(verdicts.map(\.name.topic)).sorted(), of: link)
+        }
+        var (moves, refuted): ([MovedTopic], [CopyVerdict]) = ([], [])
+        for verdict in verdicts {
+            let states = views.map { $0.partition(verdict.name.topic, verdict.name.partition) }
+            if !states.allSatisfy({ $0?.leader == verdict.leader && $0?.leaderEpoch == verdict.leaderEpoch }) {
+                refuted.append(verdict)
+            } else if moves.last?.id != verdict.id.topicID {
+                let reason = "partition \(verdict.id.partition): \(verdict.reason)"
+                moves.append(MovedTopic(verdict.id.topicID, .fail(reason: reason)))
+            }
+        }
+        _ = try await self.move(moves, of: link)
+        return refuted
+    }
+}

@@ -1,0 +1,62 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import KafkaPrimitives
+import MirrorMetadata
+import Mirroring
+import Testing
+
+struct FollowingTests {
+    private let partition = TopicPartition(topic: "orders", partition: 0)
+    private let link = MirrorLink(name: "old", id: 7, file: "old")
+
+    @Test(
+        "a group's offset goes only forwards, and never beyond our log",
+        arguments: [(5, -1, 5), (12, 3, 10), (5, 7, nil), (5, 5, nil), (-1, -1, nil)] as [(Offset, Offset, Offset?)])
+    func groups(source: Offset, ours: Offset, committed: Offset?) {
+        let copy = GroupCopy(
+            source: [self.partition: GroupPosition(source)], ours: [self.partition: GroupPosition(ours)],
+            ends: [self.partition: 10])
+        #expect(copy.commits[self.partition]?.offset == committed)
+    }
+
+    @Test("the source's defaults are copied too, and its own configs that stay ours are listed")
+    func configs() {
+        let values = [
+            "retention.ms": "-1", "min.insync.replicas": "1", "flush.ms": "5",
+            "message.timestamp.difference.max.ms": "9",
+        ]
+        let copy = ConfigCopy(of: "orders", values: values, own: ["min.insync.replicas"])
+        #expect(
+            copy.configs.map { "\($0.name)=\($0.value)" } == [
+                "message.timestamp.after.max.ms=9", "message.timestamp.before.max.ms=9", "retention.ms=-1",
+            ])
+        #expect(copy.omissions.map(\.name) == ["orders: min.insync.replicas=1"])
+    }
+
+    @Test("the topics of brokers and providers are left out, but not those of Connect, Streams and a registry")
+    func internalTopics() {
+        let names = ["__amazon_msk_canary", "__remote_log_metadata", "_schemas", "app-changelog", "connect-offsets"]
+        let source = names.map { SourceTopic(name: $0, id: .zero, partitionCount: 1) }
+        let plan = TopicPlan(self.link, source: source, image: MetadataImage()) { _ in true }
+        #expect(plan.new.map(\.name) == Array(names.suffix(3)))
+    }
+
+    @Test("only the ACLs about mirrored topics and chosen groups are copied")
+    func access() {
+        let rules: [(ResourceType, String, PatternType)] = [
+            (.topic, "ord", .prefixed), (.topic, "*", .literal), (.group, "g", .literal), (.topic, "ord", .literal),
+            (.group, "h", .literal), (.cluster, ResourceType.clusterName, .literal),
+        ]
+        let entries = rules.map {
+            AccessControlEntry(
+                resourceType: $0, resourceName: $1, patternType: $2, principal: "User:app", host: "*", operation: .all,
+                permission: .allow)
+        }
+        let copy = AccessCopy(
+            entries, of: self.link, new: ["orders"], image: MetadataImage(), isTopic: { $0 == "orders" },
+            isGroup: { $0 == "g" })
+        #expect(copy.entries == Array(entries.prefix(3)))
+        #expect(copy.omissions.count == 1)
+    }
+}

@@ -1,0 +1,206 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaRecords
+import MirrorMetadata
+import Mirroring
+import Testing
+
+/// A copy with its log, which tests answer in place of a source.
+private struct Copier {
+    var copy = PartitionCopy(safeSince: 0, time: 0)
+    var rules = CopyRules(
+        link: MirrorLink(name: "old", id: 7, file: "old"), leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
+    var log: [RecordBatchView] = []
+    var seconds: Int64 = 0
+
+    init() { self.copy.prepared(endOffset: 0, tail: []) }
+
+    var ranges: [String] { self.log.map { "\($0.header.baseOffset)..<\($0.header.nextOffset)" } }
+    var failure: String { if case .failed(let reason) = self.copy.phase { reason } else { "" } }
+    private var time: Timestamp { Timestamp(self.seconds * 1000) }
+    private var now: Instant { Instant(nanoseconds: 0) + .seconds(self.seconds) }
+
+    @discardableResult
+    mutating func answer(_ bytes: [UInt8], end: Offset, error: ErrorCode = .noError) -> PartitionCopy.Action {
+        let answer = SourceAnswer(error: error, highWatermark: end, logStartOffset: 0, records: ByteSlice(bytes))
+        return self.perform(
+            self.copy.answered(answer, self.rules, scratch: CompressionScratch(), now: self.now, time: self.time))
+    }
+
+    mutating func sourceIsEmpty() { self.perform(self.copy.sourceIsEmpty(self.rules, now: self.now, time: self.time)) }
+
+    /// As after a lost connection.
+    mutating func restart() throws {
+        self.copy.restart()
+        let last = try #require(self.log.last)
+        let tail = try RecordPrint.tail(of: last.bytes, scratch: CompressionScratch())
+        self.copy.prepared(endOffset: last.header.nextOffset, tail: try #require(tail))
+    }
+
+    @discardableResult
+    private mutating func perform(_ action: PartitionCopy.Action) -> PartitionCopy.Action {
+        guard case .append(let batches) = action else { return action }
+        self.log += RecordBatchSequence(batches.bytes)
+        self.copy.appended(batches, time: self.time)
+        return action
+    }
+}
+
+/// A batch with one record for each letter.
+private func batch(_ offset: Offset, _ letters: String, producer: ProducerID = .none, codec: CompressionCodec = .none)
+    throws -> [UInt8]
+{
+    var options = RecordBatchBuilder.Options()
+    (options.baseOffset, options.producerID, options.compression) = (offset, producer, CompressionSetting(codec))
+    if producer != .none { (options.producerEpoch, options.baseSequence) = (0, 0) }
+    var builder = RecordBatchBuilder(options)
+    for letter in letters.utf8 { builder.append(timestamp: 1, key: ByteSlice([letter]), value: ByteSlice([letter])) }
+    return try #require(try builder.finish(scratch: CompressionScratch())).array
+}
+
+private func legacy(_ bytes: [UInt8], magic: Int8) throws -> [UInt8] {
+    var writer = LegacyRecordsWriter(for: .init(magic: magic, firstOffset: 0, bytesMax: 1 << 20, largeMessage: .whole))
+    try writer.add(ByteSlice(bytes), scratch: CompressionScratch())
+    return writer.finish().array
+}
+
+struct PartitionCopyTests {
+    @Test("batches keep their offsets and gaps, and get our epoch and a producer id that no cluster hands out")
+    func headers() throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "ab", producer: 0) + batch(5, "c"), end: 6)
+        #expect(copier.ranges == ["0..<2", "5..<6"])
+        #expect(copier.log.map(\.header.leaderEpoch) == [3, 3])
+        #expect(copier.log[0].header.producerID >= .firstMirrored && copier.log[1].header.producerID == .none)
+        #expect(copier.log.allSatisfy { $0.hasValidChecksum })
+    }
+
+    @Test("in a cloud topic, empty batches fill the gaps")
+    func fillers() throws {
+        var copier = Copier()
+        copier.rules.fillsGaps = true
+        copier.answer(try batch(2, "a") + batch(5, "c"), end: 6)
+        #expect(copier.ranges == ["0..<2", "2..<3", "3..<5", "5..<6"])
+    }
+
+    @Test("an old compressed message loses the records that our log has", arguments: [0, 1] as [Int8])
+    func oldMessage(magic: Int8) throws {
+        var copier = Copier()
+        copier.answer(try legacy(batch(0, "ab"), magic: magic), end: 2)
+        copier.answer(try legacy(batch(0, "abcd", codec: .gzip), magic: magic), end: 4)
+        #expect(copier.ranges == ["0..<1", "1..<2", "2..<4"])
+        #expect(copier.log.last?.header.recordCount == 2)
+    }
+
+    @Test("a fragment raises the limit of the next fetch")
+    func fragment() throws {
+        var copier = Copier()
+        let whole = try batch(0, "abcdef")
+        copier.answer(Array(whole.prefix(20)), end: 6)
+        #expect(copier.copy.fragmentSize == whole.count && copier.log.isEmpty)
+        copier.answer(whole, end: 6)
+        #expect(copier.copy.fragmentSize == 0 && copier.ranges == ["0..<6"])
+    }
+
+    @Test("a source that was truncated and has grown again fails the copy, and one with our records does not")
+    func truncation() throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "ab"), end: 2)
+        try copier.restart()
+        copier.answer(try batch(0, "ab") + batch(2, "cd"), end: 4)
+        try copier.restart()
+        copier.answer(try batch(2, "cx") + batch(4, "y"), end: 5)
+        #expect(copier.failure.contains("another record at offset 3"))
+        #expect(copier.ranges == ["0..<2", "2..<4"])
+    }
+
+    @Test("a low high watermark is waited for, but a source without our end fails the copy")
+    func shorterSource() throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "ab"), end: 2)
+        try copier.restart()
+        copier.answer([], end: 0)
+        #expect(copier.copy.phase == .probing && copier.copy.position == 2)
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 0, hasOpenTransaction: false)
+        #expect(copier.failure.contains("ends before offset 2"))
+    }
+
+    @Test("a partition that is empty at offset one million ends there too")
+    func emptySource() {
+        var copier = Copier()
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 1_000_000, hasOpenTransaction: false)
+        copier.answer([], end: 1_000_000)
+        #expect(copier.copy.endOffset == 1_000_000 && copier.copy.skippedCount == 0)
+    }
+
+    @Test(
+        "records that the source deletes first are counted, and fail a copy with an open transaction",
+        arguments: [false, true])
+    func overtaken(hasOpenTransaction: Bool) throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "ab"), end: 2)
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 10, hasOpenTransaction: hasOpenTransaction)
+        #expect(copier.failure.isEmpty != hasOpenTransaction)
+        #expect(copier.copy.skippedCount == (hasOpenTransaction ? 0 : 8))
+    }
+
+    @Test(
+        "holes fail a compacted copy that has been behind for longer than delete.retention.ms",
+        arguments: [59, 61] as [Int64])
+    func tombstones(seconds: Int64) throws {
+        var copier = Copier()
+        copier.rules.tombstoneMilliseconds = 60_000
+        copier.answer(try batch(0, "a"), end: 1)
+        copier.seconds = seconds
+        copier.answer(try batch(4, "b"), end: 5)
+        #expect(copier.failure.contains("tombstones") == (seconds > 60))
+        #expect(copier.log.count == (seconds > 60 ? 1 : 2))
+    }
+
+    @Test("a compacted log that ends in a gap gets the same end, but only after a while")
+    func finalGap() throws {
+        var copier = Copier()
+        copier.rules.tombstoneMilliseconds = 60_000
+        copier.answer(try batch(0, "a"), end: 9)
+        copier.answer([], end: 9)
+        copier.sourceIsEmpty()
+        #expect(copier.copy.endOffset == 1)
+        copier.seconds = 10
+        copier.sourceIsEmpty()
+        #expect(copier.copy.endOffset == 9)
+    }
+
+    @Test(
+        "the copy ends before a batch with a wrong bit in its records or its offset, and names it", arguments: [2, 65])
+    func damage(place: Int) throws {
+        var copier = Copier()
+        var damaged = try batch(1, "b")
+        damaged[place] ^= 1
+        copier.answer(try batch(0, "a") + damaged, end: 2)
+        guard case .reread(let reason) = copier.answer(damaged, end: 2) else { throw MirrorProblem("it is taken") }
+        #expect(reason.contains("is damaged") && copier.ranges == ["0..<1"] && copier.failure.isEmpty)
+    }
+}
+
+struct LogDigestTests {
+    private func digest(_ bytes: [UInt8], isCompacted: Bool) throws -> LogDigest {
+        var digest = LogDigest(isCompacted: isCompacted)
+        for batch in RecordBatchSequence(ByteSlice(bytes)) {
+            var records = try RecordIterator(batch, scratch: CompressionScratch())
+            while let record = try records.next() { digest.add(record, producer: .none) }
+        }
+        return digest
+    }
+
+    @Test("only in a compacted log may the older records of a key be missing", arguments: [false, true])
+    func compaction(isCompacted: Bool) throws {
+        let whole = try self.digest(batch(0, "aba"), isCompacted: isCompacted)
+        #expect(whole.difference(from: whole) == nil)
+        #expect(
+            (try self.digest(batch(1, "ba"), isCompacted: isCompacted).difference(from: whole) == nil) == isCompacted)
+        #expect(try self.digest(batch(2, "a"), isCompacted: isCompacted).difference(from: whole) != nil)
+    }
+}
