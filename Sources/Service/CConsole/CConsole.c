@@ -139,6 +139,18 @@ static const unsigned char pages_groups_list_js[] = {
 static const unsigned char pages_groups_progress_js[] = {
 #embed "../Console/Site/pages/groups/progress.js"
 };
+static const unsigned char pages_mirrors_actions_js[] = {
+#embed "../Console/Site/pages/mirrors/actions.js"
+};
+static const unsigned char pages_mirrors_figures_js[] = {
+#embed "../Console/Site/pages/mirrors/figures.js"
+};
+static const unsigned char pages_mirrors_list_js[] = {
+#embed "../Console/Site/pages/mirrors/list.js"
+};
+static const unsigned char pages_mirrors_mirror_js[] = {
+#embed "../Console/Site/pages/mirrors/mirror.js"
+};
 static const unsigned char pages_overview_js[] = {
 #embed "../Console/Site/pages/overview.js"
 };
@@ -315,6 +327,10 @@ static const apus_console_file files[] = {
     {"pages/groups/lag.js", pages_groups_lag_js, sizeof pages_groups_lag_js},
     {"pages/groups/list.js", pages_groups_list_js, sizeof pages_groups_list_js},
     {"pages/groups/progress.js", pages_groups_progress_js, sizeof pages_groups_progress_js},
+    {"pages/mirrors/actions.js", pages_mirrors_actions_js, sizeof pages_mirrors_actions_js},
+    {"pages/mirrors/figures.js", pages_mirrors_figures_js, sizeof pages_mirrors_figures_js},
+    {"pages/mirrors/list.js", pages_mirrors_list_js, sizeof pages_mirrors_list_js},
+    {"pages/mirrors/mirror.js", pages_mirrors_mirror_js, sizeof pages_mirrors_mirror_js},
     {"pages/overview.js", pages_overview_js, sizeof pages_overview_js},
     {"pages/quorum.js", pages_quorum_js, sizeof pages_quorum_js},
     {"pages/records/browser.js", pages_records_browser_js, sizeof pages_records_browser_js},

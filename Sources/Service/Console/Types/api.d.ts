@@ -34,6 +34,8 @@ declare namespace API {
     "log-dirs": LogDirectoryList;
     "login": LoginMethods;
     "losses": LossReportList;
+    "mirrors": MirrorList;
+    "mirrors/{mirror}": Mirror;
     "openapi.json": unknown;
     "overview": Overview;
     "quorum": Quorum;
@@ -635,6 +637,200 @@ declare namespace API {
 
   interface LossReportList {
     data: LossReport[];
+  }
+
+  interface Mirror {
+    name: string;
+    /** The client file in apus.mirror.credentials.dir. */
+    source: string;
+    source_cluster_id: string | null;
+    topic_patterns: string[];
+    exclude_patterns: string[];
+    group_patterns: string[];
+    acls: boolean;
+    schemas: boolean;
+    /** Bytes per second for each broker. */
+    throttle: Int64 | null;
+    storage: "local" | "tiered" | "cloud" | null;
+    replication_factor: number | null;
+    /** Failed or promoting if one of its topics is. */
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    paused: boolean;
+    topic_count: number;
+    /** Null while the source or a leader is silent. */
+    lag_records: Int64 | null;
+    /** As of the source's last answers. */
+    last_known_lag_records: Int64;
+    /** Those that last_known_lag_records lacks. */
+    unknown_partitions: number;
+    /** The age of the newest state of the source that is here in full. */
+    lag_seconds: number;
+    /** Since the source has answered for all partitions. */
+    silent_seconds: number;
+    /** The offsets that both sides have. */
+    copied_records: Int64;
+    /** The source has deleted them before they were copied. */
+    skipped_records: Int64;
+    /** From 0 to 1. */
+    progress: number | null;
+    bytes_per_second: Int64;
+    /** Null unless the lag is known and shrinks. */
+    seconds_left: number | null;
+    problems: string[];
+    topics: MirrorTopic[];
+    /** The groups whose offsets here are the source's. */
+    equal_groups: number;
+    /** What is not copied; at most 1,000. */
+    omissions: MirrorOmission[];
+    /** Their source was written after their promotion. */
+    late_topics: string[];
+  }
+
+  interface MirrorDifference {
+    topic: string | null;
+    partition: number | null;
+    reason: string;
+  }
+
+  interface MirrorFailover {
+    /** False in a dry run. */
+    failed_over: boolean;
+    /** As they were just before, with what may be missing. */
+    topics: MirrorTopic[];
+  }
+
+  interface MirrorList {
+    /** Whether this broker has apus.mirror.credentials.dir. */
+    enabled: boolean;
+    data: MirrorSummary[];
+  }
+
+  interface MirrorOmission {
+    kind: "topic" | "config" | "group" | "acl" | "user" | "schema";
+    name: string;
+    reason: string;
+    /** Whether it should have been copied, which stops a promotion. */
+    fault: boolean;
+  }
+
+  interface MirrorPreview {
+    name: string;
+    /** The client file in apus.mirror.credentials.dir. */
+    source: string;
+    source_cluster_id: string | null;
+    topic_patterns: string[];
+    exclude_patterns: string[];
+    group_patterns: string[];
+    acls: boolean;
+    schemas: boolean;
+    /** Bytes per second for each broker. */
+    throttle: Int64 | null;
+    storage: "local" | "tiered" | "cloud" | null;
+    replication_factor: number | null;
+    /** False in a dry run. */
+    created: boolean;
+    /** Those that are copied. */
+    topics: MirrorSourceTopic[];
+    /** Those that have offsets for them. */
+    groups: string[];
+    omissions: MirrorOmission[];
+  }
+
+  interface MirrorPromotion {
+    /** Repeat the request while it is waiting or verifying. */
+    step: "waiting" | "verifying" | "promoted" | "refused";
+    topics: string[];
+    /** At most 1,000. */
+    differences: MirrorDifference[];
+    difference_count: number;
+    verified_partitions: number;
+    partitions_to_verify: number;
+    /** The groups whose offsets here are the source's. */
+    equal_groups: number;
+    /** What is not copied; at most 1,000. */
+    omissions: MirrorOmission[];
+    /** Their source was written after their promotion. */
+    late_topics: string[];
+  }
+
+  interface MirrorRound {
+    /** The groups whose offsets here are the source's. */
+    equal_groups: number;
+    /** What is not copied; at most 1,000. */
+    omissions: MirrorOmission[];
+    /** Their source was written after their promotion. */
+    late_topics: string[];
+  }
+
+  interface MirrorSourceTopic {
+    topic: string;
+    partitions: number;
+  }
+
+  interface MirrorSummary {
+    name: string;
+    /** The client file in apus.mirror.credentials.dir. */
+    source: string;
+    source_cluster_id: string | null;
+    topic_patterns: string[];
+    exclude_patterns: string[];
+    group_patterns: string[];
+    acls: boolean;
+    schemas: boolean;
+    /** Bytes per second for each broker. */
+    throttle: Int64 | null;
+    storage: "local" | "tiered" | "cloud" | null;
+    replication_factor: number | null;
+    /** Failed or promoting if one of its topics is. */
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    paused: boolean;
+    topic_count: number;
+    /** Null while the source or a leader is silent. */
+    lag_records: Int64 | null;
+    /** As of the source's last answers. */
+    last_known_lag_records: Int64;
+    /** Those that last_known_lag_records lacks. */
+    unknown_partitions: number;
+    /** The age of the newest state of the source that is here in full. */
+    lag_seconds: number;
+    /** Since the source has answered for all partitions. */
+    silent_seconds: number;
+    /** The offsets that both sides have. */
+    copied_records: Int64;
+    /** The source has deleted them before they were copied. */
+    skipped_records: Int64;
+    /** From 0 to 1. */
+    progress: number | null;
+    bytes_per_second: Int64;
+    /** Null unless the lag is known and shrinks. */
+    seconds_left: number | null;
+    problems: string[];
+  }
+
+  interface MirrorTopic {
+    topic: string;
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    since: Time;
+    partitions: number;
+    /** Null while the source or a leader is silent. */
+    lag_records: Int64 | null;
+    /** As of the source's last answers. */
+    last_known_lag_records: Int64;
+    /** Those that last_known_lag_records lacks. */
+    unknown_partitions: number;
+    /** The age of the newest state of the source that is here in full. */
+    lag_seconds: number;
+    /** Since the source has answered for all partitions. */
+    silent_seconds: number;
+    /** The offsets that both sides have. */
+    copied_records: Int64;
+    /** The source has deleted them before they were copied. */
+    skipped_records: Int64;
+    /** From 0 to 1. */
+    progress: number | null;
+    /** The partitions that have one. A failover aborts them. */
+    open_transactions: number;
+    problem: string | null;
   }
 
   interface MonthAvailability {

@@ -10,6 +10,8 @@ import { lossesPage } from "./elections.js";
 import { findingsPage } from "./findings.js";
 import { groupPage } from "./groups/group.js";
 import { groupsPage } from "./groups/list.js";
+import { mirrorsPage } from "./mirrors/list.js";
+import { mirrorPage } from "./mirrors/mirror.js";
 import { overviewPage } from "./overview.js";
 import { quorumPage } from "./quorum.js";
 import { referencePage } from "./reference.js";
@@ -61,6 +63,16 @@ export const destinations = [
     key: "x",
     render: transactionsPage,
     detail: { path: "transaction", render: transactionPage },
+  },
+  {
+    section: "Data",
+    path: "mirrors",
+    title: "Mirrors",
+    icon: "copy",
+    key: "m",
+    isOfCluster: true,
+    render: mirrorsPage,
+    detail: { path: "mirror", render: mirrorPage },
   },
   {
     section: "Cluster",

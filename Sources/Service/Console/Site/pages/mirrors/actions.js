@@ -1,0 +1,225 @@
+// The changes of mirrors.
+
+import { ApiError, segment, send } from "../../core/api.js";
+import { h, patch } from "../../core/dom.js";
+import { count, duration, plural } from "../../core/format.js";
+import { integer } from "../../core/input.js";
+import { go, refresh } from "../../core/router.js";
+import { change } from "../../ui/change.js";
+import { openDialog } from "../../ui/dialog.js";
+import { table } from "../../ui/table.js";
+import { notice } from "../../ui/widgets.js";
+import { omissionColumns } from "./figures.js";
+
+const ROWS_MAX = 100;
+
+/** The first rows of a list. @template Row @param {string} label @param {Row[]} rows @param {Column<Row>[]} columns */
+function excerpt(label, rows, columns, total = rows.length) {
+  return total > 0 && [
+    table(label, rows.slice(0, ROWS_MAX), columns),
+    total > ROWS_MAX && h("p.notes", `And ${count(total - ROWS_MAX)} more.`),
+  ];
+}
+
+/** @param {string} name @param {string} label @param {string} placeholder @returns {Field} */
+function patternField(name, label, placeholder) {
+  return {
+    name,
+    label,
+    placeholder,
+    type: "lines",
+    rows: 2,
+    half: name !== "chosen",
+    hint: "One regular expression a line.",
+  };
+}
+
+const CHOSEN = patternField("chosen", "Topics", "All, which ends the mirror");
+
+/** @param {string} text */
+const patterns = (text) => text.trim() ? text.trim().split(/\s*\n\s*/) : undefined;
+
+/** @param {string} name @param {string} action @param {unknown} [body] @returns {Call} */
+const post = (name, action, body) => ({ method: "POST", path: `mirrors/${segment(name)}/${action}`, body });
+
+export function createMirror() {
+  /** @param {Values} values @param {true} [dry_run] @returns {Call} */
+  const call = ({ name, source, topics, exclude, throttle, acls, schemas }, dry_run) => ({
+    method: "POST",
+    path: "mirrors",
+    body: {
+      name,
+      source,
+      topics: patterns(topics),
+      exclude: patterns(exclude),
+      throttle: integer(throttle),
+      acls: !!acls,
+      schemas: !!schemas,
+      dry_run,
+    },
+  });
+  change({
+    title: "Create mirror",
+    fields: [
+      { name: "name", label: "Name", half: true, required: true },
+      { name: "source", label: "Client file", half: true, required: true, hint: "In apus.mirror.credentials.dir." },
+      patternField("topics", "Topics", "All"),
+      patternField("exclude", "Except", "None"),
+      { name: "throttle", label: "Limit for each broker", placeholder: "None", unit: "bytes per second" },
+      { name: "acls", label: "Copy ACLs", type: "checkbox" },
+      { name: "schemas", label: "Copy schemas", type: "checkbox" },
+    ],
+    submit: "Create mirror",
+    preview: {
+      call: (values) => call(values, true),
+      render: (/** @type {API.MirrorPreview} */ { topics, groups, omissions }) => [
+        h("p.notes", `It copies ${plural(topics.length, "topic")} and ${plural(groups.length, "group")}.`),
+        excerpt("Topics", topics, [{ title: "Topic", kind: "text", cell: ({ topic }) => topic }]),
+        excerpt("Not copied", omissions, omissionColumns),
+      ],
+    },
+    call: (values) => call(values),
+    done(_, { name }) {
+      go("mirror", { name });
+      return `Created ${name}.`;
+    },
+  });
+}
+
+/** @param {string} name */
+export function pauseMirror(name) {
+  change({
+    title: `Pause ${name}`,
+    text: "It stops copying, and its topics stay read-only. It misses the records that the source deletes meanwhile.",
+    submit: "Pause",
+    call: () => post(name, "pause"),
+    done: () => `Paused ${name}.`,
+  });
+}
+
+/** @param {string} name */
+export function resumeMirror(name) {
+  change({
+    title: `Resume ${name}`,
+    text: "It copies again, and tries its failed topics again.",
+    submit: "Resume",
+    call: () => post(name, "resume"),
+    done: () => `Resumed ${name}.`,
+  });
+}
+
+/** @param {string} name */
+export function deleteMirror(name) {
+  change({
+    title: `Delete ${name}`,
+    text: "Its topics stay. Later writes to the source are no longer reported.",
+    submit: "Delete mirror",
+    destructive: true,
+    call: () => ({ method: "DELETE", path: `mirrors/${segment(name)}` }),
+    done() {
+      go("mirrors");
+      return `Deleted ${name}.`;
+    },
+  });
+}
+
+/** @param {API.MirrorPromotion} answer */
+function promotionState({ step, topics, differences, difference_count, verified_partitions, partitions_to_verify }) {
+  if (step === "promoted") {
+    return notice("good", `Promoted ${plural(topics.length, "topic")}. Clients can write here now.`);
+  }
+  const text = step === "waiting"
+    ? "Waiting until both sides are equal."
+    : `Compared ${count(verified_partitions)} of ${plural(partitions_to_verify, "partition")}.`;
+  return [
+    step === "refused"
+      ? notice("bad", "The promotion is refused.")
+      : notice("info", text, " Keep this open. Without it, the promotion goes on for 30 seconds and then gives up."),
+    h(
+      "div.slot",
+      excerpt("Differences", differences, [
+        { title: "Where", kind: "text", cell: (one) => [one.topic, one.partition !== null && `-${one.partition}`] },
+        { title: "What differs", kind: "text", cell: ({ reason }) => reason },
+      ], difference_count),
+    ),
+  ];
+}
+
+/**
+ * Repeats the request, also in a hidden tab, because the broker gives up without it. Each waits there for two seconds.
+ * @param {string} name @param {Call} call @param {API.MirrorPromotion} answer
+ */
+async function followPromotion(name, call, answer) {
+  const body = h("div.body", { role: "status" }, promotionState(answer));
+  const dialog = openDialog(`Promotion of ${name}`, "form", body);
+  try {
+    while (dialog.open && (answer.step === "waiting" || answer.step === "verifying")) {
+      answer = await send(call);
+      patch(body, promotionState(answer));
+    }
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    patch(body, notice("bad", error.message));
+  }
+  refresh();
+}
+
+/** @param {string} name */
+export function promote(name) {
+  const call = (/** @type {Values} */ { chosen, verify, wait }) =>
+    post(name, "promote", { topics: patterns(chosen), verify, wait_seconds: integer(wait) });
+  change({
+    title: `Promote ${name}`,
+    text:
+      "Stop the source's producers first. The topics become writable once both sides are equal. It cannot be undone.",
+    fields: [
+      CHOSEN,
+      { name: "verify", label: "Compare", half: true, options: [["last", "The last records"], ["all", "All records"]] },
+      { name: "wait", label: "Wait at most", half: true, value: "60", unit: "seconds" },
+    ],
+    submit: "Promote",
+    destructive: true,
+    call,
+    done(/** @type {API.MirrorPromotion} */ answer, values) {
+      // This dialog has to close before the next opens.
+      queueMicrotask(() => followPromotion(name, call(values), answer));
+      return "Asked for the promotion.";
+    },
+  });
+}
+
+/** @param {API.MirrorTopic} topic */
+function missing({ partitions, unknown_partitions: unknown, open_transactions: open, ...topic }) {
+  const lag = plural(Number(topic.last_known_lag_records), "record");
+  return [
+    unknown < partitions && `${lag} at the source's last answer, ${duration(topic.silent_seconds)} ago, and all since`,
+    unknown > 0 && `an unknown number in ${plural(unknown, "partition")}`,
+    open > 0 && `the open transactions of ${plural(open, "partition")}`,
+  ].filter(Boolean).join("; ");
+}
+
+/** @param {string} name */
+export function failOver(name) {
+  /** The worst come first, because the list is cut off. @param {API.MirrorTopic} a @param {API.MirrorTopic} b */
+  const byLoss = (a, b) =>
+    b.unknown_partitions - a.unknown_partitions || Number(b.last_known_lag_records) - Number(a.last_known_lag_records);
+  change({
+    title: `Fail over ${name}`,
+    text:
+      "The topics become writable now, without the records that are not copied yet. Open transactions are aborted. It cannot be undone.",
+    fields: [CHOSEN],
+    submit: "Fail over",
+    destructive: true,
+    confirm: name,
+    preview: {
+      call: ({ chosen }) => post(name, "failover", { topics: patterns(chosen), dry_run: true }),
+      render: (/** @type {API.MirrorFailover} */ { topics }) =>
+        excerpt("Preview", topics.toSorted(byLoss), [
+          { title: "Topic", kind: "text", cell: ({ topic }) => topic },
+          { title: "May be missing", kind: "text", cell: missing },
+        ]) || h("p.notes", "No topic is left."),
+    },
+    call: ({ chosen }) => post(name, "failover", { topics: patterns(chosen) }),
+    done: (/** @type {API.MirrorFailover} */ { topics }) => `Failed over ${plural(topics.length, "topic")}.`,
+  });
+}

@@ -1,0 +1,52 @@
+// The figures that a mirror and its topics have in common.
+
+import { count, MISSING, percent } from "../../core/format.js";
+import { badge, meter, muted, status } from "../../ui/widgets.js";
+
+/** @typedef {API.MirrorSummary | API.MirrorTopic} Copy */
+
+/** @type {Record<Copy["state"], Tone>} */
+const TONES = { mirroring: "good", paused: "warn", failed: "bad", promoting: "info", promoted: "plain" };
+
+/** @param {Copy} copy */
+export const stateOf = ({ state }) => status(state, TONES[state]);
+
+/** With nothing to copy, the API reports no lag and full progress. @param {Copy} copy */
+export const isIdle = (copy) => copy.state === "promoted" || ("topic_count" in copy && copy.topic_count === 0);
+
+/** The API's lag of a mirror leaves out its failed topics. @param {Copy} copy */
+export const isKnown = (copy) => !isIdle(copy) && copy.state !== "failed" && copy.lag_records !== null;
+
+/** @param {Copy} copy */
+export const lagOf = (copy) =>
+  isKnown(copy) ? count(copy.lag_records) : isIdle(copy) ? MISSING : badge("Unknown", "warn");
+
+/** While the lag is unknown, the last progress counts only if it does not look complete. @param {Copy} copy */
+export function progressOf(copy) {
+  const { progress } = copy;
+  if (progress === null || !(isKnown(copy) || progress < 1)) return null;
+  /** @type {Tone} */
+  const tone = isKnown(copy) ? "info" : "plain";
+  return { fraction: progress, text: percent(Math.floor(progress * 1000) / 10), tone };
+}
+
+/** @type {Column<Copy>[]} */
+export const copyColumns = [
+  { title: "State", cell: stateOf },
+  {
+    title: "Progress",
+    kind: "number",
+    cell(copy) {
+      const shown = progressOf(copy);
+      return shown ? [shown.text, meter(shown.fraction, shown.tone)] : muted(MISSING);
+    },
+  },
+  { title: "Lag", kind: "number", cell: lagOf },
+];
+
+/** @type {Column<API.MirrorOmission>[]} */
+export const omissionColumns = [
+  { title: "Not copied", kind: "text", cell: ({ name, fault }) => [name, " ", fault && badge("Fault", "bad")] },
+  { title: "Kind", cell: ({ kind }) => kind },
+  { title: "Reason", kind: "text", cell: ({ reason }) => reason },
+];

@@ -1,0 +1,44 @@
+// The mirrors of other clusters.
+
+import { get } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { count, duration } from "../../core/format.js";
+import { may } from "../../core/rights.js";
+import { href } from "../../core/router.js";
+import { live } from "../../ui/live.js";
+import { empty } from "../../ui/states.js";
+import { localPage, pagedTable } from "../../ui/table.js";
+import { button, heading, mono } from "../../ui/widgets.js";
+import { createMirror } from "./actions.js";
+import { copyColumns, isKnown } from "./figures.js";
+
+/** @type {Column<API.MirrorSummary>[]} */
+const columns = [
+  { title: "Mirror", cell: ({ name }) => h("a.clipped", { href: href("mirror", { name }) }, name) },
+  ...copyColumns,
+  { title: "Time left", kind: "number", minor: true, cell: (one) => duration(isKnown(one) ? one.seconds_left : null) },
+  { title: "Topics", kind: "number", minor: true, cell: (one) => count(one.topic_count) },
+  {
+    title: "Problem",
+    kind: "text",
+    cell: (one) => one.problems[0] ?? (one.state === "failed" && "A topic has failed."),
+  },
+];
+
+/** @param {View} view */
+export function mirrorsPage(view) {
+  const head = (isEnabled = false) =>
+    heading("Mirrors", {
+      text: "A mirror copies another Kafka cluster with its offsets, so that clients can move here.",
+      actions: isEnabled && may.onCluster("ALTER") &&
+        button("Create mirror", createMirror, { icon: "plus", kind: "primary" }),
+    });
+  return live(view, () => get("mirrors"), ({ enabled, data }) => {
+    const none = empty(enabled ? "No mirrors yet" : "Mirroring is off", [
+      enabled ? "Every broker has a directory " : "Restart every broker with a directory as ",
+      mono("apus.mirror.credentials.dir"),
+      ". Put a client file with the other cluster's bootstrap.servers and login there, then create a mirror.",
+    ]);
+    return [head(enabled), pagedTable(view, "mirrors", localPage(view, data, ({ name }) => name), columns, none)];
+  }, { head });
+}

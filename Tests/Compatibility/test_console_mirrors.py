@@ -1,0 +1,75 @@
+"""A browser takes a mirror from its creation to its deletion, between two clusters of one node."""
+
+import pytest
+from browser import TIMEOUT_MS, Console, chromium, expect
+from cluster import create_topic, free_port
+from confluent_kafka.admin import AdminClient, NewTopic
+from proxy import browser_configs, url_of
+from records import produce
+from single_node import Node, serving
+
+pytestmark = pytest.mark.http
+
+MARKUP = '<img src=x onerror="alert(1)">'
+
+
+@pytest.fixture
+def source(apus, tmp_path_factory):
+    """It has three topics with 100 records each."""
+    with serving(Node(apus, tmp_path_factory.mktemp("source"), free_port(), [])) as node:
+        settings = {"bootstrap.servers": f"127.0.0.1:{node.port}"}
+        for name in ("orders", "payments", "private"):
+            create_topic(AdminClient(settings), NewTopic(name, 1, 1))
+            produce(settings, name, [b"x"] * 100)
+        yield node
+
+
+@pytest.fixture
+def console(apus, source, tmp_path):
+    """A tab on a node that can mirror `source`."""
+    files, port = tmp_path / "files", free_port()
+    files.mkdir()
+    (files / "old.properties").write_text(f"bootstrap.servers=127.0.0.1:{source.port}\n")
+    configs = [f"apus.mirror.credentials.dir={files}", f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 2}",
+               "offsets.topic.replication.factor=1", "apus.inspection.enable=false", *browser_configs()]
+    with serving(Node(apus, tmp_path, port, configs)), chromium() as browser:
+        console = Console(browser, url_of(port + 2))
+        yield console
+        console.forgive("404.*/findings")
+        console.check_log()
+
+
+def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
+    console.open("mirrors")
+    console.sees("No mirrors yet")
+    console.click("Create mirror")
+    console.complete("Created", preview="It copies 2 topics", name="old", source="old.properties", topics=f".*\n{MARKUP}",
+                     exclude="priv.{1,3}")
+    console.sees(MARKUP, "200 records copied")
+    expect(console.main.get_by_role("progressbar")).to_have_attribute("aria-valuenow", "100")
+    console.check_accessibility()
+
+    console.click("Pause")
+    console.complete("Paused")
+    expect(console.row("orders")).to_contain_text("Paused")
+    console.click("Resume")
+    console.complete("Resumed")
+
+    console.click("Promote")
+    console.complete("Asked", chosen="orders")
+    expect(console.dialog.locator("tbody")).to_contain_text("orders")
+    expect(console.dialog).to_contain_text("Promoted 1 topic", timeout=6 * TIMEOUT_MS)
+    console.page.keyboard.press("Escape")
+    expect(console.row("orders")).to_contain_text("Promoted")
+
+    source.kill()
+    console.open("mirrors")
+    expect(console.row("old")).to_contain_text("Unknown", timeout=6 * TIMEOUT_MS)
+    expect(console.row("old")).not_to_contain_text("100%")
+    console.row("old").click()
+    console.choose("Fail over")
+    console.complete("Failed over 1 topic", preview="at the source's last answer", confirm="old")
+    expect(console.row("payments")).to_contain_text("Promoted")
+    console.choose("Delete mirror")
+    console.complete("Deleted")
+    console.sees("No mirrors yet")
