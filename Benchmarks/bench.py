@@ -2,7 +2,7 @@
 """Compares a cluster of Apus with one of Apache Kafka in one run, and prints a table.
 
 usage: bench.py [--apus PROGRAM] [--no-kafka] [--short | --quick] [--only NAME[,NAME]] [--alone NAME[,NAME]]
-                [--output FILE]
+                [--output FILE [--section TITLE]]
 
 KAFKA_HOME is the installation of Kafka.
 """
@@ -25,7 +25,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
-from harness import caches, schemas, shares, silence, storage  # noqa: E402
+from harness import caches, mirror, schemas, shares, silence, storage  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 
@@ -38,12 +38,13 @@ SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "
 GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.MEASUREMENTS), "storage": list(storage.MEASUREMENTS),
           "scale": SCALE, "transactions": sorted(transactions.NAMES), "security": ["security"],
           "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS), "shares": list(shares.MEASUREMENTS),
-          "schemas": list(schemas.MEASUREMENTS)}
+          "schemas": list(schemas.MEASUREMENTS), "mirror": list(mirror.MEASUREMENTS)}
 #: Measurements that take Kafka half an hour.
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
-         "overload", "watch-idle", "share-growth", *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS]
+         "overload", "watch-idle", "share-growth", *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS,
+         *mirror.MEASUREMENTS]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},
@@ -52,7 +53,7 @@ STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loa
          *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", *caches.MEASUREMENTS, *changes.MEASUREMENTS,
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
                                  *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *schemas.MEASUREMENTS,
-                                 *SLOW])]
+                                 *mirror.MEASUREMENTS, *SLOW])]
 
 
 def say(text):
@@ -129,7 +130,7 @@ def measure(kind, make, plan, wanted, found):
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
                       | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | caches.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS | silence.MEASUREMENTS
-                      | shares.MEASUREMENTS | schemas.MEASUREMENTS).items():
+                      | shares.MEASUREMENTS | schemas.MEASUREMENTS | mirror.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)
     for name in wanted & set(SLOW):
@@ -254,6 +255,7 @@ def main():
         "--only", default=",".join(sorted(everything)), help=f"measurements, or groups of them: {', '.join(GROUPS)}")
     parser.add_argument("--alone", default=",".join(ALONE), help="measurements that are not repeated with Kafka")
     parser.add_argument("--output", help="also write the results and their method, without the targets, to this file")
+    parser.add_argument("--section", metavar="TITLE", help="write only this section of the output file, and keep the rest")
     options = parser.parse_args()
     plan = Plan(options.size)
     wanted, alone = ({name for word in words.split(",") if word for name in GROUPS.get(word, [word])}
@@ -262,6 +264,8 @@ def main():
         parser.error(f"unknown measurements: {', '.join(sorted(unknown))}")
     if options.output and not Path(options.output).parent.is_dir():
         parser.error(f"the directory of {options.output} does not exist")
+    if options.section and not (options.output and Path(options.output).is_file()):
+        parser.error("--section needs --output with a file that exists")
     if wanted & transactions.NAMES and not transactions.PROGRAM.exists():
         sys.exit(f"{transactions.PROGRAM} does not exist; `make bench` builds it")
     apus = Path(options.apus).resolve()
@@ -285,7 +289,10 @@ def main():
         setting += f", Apache Kafka {release} (`{java['KAFKA_HEAP_OPTS']}`)"
     setting += f" and librdkafka {confluent_kafka.libversion()[0]}"
     print(f"{setting}\n\n{figures.table(plan, ours, kafka, with_targets=True)}")
-    if options.output:
+    if options.section:
+        output, table = Path(options.output), figures.table(plan, ours, kafka, with_targets=False)
+        output.write_text(page.with_section(output.read_text(), options.section, command(parser, options), setting, table))
+    elif options.output:
         Path(options.output).write_text(page.text(command(parser, options), setting, plan, ours, kafka))
     if failures:
         sys.exit(f"These measurements failed, so their figures are missing: {'; '.join(failures)}")

@@ -16,13 +16,19 @@ class Figure:
     share: float | None = None
     #: Whether a result equal to the target meets it.
     inclusive: bool = True
+    #: The minimum, for a result that is better when it is higher.
+    least: float | None = None
 
     def bar(self):
+        if self.least is not None:
+            return f">= {self.least:g} {self.unit}".rstrip()
         sign = "<=" if self.inclusive else "<"
         bars = [] if self.most is None else [f"{sign} {self.most:g} {self.unit}".rstrip()]
         return " and ".join(bars + ([] if self.share is None else [f"{sign} {round(self.share, 2):g} of Kafka"]))
 
     def is_met(self, ours, kafka):
+        if self.least is not None:
+            return ours >= self.least
         met = self.most is None or (ours <= self.most if self.inclusive else ours < self.most)
         if self.share is not None and kafka is not None:
             met = met and (ours <= self.share * kafka if self.inclusive else ours < self.share * kafka)
@@ -92,6 +98,10 @@ FIGURES = [
     Figure("schema-growth-read", "the same for reads", "x", 2, 2),
     Figure("schema-search", "search by a field of Avro records: time compared with a search for a text", "x", 2, 4),
     Figure("schema-validation", "produce with schema validation, uncompressed: CPU compared with none", "x", 2, 1.15),
+    Figure("mirror-rate", "a mirror copies {p.mirrored} GB: rate compared with a consumer of the source", "x", 2, None, least=0.6),
+    Figure("mirror-cpu", "the same: CPU of the target compared with producing to it", "x", 2, 1.2),
+    Figure("mirror-idle", "{p.mirror_partitions:,} idle mirrored partitions: CPU compared with a tenth of them", "x", 1, 10),
+    Figure("mirror-lag", "lag of a mirror at {p.mirror_megabytes} MB/s: p99 compared with that of acks=all", "x", 2, 3),
     Figure("console-cpu", "produce at 20 MB/s while a console is open: CPU compared with none", "x", 3, 1.03),
     Figure("console-latency", "the same: p99", "x", 2, 1.1),
     Figure("inspected-cpu", "produce with inspection, metering and leases: CPU compared with none", "x", 3, 1.03),
@@ -184,7 +194,7 @@ def table(plan, ours, kafka, with_targets):
         shown = f"{mine:.{figure.digits}f} {figure.unit}".rstrip()
         other = "-" if theirs is None else f"{theirs:.{figure.digits}f} {figure.unit}".rstrip()
         ratio = "-" if not theirs else "< 0.01" if 0 < mine / theirs < 0.01 else f"{mine / theirs:.2f}"
-        is_judged = figure.most is not None or None not in (theirs, figure.share)
+        is_judged = figure.most is not None or figure.least is not None or None not in (theirs, figure.share)
         met = "-" if not is_judged else "yes" if figure.is_met(mine, theirs) else "NO"
         if met == "yes" and figure.share is not None and theirs is None:
             met = "ratio unknown"

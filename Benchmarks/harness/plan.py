@@ -24,6 +24,10 @@ class Plan:
         self.cloud_partitions = pick(100, 1000, 1000)
         self.cloud_kills = {"apus": pick(1, 3, 6), "kafka": pick(1, 1, 2)}
         self.queued = pick(500_000, 6_000_000, 12_000_000)
+        # The GB of one copy, and the copies after the warm-up.
+        self.mirrored, self.mirror_rounds = pick((0.02, 1), (0.6, 2), (0.6, 4))
+        self.mirror_partitions, self.mirror_idle_rounds = pick((500, 1), (5000, 2), (5000, 3))
+        self.mirror_megabytes, self.mirror_seconds = pick((1, 4), (20, 12), (20, 20))
         self.slices = pick(2, 3, 5)
         # On a shared machine, a single run of two or three seconds is not reliable.
         self.reads = pick(1, 3, 3)

@@ -79,14 +79,20 @@ def produce_volume(cluster, topic, gigabytes, partitions):
         raise RuntimeError(f"{cluster.name}: {len(failures)} records failed, {len(producer)} unanswered")
 
 
-def consume_volume(cluster, topic, gigabytes, partitions, isolation="read_committed"):
-    """Reads about the given number of bytes from the start of the topic. Returns the actual number."""
+def volume_consumer(cluster, topic, partitions, isolation):
+    """A consumer that reads at full speed from the start of the topic."""
     consumer = Consumer({
         **cluster.client, "group.id": "bench", "enable.auto.commit": False, "isolation.level": isolation,
         "fetch.max.bytes": 50 << 20, "max.partition.fetch.bytes": 1 << 20, "fetch.wait.max.ms": 100,
         "queued.max.messages.kbytes": 65536, "fetch.queue.backoff.ms": 5, "check.crcs": False,
         "log_level": 0})
     consumer.assign([TopicPartition(topic, index, 0) for index in range(partitions)])
+    return consumer
+
+
+def consume_volume(cluster, topic, gigabytes, partitions, isolation="read_committed"):
+    """Reads about the given number of bytes from the start of the topic. Returns the actual number."""
+    consumer = volume_consumer(cluster, topic, partitions, isolation)
     wanted, read, end = gigabytes * 1e9, 0, time.monotonic() + 120
     while read < wanted:
         messages = consumer.consume(5000, 1.0)
