@@ -16,6 +16,7 @@ from cluster import PATIENCE, Cluster, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.consumer import HeartbeatRequest
+from mirrors import apus_node
 from released_data import configs
 from subscriptions import subscribe
 from wire import Wire, advertised
@@ -86,10 +87,15 @@ def used_cluster(program, folder):
     store = pathlib.Path(folder) / "store"
     features = ["apus.inspection.enable=true", "apus.inspection.interval.ms=500", "apus.inspection.probe.interval.ms=1000",
                 "apus.edition=basic", "apus.throughput.produce.reserved.bytes.per.second=100000000", f"apus.cloud.store={store}"]
-    cluster = Cluster(program, folder, port, extra=lambda node: configs(port)(node) + features)
+    cluster = Cluster(program, folder, port,
+                      extra=lambda node: configs(port)(node) + features + [f"apus.mirror.credentials.dir={folder}"])
     store.mkdir()
     try:
         cluster.start()
+        with apus_node(program, pathlib.Path(folder) / "source") as source:
+            (pathlib.Path(folder) / "source.properties").write_text(f"bootstrap.servers=127.0.0.1:{source.start().port}\n")
+            printed(program, "mirror", "create", "used", "--source", "source.properties", "-b", cluster.plain)
+        wait_until(lambda: "metric apus_mirror_lag_records label mirror" in metrics(cluster), 20, "a mirror is shown", 0.2)
         create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic("used", 1, 3))
         subscribe(cluster, "used", {"metrics": "org.apache.kafka.producer.", "interval.ms": "500"})
         with Wire(port) as wire:

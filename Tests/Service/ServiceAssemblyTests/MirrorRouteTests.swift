@@ -34,7 +34,7 @@ struct MirrorRouteTests {
         try self.run { api in
             try api.withKafka { kafka in
                 var request = AlterConfigsRequest()
-                request.resources = [(2, "orders"), (4, "")].map { type, name in
+                request.resources = [(Int8(2), "orders"), (4, "")].map { type, name in
                     var resource = AlterConfigsRequest.AlterConfigsResource()
                     (resource.resourceType, resource.resourceName) = (type, name)
                     return resource
@@ -46,7 +46,7 @@ struct MirrorRouteTests {
                 \#(Self.write) -> 200 message~mirror
                 PATCH topics/orders {"partitions":2} -> 400 message~mirror
                 PATCH configs?type=topic&name=orders {"set":{"retention.ms":"1"}} -> 400 message~follows the source
-                POST topics/orders/delete-records {"all":true} -> 200
+                POST topics/orders/delete-records {"all":true} -> 400 message~mirror
                 DELETE mirrors/old -> 409 message~still a mirror
                 GET records?topic=orders -> 200 records.offset=[0,1,2]
                 """#)

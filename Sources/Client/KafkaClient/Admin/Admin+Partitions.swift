@@ -181,7 +181,9 @@ extension Admin {
                     return false
                 }
                 let code = codes[partition]?.errorCode ?? .leaderNotAvailable
-                let words = code == .policyViolation ? "its cleanup.policy must include 'delete'" : nil
+                let words =
+                    code == .policyViolation
+                    ? "its cleanup.policy must include 'delete', and it must not be a mirror" : nil
                 results[partition] =
                     AdminOutcome(
                         partition, code, words, "deleting records of \(partition)", codes[partition]?.lowWatermark ?? 0

@@ -1,6 +1,8 @@
 import ApusCore
 import CommandLineArguments
+import EventLoop
 import FoundationEssentials
+import Inspection
 import KafkaClient
 import KafkaPrimitives
 import KafkaRecords
@@ -15,7 +17,7 @@ struct MirrorDemoCommand {
     private static let folder = "demo-mirror"
     private static let nodeCount = 3
     /// From the first port of the old cluster to that of the new one.
-    private static let portDistance = 400
+    private static let portDistance = 10
     private static let patience = Duration.seconds(60)
 
     private static let declaration = CommandDeclaration(
@@ -24,7 +26,7 @@ struct MirrorDemoCommand {
             Starts two clusters of three nodes in DIR/old and DIR/new. While records are written to the old one and a \
             group reads them, the new one begins to mirror it, and the group moves there. Then \
             the mirror is promoted. Exits with 1 if a record differs or has another offset, or if the group has skipped \
-            or repeated one. The old cluster is stopped, and the new one keeps running on the ports from PORT + 400.
+            or repeated one. The old cluster is stopped, and the new one keeps running on the ports from PORT + 10.
             """,
         options: DemoStage.options(folder: MirrorDemoCommand.folder))
 

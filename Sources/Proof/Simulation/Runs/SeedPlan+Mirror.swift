@@ -11,6 +11,6 @@ extension SeedPlan {
         self.isMirrored = true
         (self.dead, self.accessPause) = ([], nil)
         // Two clusters share the events, and topics follow only every few seconds.
-        self.events *= 3
+        self.events *= 5
     }
 }

@@ -2,6 +2,7 @@ import ApusCore
 import KafkaClient
 import KafkaPrimitives
 import MirrorMetadata
+import Replicas
 
 /// A leader of the source does not continue one of our logs.
 struct CopyVerdict: Equatable, Sendable {

@@ -1,4 +1,5 @@
 import ApusCore
+import EventLoop
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol

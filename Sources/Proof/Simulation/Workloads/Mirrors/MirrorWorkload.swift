@@ -181,7 +181,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
                 let ours = self.standby.watch.memory.claimed[TopicIDPartition(topicID: topic.id, partition: index)] ?? 0
                 if ours < end { self.report("\(name) is promoted at offset \(ours), but the source had \(end)") }
                 for (group, source) in (offsets ?? [:]).sorted(by: { $0.key < $1.key }) {
-                    guard let copied, let offset = source[name], copied[group]?[name] ?? .unknown < offset else {
+                    guard let copied, let offset = source[name], copied[group]?[name] ?? .unknown < min(offset, ours)
+                    else {
                         continue
                     }
                     self.report("group \(group) lacks offset \(offset) of \(name) after the promotion")
