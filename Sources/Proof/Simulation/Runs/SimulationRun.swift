@@ -96,7 +96,11 @@ package final class SimulationRun {
         if scenario.inspects { self.workloads.append(InspectionWorkload(self.context)) }
         self.mirror = scenario.isMirrored ? MirrorWorkload(self.context) : nil
         if let mirror = self.mirror { self.workloads.append(mirror) }
-        if scenario.plan.steps.contains(where: \.fault.unregisters) {
+        self.connect(sink)
+    }
+
+    private func connect(_ sink: ((String) -> Void)?) {
+        if self.scenario.plan.steps.contains(where: \.fault.unregisters) {
             self.injector.unregister = BrokerRemoval(self.context).unregister
         }
         if let sink { self.world.trace.sink = { sink($0.line) } }

@@ -51,7 +51,8 @@ final class APICluster {
 
     /// Starts a cluster, runs `test` when all brokers serve, and ends the cluster. Nothing uses a real socket or disk.
     static func run(
-        brokers: Int = 1, _ properties: [String: String] = [:], hasSource: Bool = false, _ test: (APICluster) throws -> Void
+        brokers: Int = 1, _ properties: [String: String] = [:], hasSource: Bool = false,
+        _ test: (APICluster) throws -> Void
     ) throws {
         var shape = ClusterShape.combined(brokers)
         shape.isSecured = true
