@@ -455,7 +455,7 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaClient", "KafkaPrimitives",
                     "KafkaProtocol", "KafkaRecords", "LogStorage", "MirrorMetadata", "Mirroring", "Networking",
                     "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
-                    "SchemaCatalog", "ServiceContext", "Serving", "Telemetry",
+                    "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments",
                 ]),
             target(
                 "MirrorAPI",

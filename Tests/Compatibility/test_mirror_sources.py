@@ -144,10 +144,18 @@ def test_acls_follow_with_their_denials(source, target, secured):
     wait_until(lambda: "User:mallory" in acls(target), 10, "a new denial follows", pause=0.3)
     assert acls(target) == acls(source)
 
+    secured.run("failover", "--topics", topic)
+    kept = acls(target)
+    source.shell.run(f"acls remove --deny-principal User:mallory --operation Read --topic {topic} --force")
+    secured.run("sync")
+    assert acls(target) == kept != acls(source)
+
 
 @pytest.mark.http
 def test_schemas_keep_their_ids(source, target, mirror):
     theirs, ours = Registry(source).await_leader(), Registry(target).await_leader()
+    # As in a cluster that has come from another registry.
+    source.shell.run("topics create --topic _schemas")
     theirs.register("other-value", avro("Other"))
     theirs.register("orders-value", avro("Order"))
 

@@ -67,6 +67,17 @@ package struct MirrorTopic: Hashable, Sendable {
     /// Whether its records, partitions, configs and group offsets follow the source, unless the link is paused.
     package var isFollowing: Bool { self.state == .mirroring || self.state == .promoting }
 
+    /// `delete.retention.ms` counts as at least this, or no copy could outlive a change of the leader.
+    package static let tombstoneMillisecondsMin: Int64 = 30_000
+
+    /// The value of `safeSince` after a change of `delete.retention.ms`. A higher one brings no tombstone back, so the copy
+    /// gets no more time than it had.
+    package static func safeSince(_ time: Timestamp, keeping old: Int64?, then new: Int64?) -> Timestamp {
+        guard let old, let new else { return time }
+        let gain = max(new, Self.tombstoneMillisecondsMin) - max(old, Self.tombstoneMillisecondsMin)
+        return gain > 0 ? Timestamp(time.rawValue - min(gain, max(time.rawValue, 0))) : time
+    }
+
     /// Whether a topic of the source with this id may be the one that was copied.
     package func mayBeCopy(of id: TopicID) -> Bool { id == .zero || self.sourceID == .zero || id == self.sourceID }
 

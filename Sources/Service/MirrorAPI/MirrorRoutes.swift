@@ -22,13 +22,16 @@ package final class MirrorRoutes: Sendable {
 
     private static let name = Input<String>.text(1...100).map { text throws(APIError) in
         guard MirrorLink.isName(text) else {
-            throw .invalid("must have only ASCII letters, digits, '.', '_' and '-', and not begin with a dot")
+            throw .invalid(
+                "must be a name without a path: ASCII letters, digits, '.', '_' and '-', and no dot at its start")
         }
         return text
     }
 
     private static let pattern = Input<String>.text(1...1000).map { text throws(APIError) in
-        guard RegularExpression(text) != nil else { throw .invalid("is not a regular expression, such as orders.*") }
+        guard RegularExpression(text) != nil else {
+            throw .invalid("'\(text.excerpt)' is not a regular expression, such as orders.*")
+        }
         return text
     }
 
@@ -245,7 +248,7 @@ package final class MirrorRoutes: Sendable {
         self.route(.post, "/promote", id: "promoteMirror", "Make topics writable once both sides are equal.") {
             r, find in
             r.discussion =
-                "Repeat the same request at the same broker until its step is promoted or refused. After 30 s without one, "
+                "Repeat the same request at the same broker until its step is promoted or refused. After 10 s without one, "
                 + "the topics are mirrors again."
             let topics = r.field("topics", optional: Self.pattern.list(1...100), Self.chosen)
             let verifiesAll = r.field(

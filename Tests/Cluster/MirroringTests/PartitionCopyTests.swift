@@ -160,6 +160,18 @@ struct PartitionCopyTests {
         #expect(copier.log.count == (seconds > 60 ? 1 : 2))
     }
 
+    @Test("a higher delete.retention.ms brings no tombstone back")
+    func raisedRetention() throws {
+        var copier = Copier()
+        copier.seconds = 1_000_000
+        copier.answer(try batch(0, "a"), end: 1)
+        copier.seconds += 61
+        copier.rules.tombstoneMilliseconds = 86_400_000
+        copier.copy.keepsTombstones(for: 86_400_000, insteadOf: 60_000)
+        copier.answer(try batch(4, "b"), end: 5)
+        #expect(copier.failure.contains("tombstones"))
+    }
+
     @Test("a compacted log that ends in a gap gets the same end, but only after a while")
     func finalGap() throws {
         var copier = Copier()

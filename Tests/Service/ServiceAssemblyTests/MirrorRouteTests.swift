@@ -111,6 +111,7 @@ struct MirrorRouteTests {
                 #"""
                 until GET mirrors/old -> 200 state=failed; lag_records=null; topics.problem~created it again
                 GET records?topic=orders -> 200 records.offset=[0,1,2]
+                POST mirrors/old/sync -> 200 omissions.reason~it has failed
                 POST mirrors/old/failover {"topics":["orders"]} -> 200
                 DELETE topics/orders -> 204
                 POST mirrors/old/sync -> 200

@@ -128,6 +128,10 @@ extension Controller {
         var mirror = before
         if mirror.sourceID == .zero { mirror.sourceID = source.sourceID }
         mirror.safeSince = max(mirror.safeSince, source.safeSince ?? .none)
+        let kept = [draft.image.configuration(of: .topic(topic.name)), configs].map {
+            $0?["delete.retention.ms"].flatMap { Int64($0) }
+        }
+        mirror.safeSince = MirrorTopic.safeSince(mirror.safeSince, keeping: kept[0], then: kept[1])
         if configs != nil { mirror.followsConfigs = true }
         if mirror != before { draft.set(MirrorTopic.key, to: mirror.hexadecimal, of: .topic(topic.name)) }
         if Int(source.partitionCount) > topic.partitions.count {

@@ -70,8 +70,6 @@ package struct PartitionCopy: Sendable {
     /// Whether a high watermark has shown, since the last restart, that the source has our end.
     private var isVerified = false
 
-    /// `delete.retention.ms` counts as at least this, or no copy could outlive a change of the leader.
-    static let tombstoneMillisecondsMin: Int64 = 30_000
     private static let gapPatience = Interval.seconds(10)
 
     /// - Parameter safeSince: see `MirrorTopic.safeSince`.
@@ -97,6 +95,11 @@ package struct PartitionCopy: Sendable {
         guard self.phase == .preparing else { return }
         (self.endOffset, self.tail) = (endOffset, tail)
         self.restart()
+    }
+
+    /// `delete.retention.ms` has changed.
+    package mutating func keepsTombstones(for new: Int64?, insteadOf old: Int64?) {
+        self.currency.safeSince = MirrorTopic.safeSince(self.currency.safeSince, keeping: old, then: new)
     }
 
     package mutating func fail(_ reason: String) { self.phase = .failed(reason: reason) }
@@ -228,11 +231,11 @@ package struct PartitionCopy: Sendable {
             guard let batches = try take(&self), !batches.bytes.isEmpty else { return .none }
             guard let kept = rules.tombstoneMilliseconds, batches.hasHoles, self.endOffset > 0,
                 self.position == self.endOffset,
-                time - self.currency.safeSince > max(kept, Self.tombstoneMillisecondsMin)
+                time - self.currency.safeSince > max(kept, MirrorTopic.tombstoneMillisecondsMin)
             else { return .append(batches) }
             self.fail(
                 "the copy has been behind since \(Wording.time(self.currency.safeSince)), longer than delete.retention.ms, "
-                    + "so the source may have removed tombstones; raise that config at the source")
+                    + "so the source may have removed tombstones; raise that config there, and delete the topic here")
         } catch {
             if error.code == .corruptBatch { return .reread(reason: "at the source, \(error.message)") }
             self.fail("the source's records cannot be copied: \(error.message)")
@@ -246,7 +249,7 @@ package struct Currency: Equatable, Sendable {
     /// When the source last had no more than our high watermark has now; the start of the copy until that is seen.
     package private(set) var currentAt: Timestamp
     /// See `MirrorTopic.safeSince`.
-    package private(set) var safeSince: Timestamp
+    package fileprivate(set) var safeSince: Timestamp
     /// An end of the source that our log has not reached yet, and its time.
     private var awaitedEnd: Offset?
     private var awaitedAt = Timestamp.none

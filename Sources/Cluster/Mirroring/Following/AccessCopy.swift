@@ -16,14 +16,21 @@ package struct AccessCopy: Equatable, Sendable {
         _ source: [AccessControlEntry], of link: MirrorLink, new: [String], image: MetadataImage,
         isTopic: (String) -> Bool, isGroup: (String) -> Bool
     ) {
-        let mirrored = Set(MirrorTopic.all(of: link.name, in: image).map(\.topic.name) + new)
+        let all = MirrorTopic.all(of: link.name, in: image)
+        let mirrored = Set(all.map(\.topic.name) + new)
+        let promoted = all.filter { $0.mirror.state == .promoted }.map(\.topic.name)
         let own = image.topicIDs.sortedKeys().filter { !mirrored.contains($0) && !TopicPlan.isInternal($0) }
-        let ordered = mirrored.sorted()
+        let following = mirrored.subtracting(promoted).sorted()
+        // The ACLs of a promoted topic are this cluster's: those that it has stay, and it gets no others.
+        self.entries = image.accessControl.entries.filter { id, entry in
+            link.owns(id) && entry.resourceType == .topic && entry.firstCovered(among: promoted) != nil
+        }.map(\.value).sorted()
         for entry in source {
             var reason: String?
             switch entry.resourceType {
             case .topic:
-                guard isTopic(entry.resourceName) || entry.firstCovered(among: ordered) != nil else { continue }
+                let isAhead = isTopic(entry.resourceName) && entry.firstCovered(among: promoted) == nil
+                guard isAhead || entry.firstCovered(among: following) != nil else { continue }
                 // One that is copied already stays, or a new topic would lock the source's clients out.
                 if entry.permission == .allow, !image.accessControl.contains(entry) {
                     reason = entry.firstCovered(among: own).map { "it would also open topic '\($0)' of this cluster" }

@@ -59,10 +59,9 @@ package struct TopicPlan: Equatable, Sendable {
         if topic.isInternal || Self.isInternal(topic.name) {
             self.omissions.append(Omission(.topic, topic.name, "it is internal"))
         } else if image.topic(named: topic.name) != nil {
-            let other = MirrorTopic(of: topic.name, in: image).map { "it belongs to mirror '\($0.link)'" }
-            let reason = other ?? "a topic of this name exists here"
-            self.omissions.append(
-                Omission(.topic, topic.name, "\(reason); delete it here, or exclude it", isFault: true))
+            let other = MirrorTopic(of: topic.name, in: image).map { "it belongs to mirror '\($0.link)'; exclude it" }
+            let reason = other ?? "a topic of this name exists here; exclude it, or delete it here if it is not needed"
+            self.omissions.append(Omission(.topic, topic.name, reason, isFault: true))
         } else if topic.partitionCount > 0 {
             self.new.append(topic)
         }
@@ -144,7 +143,7 @@ extension FollowedTopic {
         let stored = image.configuration(of: .topic(ours.name))
         self.init(source, configs: configs?.isApplied(in: stored) == false ? configs : nil)
         // A new leader must know for how long tombstones may have passed the copy by.
-        let kept = max(stored["delete.retention.ms"].flatMap { Int64($0) } ?? 0, PartitionCopy.tombstoneMillisecondsMin)
+        let kept = max(stored["delete.retention.ms"].flatMap { Int64($0) } ?? 0, MirrorTopic.tombstoneMillisecondsMin)
         if stored["cleanup.policy"]?.contains("compact") == true,
             let since = ours.partitions.map({ $0?.safeSince ?? .none }).min(), since - ours.mirror.safeSince > kept / 4
         {

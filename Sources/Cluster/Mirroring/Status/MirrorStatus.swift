@@ -90,13 +90,21 @@ package struct MirrorStatus: Sendable {
         }
         self.lag = MirrorLag(self.topics.filter { $0.mirror.state != .promoted }.flatMap(\.partitions))
         let ordered = reports.sorted { $0.key < $1.key }.map(\.value)
-        self.bytesPerSecond = ordered.reduce(0) { $0.addingClamped($1.bytesPerSecond) }
+        self.bytesPerSecond = link.state == .active ? ordered.reduce(0) { $0.addingClamped($1.bytesPerSecond) } : 0
         let times = ordered.map(\.timeLeft)
         self.timeLeft = self.lag.records == nil || times.contains(nil) ? nil : times.compactMap(\.self).max()
         self.round = ordered.lazy.compactMap(\.round).first
         var problems = ordered.compactMap(\.problem) + [self.round?.problem].compactMap(\.self)
         if link.state != .ended, let broker = MirrorFeature.lacking(in: image).first {
             problems.insert(MirrorProblem("broker \(broker) runs without apus.mirror.credentials.dir"), at: 0)
+        }
+        if self.round?.lateTopics.isEmpty == false {
+            problems.append(MirrorProblem("a producer still writes to the source"))
+        }
+        if case let count = self.topics.count(where: { $0.mirror.state == .failed }), count > 0 {
+            let remedy = "delete one here to copy it anew, or keep it with 'apus mirror failover --topics'"
+            problems.insert(
+                MirrorProblem("\(count == 1 ? "a topic has" : "\(count) topics have") failed; \(remedy)"), at: 0)
         }
         var seen: Set<MirrorProblem> = []
         self.problems = problems.filter { seen.insert($0).inserted }

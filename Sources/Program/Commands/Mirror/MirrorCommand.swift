@@ -27,7 +27,11 @@ enum MirrorCommand {
                 Command(self.alterDeclaration) { try self.alter($0, $1) },
                 self.plain("pause", "Stop copying. The topics stay read-only.", "POST", "/pause", "is paused"),
                 self.plain("resume", "Copy again, and try the failed topics again.", "POST", "/resume", "copies again"),
-                Command(self.declaration("sync", "Copy topics, configs and the offsets of groups now.")) {
+                Command(
+                    self.declaration(
+                        "sync",
+                        "Copy topics, configs and the offsets of groups now. Exits with 3 if something is not copied.")
+                ) {
                     try self.synchronize($0, $1)
                 },
                 Command(self.promoteDeclaration) { try self.promote($0, $1) },
@@ -118,6 +122,7 @@ enum MirrorCommand {
     private static func run<Value: Sendable>(
         _ parsed: ParsedCommand, _ body: @escaping @Sendable (RouteCall) async throws -> Value
     ) throws -> Value {
+        guard !parsed.operands.contains("") else { throw parsed.misuse("the name of the mirror is empty") }
         let absence = "this broker cannot mirror; it must be one of Apus with apus.mirror.credentials.dir"
         return try ClientSession.administer(parsed) {
             try await body(RouteCall(admin: $0, command: parsed, absence: absence))

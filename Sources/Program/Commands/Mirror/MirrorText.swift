@@ -94,7 +94,9 @@ enum MirrorText {
         }
         problems += json.texts("late_topics").map { "\($0.printable): the source was written after the promotion" }
         let rest = json.flag("paused") || json.text("state") == "promoted" ? "" : self.round(json)
-        return head + ".\n" + (topics.isEmpty ? "It has no topics yet.\n" : table.text)
+        let excluded = json.texts("exclude_patterns").map(\.printable).joined(separator: ", ")
+        return head + ".\n" + (excluded.isEmpty ? "" : "It begins no copy of \(excluded).\n")
+            + (topics.isEmpty ? "It has no topics yet.\n" : table.text)
             + self.text(self.listed("Problems:", problems)) + rest
     }
 
@@ -124,7 +126,7 @@ enum MirrorText {
         guard json.text("step") == "promoted" else {
             let total = self.count("difference_count", of: json).map { Int($0) }
             return self.text(
-                self.listed("Not promoted, because the sides differ:", self.differences(json), total: total))
+                self.listed("Not promoted:", self.differences(json), total: total))
         }
         let count = json.texts("topics").count
         guard count > 0 else { return "No topic is left to promote.\n" }
@@ -143,6 +145,9 @@ enum MirrorText {
                     (all ? [] : parts) + [
                         "an unknown number in \(Wording.count(unknown, "partition")) without an answer"
                     ]
+            }
+            if row.text("state") == "failed" {
+                parts = ["an unknown number, because it has failed: \(row.shown("problem"))"]
             }
             if let open = self.count("open_transactions", of: row), open > 0 {
                 parts.append("the open transactions of \(Wording.count(open, "partition")), which are aborted")

@@ -84,6 +84,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
             copy.mirror.state != .failed || mirror.state == .failed,
             copy.failure == nil || mirror.state == .failed || copy.mirror.changedAt == mirror.changedAt
         {
+            copy.machine.keepsTombstones(for: rules.tombstoneMilliseconds, insteadOf: copy.rules.tombstoneMilliseconds)
             (copy.mirror, copy.rules) = (mirror, rules)
             if !copy.isWanted { self.unroute(copy) }
             return
@@ -174,7 +175,9 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
                 switch result {
                 case .failure(let problem):
                     // Open connections go on.
-                    if self.source == nil { self.note(problem) }
+                    guard self.source == nil else { return }
+                    self.note(
+                        MirrorProblem("broker \(self.services.localID): \(problem)", isRefusal: problem.isRefusal))
                 case .success(let file):
                     guard file.values != self.file?.values else { return }
                     self.disconnect()

@@ -21,13 +21,14 @@ package final class Cutovers: Sendable {
     {
         let promotion = self.promotions.withLock { promotions in
             promotions = promotions.filter { $0.value.isWanted }
+            if let other = promotions[link.id], other.isOver, other.request != request { promotions[link.id] = nil }
             let promotion = promotions[link.id] ?? Promotion(request, of: link, mirrors: self.mirrors)
             promotions[link.id] = promotion
             return promotion
         }
         guard promotion.request == request else {
             throw MirrorRefusal(
-                .policyViolation, "another promotion of this mirror is under way; it ends 30 s after its command")
+                .policyViolation, "another promotion of this mirror is under way; it ends 10 s after its command")
         }
         let progress = await promotion.poll()
         if progress.isOver { self.promotions.withLock { if $0[link.id] === promotion { $0[link.id] = nil } } }

@@ -53,7 +53,7 @@ package final class Promotion: Sendable {
     private static let lookPause = Interval.milliseconds(500)
     private static let renewal = Interval.milliseconds(LinkKeeper.promotionMillisecondsMax / 3)
     /// It gives up after this time without a request.
-    private static let attentionSpan = Interval.seconds(30)
+    private static let attentionSpan = Interval.seconds(10)
     /// How long one request waits for the end.
     private static let requestWait = Interval.seconds(2)
     private static let partitionsAtOnce = 4
@@ -74,6 +74,7 @@ package final class Promotion: Sendable {
         return self.state.withLock { $0.progress }
     }
 
+    var isOver: Bool { self.state.withLock { $0.progress.isOver } }
     var isWanted: Bool { self.mirrors.now - self.state.withLock { $0.askedAt } < Self.attentionSpan }
 
     private func update(_ change: (inout Progress) -> Void) { self.state.withLock { change(&$0.progress) } }

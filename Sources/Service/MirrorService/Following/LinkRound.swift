@@ -79,6 +79,10 @@ struct LinkRound {
         let image = self.mirrors.image
         let plan = TopicPlan(self.link, source: source.sourceTopics, image: image, isChosen: self.isChosen)
         self.report.omissions += plan.omissions
+        for topic in status.topics where self.kind == .whole && topic.mirror.state == .failed {
+            let reason = "it has failed: \(topic.mirror.reason ?? "")"
+            self.report.omissions.append(Omission(.topic, topic.name, reason, isFault: true))
+        }
         let unreadable = Set(try await self.clients.source.unreadable(among: plan.new.map(\.name)))
         self.report.omissions += unreadable.map {
             Omission(.topic, $0, "the source's user lacks Read on it", isFault: true)

@@ -1,4 +1,5 @@
 import ApusCore
+import CommandLineArguments
 import KafkaClient
 import KafkaPrimitives
 import KafkaRecords
@@ -6,7 +7,8 @@ import Mirroring
 import RegistryClient
 import SchemaCatalog
 
-/// Imports the source's schemas into our registry, with their ids: from its topic `_schemas`, or from the registry of Apus.
+/// Imports the source's schemas into our registry, with their ids: from the registry of Apus, or from the topic `_schemas`
+/// if that has none. A cluster that has moved to Apus may still have the topic, with old contents.
 struct SchemaCopy: Sendable {
     /// What was read of `_schemas`.
     private var read = (log: ForeignLog(), next: StartPosition.earliest)
@@ -20,14 +22,22 @@ struct SchemaCopy: Sendable {
     /// Returns what is not copied.
     mutating func copy(_ source: ClientMetadata, _ clients: LinkClients, kind: LinkRound.Kind) async -> [Omission] {
         let (now, hasTopic) = (clients.source.cluster.now, source.topics[ForeignLog.topic] != nil)
-        if let last = self.last, !hasTopic, now - last.at < Self.exportInterval { return last.omissions }
-        var omissions: [Omission]
+        if let last = self.last, now - last.at < Self.exportInterval { return last.omissions }
+        var (omissions, usesTopic): ([Omission], Bool) = ([], false)
         var step = "the source has no topic \(ForeignLog.topic) for this user, and no registry of Apus that answers"
         do {
-            if hasTopic { step = "the source's topic \(ForeignLog.topic) cannot be read" }
-            let log =
-                hasTopic
-                ? try await self.readTopic(clients.source) : try await RegistryCall(admin: clients.source).exported()
+            var log = ForeignLog()
+            if hasTopic { step = "the source's registry cannot be read" }
+            do {
+                log = try await RegistryCall(admin: clients.source).exported()
+            } catch  where hasTopic && (error is CommandFailure || (error as? RegistryCall.Refusal)?.status == 404) {
+                // It has none.
+            }
+            usesTopic = hasTopic && log.highestIDs.isEmpty
+            if usesTopic {
+                step = "the source's topic \(ForeignLog.topic) cannot be read"
+                log = try await self.readTopic(clients.source)
+            }
             step = "our registry does not take them"
             var hasher = Hasher()
             for (key, value) in log.records { hasher.combine([key, value]) }
@@ -40,7 +50,7 @@ struct SchemaCopy: Sendable {
         } catch {
             omissions = [Omission(.schema, "all", "\(step): \(error)", isFault: true)]
         }
-        self.last = (now, omissions)
+        self.last = usesTopic ? nil : (now, omissions)
         return omissions
     }
 

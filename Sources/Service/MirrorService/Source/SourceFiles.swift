@@ -47,14 +47,25 @@ struct SourceFiles: Sendable {
             try PropertyFile.parse(try self.bytes(of: "\(self.directory)/\(name)"), file: name))
         var values = resolved.values
         for key in ["ssl.keystore.location", "ssl.truststore.location"] {
-            values[key] = try values[key].map { String(decoding: Base64.encode(try self.bytes(of: $0)), as: UTF8.self) }
+            do {
+                values[key] = try values[key].map {
+                    String(decoding: Base64.encode(try self.bytes(of: $0)), as: UTF8.self)
+                }
+            } catch {
+                throw MirrorProblem("\(name): \(key): \(error); give its absolute path on the brokers")
+            }
         }
         if let known, known.values == values { return known }
         let properties = ClientProperties(resolved, file: name)
         guard let servers = properties["bootstrap.servers"] else {
             throw MirrorProblem("\(name) has no bootstrap.servers")
         }
-        var configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(servers))
+        var configuration: ClientConfiguration
+        do {
+            configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(servers))
+        } catch {
+            throw MirrorProblem("\(name): bootstrap.servers: \(error)")
+        }
         configuration.clientID = properties["client.id"] ?? "apus-mirror"
         do {
             configuration.login = try properties.login()
@@ -106,7 +117,7 @@ extension MirrorProblem {
     init?(otherClusterIn metadata: ClientMetadata, _ link: MirrorLink) {
         guard let expected = link.sourceClusterID, metadata.clusterID != expected else { return nil }
         self.init(
-            "\(link.file) leads to cluster \(metadata.clusterID?.excerpt ?? "without an id"), and not to \(expected)",
+            "\(link.file) leads to cluster \(metadata.clusterID?.excerpt ?? "without an id"), and not to \(expected); correct its bootstrap.servers",
             isRefusal: true)
     }
 }

@@ -21,7 +21,7 @@ const columns = [
   {
     title: "Problem",
     kind: "text",
-    cell: (one) => one.problems[0] ?? (one.state === "failed" && "A topic has failed."),
+    cell: (one) => one.problems[0],
   },
 ];
 
