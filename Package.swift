@@ -502,6 +502,7 @@ let targets: [Target] =
             target("History", ["ApusCore"]),
             target("FaultTruth", ["ApusCore", "Inspection"]),
             target("SimulatedStorage", ["ApusCore", "FileSystem", "ByteSlices", "ObjectStore"]),
+            shim("CTaskHook"),
             target(
                 "Simulation",
                 [
@@ -512,6 +513,7 @@ let targets: [Target] =
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
+                    "CTaskHook",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["CSystem"]),

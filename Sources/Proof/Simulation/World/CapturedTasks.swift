@@ -1,3 +1,4 @@
+import CTaskHook
 import Glibc
 
 /// Keeps the tasks of a simulated node, such as the handlers of routes, on the thread that runs the simulation.
@@ -5,19 +6,13 @@ import Glibc
 /// The runtime passes each job for its thread pool to a hook. Jobs that other threads enqueue still go to the pool, so
 /// other tests may run at the same time. `Task.sleep` bypasses the hook; routes use `ClusterClient.sleep` instead.
 package final class CapturedTasks {
-    private typealias Enqueue = @convention(c) (_ job: UnsafeMutableRawPointer) -> Void
-    private typealias Hook = @convention(c) (_ job: UnsafeMutableRawPointer, _ original: Enqueue) -> Void
-
     private let schedule: (_ job: @escaping () -> Void) -> Void
 
     /// The key of a thread's instance. Its first use installs the hook.
     private static let key: pthread_key_t = {
-        guard let hook = dlsym(nil, "swift_task_enqueueGlobal_hook") else {
-            preconditionFailure("the concurrency runtime has no hook for its thread pool")
-        }
         var key = pthread_key_t()
         pthread_key_create(&key, nil)
-        hook.storeBytes(of: { CapturedTasks.enqueue($0, otherwise: $1) }, as: Hook.self)
+        apus_set_task_hook { CapturedTasks.enqueue($0, otherwise: $1) }
         return key
     }()
 
@@ -36,7 +31,7 @@ package final class CapturedTasks {
         return try body()
     }
 
-    private static func enqueue(_ job: UnsafeMutableRawPointer, otherwise original: Enqueue) {
+    private static func enqueue(_ job: UnsafeMutableRawPointer, otherwise original: apus_task_enqueue) {
         guard let instance = pthread_getspecific(Self.key) else { return original(job) }
         // The runtime represents its thread pool by two zero words.
         let pool = unsafeBitCast((0, 0), to: UnownedSerialExecutor.self)

@@ -39,7 +39,13 @@ extension Mirrors {
 
     /// Makes a round now.
     package func synchronize(_ link: MirrorLink) async throws -> RoundReport {
-        try await self.withClients(of: link) { clients in
+        // A partition that has just got its leader is compared with the source within moments.
+        let deadline = self.now + .seconds(2)
+        await self.wait {
+            let partitions = await self.status(of: link).topics.filter(\.mirror.isFollowing).flatMap(\.partitions)
+            return self.now >= deadline || partitions.allSatisfy { $0?.isVerified == true }
+        }
+        return try await self.withClients(of: link) { clients in
             var round = LinkRound(.whole, of: link, self, clients)
             await round.run()
             if let problem = round.report.problem { throw problem }
