@@ -151,12 +151,19 @@ final class StoreCheck: Check {
         let id = manifest.partition
         let known = Set(before?.segments.map(\.id) ?? [])
         var covered = manifest.logStartOffset
+        // A mirror lacks what its source has deleted before the copy.
+        func afterGap(_ offset: Offset) -> Offset {
+            let next = memory.committed[id].flatMap { $0.batches[$0.index(after: offset)...].first }
+            return max(offset, next?.baseOffset ?? offset)
+        }
         var records: [KeyedLog.Record] = []
         var uploaded: Set<Offset> = []
         let keyed = manifest.compactedEnd > 0 && memory.committed[id] != nil ? memory.keyed[id] : nil
         for entry in manifest.segments {
             let segment = try Self.read { () throws(DamagedObject) in try self.store.segment(entry, of: id) }
-            for batch in segment.batches where batch.baseOffset <= covered { covered = max(covered, batch.endOffset) }
+            for batch in segment.batches where batch.baseOffset <= afterGap(covered) {
+                covered = max(covered, batch.endOffset)
+            }
             if !known.contains(entry.id) {
                 try Self.compare(segment.batches[...], of: manifest, .wholeManifest, memory)
                 uploaded.formUnion(segment.batches.map(\.baseOffset).filter { $0 >= before?.endOffset ?? 0 })

@@ -25,10 +25,13 @@ final class MirrorCheck: Check {
         let mayHaveGaps = isCompacted || name == "expiring"
         for batch in ours.batches[ours.index(after: from)...] where batch.size > RecordBatchHeader.size {
             let original = theirs.batch(at: batch.baseOffset)
-            guard let original, original.endOffset == batch.endOffset, original.isAbort == batch.isAbort,
-                link.producerID(of: original.producer) == batch.producer,
-                isCompacted || original.records == batch.records && original.timestamp == batch.timestamp
-            else {
+            let isSame = original.map {
+                $0.endOffset == batch.endOffset && $0.isAbort == batch.isAbort
+                    && link.producerID(of: $0.producer) == batch.producer
+                    && (isCompacted || $0.records == batch.records && $0.timestamp == batch.timestamp)
+            }
+            // Records on a failing disk are served from memory, but cannot be observed.
+            guard isSame ?? (batch.endOffset <= self.source.claimed[sourceID] ?? 0) else {
                 throw Violation(
                     .sameCopy,
                     "\(memory.name(id)) has \(batch), but the source has \(original?.description ?? "nothing")")
