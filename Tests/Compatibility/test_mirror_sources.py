@@ -144,6 +144,13 @@ def test_acls_follow_with_their_denials(source, target, secured):
     wait_until(lambda: "User:mallory" in acls(target), 10, "a new denial follows", pause=0.3)
     assert acls(target) == acls(source)
 
+    group = f"--group {secured.name}-billing"
+    source.shell.run(f"acls add --allow-principal User:app --operation Read {group}")
+    secured.run("sync")
+    secured.run("alter", "--groups", "none")
+    secured.run("sync")
+    assert "User:app" in acls(target, group)
+
     secured.run("failover", "--topics", topic)
     kept = acls(target)
     source.shell.run(f"acls remove --deny-principal User:mallory --operation Read --topic {topic} --force")

@@ -26,8 +26,6 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         let copied: (bytes: Int64, records: Int64)
     }
 
-    private final class Flag: Sendable { let value = Atomic(false) }
-
     let mirrors: Mirrors
     let figures = Mutex<[Figures]>([])
     private let services: CopyServices
@@ -52,17 +50,18 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         guard let files = mirrors.files else { return nil }
         let clients = try copying()
         let log = replication.log
-        let isFailing = Flag()
         self.mirrors = mirrors
         self.replicas = replication.replicas
         self.services = CopyServices(
             localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: "apus-mirror"),
             files: files, storageWork: replication.storageWork, log: log
-        ) { verdicts, link, refuted in
-            guard !isFailing.value.exchange(true, ordering: .relaxed) else { return }
+        ) { verdicts, link, completion in
             Task {
-                defer { isFailing.value.store(false, ordering: .relaxed) }
-                refuted(try await mirrors.fail(verdicts, of: link))
+                do {
+                    completion(.success(try await mirrors.fail(verdicts, of: link)))
+                } catch {
+                    completion(.failure(MirrorProblem("a failure cannot be confirmed: \(error)")))
+                }
             }
         }
         mirrors.calls.serve(.mirrorReport) { [weak self] payload, reply in

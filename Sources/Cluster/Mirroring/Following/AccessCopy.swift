@@ -17,22 +17,26 @@ package struct AccessCopy: Equatable, Sendable {
         isTopic: (String) -> Bool, isGroup: (String) -> Bool
     ) {
         let all = MirrorTopic.all(of: link.name, in: image)
-        let mirrored = Set(all.map(\.topic.name) + new)
         let promoted = all.filter { $0.mirror.state == .promoted }.map(\.topic.name)
+        let mirrored = Set(all.map(\.topic.name) + new).subtracting(promoted)
         let own = image.topicIDs.sortedKeys().filter { !mirrored.contains($0) && !TopicPlan.isInternal($0) }
-        let following = mirrored.subtracting(promoted).sorted()
-        // The ACLs of a promoted topic are this cluster's: those that it has stay, and it gets no others.
-        self.entries = image.accessControl.entries.filter { id, entry in
-            link.owns(id) && entry.resourceType == .topic && entry.firstCovered(among: promoted) != nil
-        }.map(\.value).sorted()
-        for entry in source {
+        let following = mirrored.sorted()
+        // Clients may depend on what is copied. It goes only with the source's, and never from a promoted topic.
+        let present = Set(source)
+        let kept = Set(
+            image.accessControl.entries.filter { id, entry in
+                link.owns(id)
+                    && (present.contains(entry)
+                        || entry.resourceType == .topic && entry.firstCovered(among: promoted) != nil)
+            }.map(\.value))
+        self.entries = kept.sorted()
+        for entry in source where !kept.contains(entry) {
             var reason: String?
             switch entry.resourceType {
             case .topic:
                 let isAhead = isTopic(entry.resourceName) && entry.firstCovered(among: promoted) == nil
                 guard isAhead || entry.firstCovered(among: following) != nil else { continue }
-                // One that is copied already stays, or a new topic would lock the source's clients out.
-                if entry.permission == .allow, !image.accessControl.contains(entry) {
+                if entry.permission == .allow {
                     reason = entry.firstCovered(among: own).map { "it would also open topic '\($0)' of this cluster" }
                 }
             case .group:

@@ -11,6 +11,8 @@ package struct GroupPosition: Equatable, Sendable {
 /// Decides which offsets of a group are committed here: only forwards, and never beyond what our log has.
 package struct GroupCopy: Equatable, Sendable {
     package private(set) var commits: [TopicPartition: GroupPosition] = [:]
+    /// Whether a commit changes an offset, and not only its metadata.
+    package private(set) var advances = false
     /// The first partition in which the source's offset is beyond our log, and the first in which ours is ahead.
     package private(set) var clamped: TopicPartition?
     package private(set) var ahead: TopicPartition?
@@ -26,6 +28,7 @@ package struct GroupCopy: Equatable, Sendable {
             let wanted = position.offset <= end ? position : GroupPosition(end)
             if position.offset > max(end, current) { self.clamped = self.clamped ?? partition }
             if current > position.offset { self.ahead = self.ahead ?? partition }
+            if wanted.offset > current { self.advances = true }
             if wanted.offset > current || position.offset == current && ours[partition] != position {
                 self.commits[partition] = position.offset == current ? position : wanted
             }

@@ -68,6 +68,8 @@ package struct MirrorStatus: Sendable {
 
     package let link: MirrorLink
     package private(set) var topics: [Topic]
+    /// That of the topics which need attention first.
+    package let condition: Condition
     package let lag: MirrorLag
     package let bytesPerSecond: Int64
     /// Nil if a broker's lag does not shrink.
@@ -88,6 +90,8 @@ package struct MirrorStatus: Sendable {
                 name: topic.name, id: topic.id, mirror: mirror, condition: Condition(mirror.state, link),
                 partitions: partitions)
         }
+        let urgent = [Condition.failed, .promoting].first(where: Set(self.topics.map(\.condition)).contains)
+        self.condition = link.state == .ended ? .promoted : urgent ?? Condition(.mirroring, link)
         self.lag = MirrorLag(self.topics.filter { $0.mirror.state != .promoted }.flatMap(\.partitions))
         let ordered = reports.sorted { $0.key < $1.key }.map(\.value)
         self.bytesPerSecond = link.state == .active ? ordered.reduce(0) { $0.addingClamped($1.bytesPerSecond) } : 0
@@ -123,12 +127,6 @@ package struct MirrorStatus: Sendable {
         }
     }
 
-    /// That of the topics which need attention first.
-    package var condition: Condition {
-        guard self.link.state != .ended else { return .promoted }
-        let conditions = Set(self.topics.map(\.condition))
-        return [.failed, .promoting].first(where: conditions.contains) ?? Condition(.mirroring, self.link)
-    }
 }
 
 extension MirrorStatus.Condition {

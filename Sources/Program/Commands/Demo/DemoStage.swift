@@ -40,7 +40,7 @@ struct DemoStage {
     /// - Parameters:
     ///   - zoneCount: nil for one zone per node.
     ///   - hasStore: whether the cluster has an object store in its directory. An earlier demo may have added brokers then.
-    ///   - properties: further configs of a new cluster that has a console.
+    ///   - properties: further configs of a new cluster that has a console or is one of several.
     ///   - part: for one of several clusters, its directory within the demo's, and how much higher its ports are.
     func startCluster(
         nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false, properties: [String] = [],
@@ -68,7 +68,8 @@ struct DemoStage {
             var layout = ClusterLayout(
                 nodeCount: nodeCount, firstPort: port + distance, clusterID: RandomUUID.next(), zoneCount: zoneCount)
             if ClusterCommand.canServeConsole(self.parsed) { layout.turnOnServices() }
-            layout.extraProperties += hasStore ? ["apus.cloud.store=\(store)"] : layout.hasConsole ? properties : []
+            layout.extraProperties +=
+                hasStore ? ["apus.cloud.store=\(store)"] : layout.hasConsole || part != nil ? properties : []
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
             if hasStore { try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true) }
         }

@@ -240,7 +240,9 @@ package final class SimulationRun {
 
     private func converge() -> Bool {
         let rest = Convergence(self.cluster, watch: self.watch)
-        return self.expect(within: Self.healingMax, rest.complaint() ?? self.unfinished) {
+        // A job keeps the delay of the slow disk that it was submitted to.
+        let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
+        return self.expect(within: Self.healingMax + backlog, rest.complaint() ?? self.unfinished) {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil
         }
     }

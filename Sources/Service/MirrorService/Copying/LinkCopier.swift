@@ -20,7 +20,9 @@ struct CopyServices: Sendable {
     let storageWork: StorageWork
     let log: Logger
     /// See `Mirrors.fail`. The copier repeats the verdicts until the metadata shows them.
-    let fail: @Sendable ([CopyVerdict], MirrorLink, _ refuted: @escaping @Sendable ([CopyVerdict]) -> Void) -> Void
+    let fail:
+        @Sendable ([CopyVerdict], MirrorLink, @escaping @Sendable (Result<[CopyVerdict], MirrorProblem>) -> Void) ->
+            Void
 }
 
 /// Copies the partitions of one link that this broker leads. This file finds their leaders at the source, and
@@ -50,6 +52,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
     private var problem: MirrorProblem?
     private var rates = CopyRates()
     private var routing = (isUnderWay: false, nextAt: Instant(nanoseconds: 0), pause: LinkCopier.routePauseMin)
+    private var isFailing = false
     private var fileReadAt: Instant?
 
     private static let routePauseMin = Interval.milliseconds(20)
@@ -146,18 +149,28 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         self.rates.sample(
             bytes: self.copied.bytes, lag: MirrorLag(report.partitions).lastKnownRecords, now: self.loop.now)
         let verdicts = self.copies.values.compactMap(CopyVerdict.init).sorted { $0.id < $1.id }
-        guard !verdicts.isEmpty else { return }
-        self.services.fail(verdicts, self.link) { refuted in
+        guard !verdicts.isEmpty, !self.isFailing else { return }
+        self.isFailing = true
+        self.services.fail(verdicts, self.link) { result in
             self.loop.execute {
-                for verdict in refuted {
-                    guard let copy = self.copies[verdict.name], CopyVerdict(copy) == verdict else { continue }
-                    self.remove(copy.name)
-                    self.lead(copy.partition, in: copy.rules.leaderEpoch, mirror: copy.mirror)
+                self.isFailing = false
+                switch result {
+                case .success(let refuted): self.beginAgain(refuted)
+                case .failure(let problem): self.note(problem)
                 }
-                // Its broker may be the one that is behind.
-                if !refuted.isEmpty { self.disconnect() }
             }
         }
+    }
+
+    private func beginAgain(_ refuted: [CopyVerdict]) {
+        self.problem = nil
+        for verdict in refuted {
+            guard let copy = self.copies[verdict.name], CopyVerdict(copy) == verdict else { continue }
+            self.remove(copy.name)
+            self.lead(copy.partition, in: copy.rules.leaderEpoch, mirror: copy.mirror)
+        }
+        // The broker that has named their leaders may be the one that is behind.
+        if !refuted.isEmpty { self.disconnect() }
     }
 
     @discardableResult

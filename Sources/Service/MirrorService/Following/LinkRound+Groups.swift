@@ -113,13 +113,17 @@ private struct GroupCopier: Sendable {
             guard kind != .dryRun else { return .equal }
             side = "this cluster"
             let copy = GroupCopy(source: source, ours: try await self.ownPositions(of: group.id), ends: self.ends)
-            guard try await self.commit(copy.commits, of: group.id) else {
+            guard try await self.commit(copy.commits, of: group.id) || !copy.advances else {
                 return omitted(
                     "it has members here, which keep their offsets; the source's are further", isFault: kind == .whole)
             }
             side = "the source"
             if kind == .whole, try await self.hasMembers(found) {
-                let isBehind = source.contains { self.ends[$0.key] ?? 0 > max($0.value.offset, 0) }
+                // An old source also answers for the topics that the group does not read.
+                let read = Set(source.filter { $0.value.offset >= 0 }.keys.map(\.topic))
+                let isBehind = source.contains {
+                    read.contains($0.key.topic) && self.ends[$0.key] ?? 0 > max($0.value.offset, 0)
+                }
                 return omitted(
                     "it still has members at the source, so its offsets may move on", isFault: self.isLast && isBehind)
             }

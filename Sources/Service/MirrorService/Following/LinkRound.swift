@@ -103,12 +103,20 @@ struct LinkRound {
             }
         }
         try await self.follow(self.newTopics.map { FollowedTopic($0, configs: configs?[$0.name]) } + changed)
-        let failures = self.memory.absences.failures(in: plan, now: self.mirrors.now)
+        try await self.fail(self.memory.absences.failures(in: plan, now: self.mirrors.now), in: image)
+    }
+
+    private mutating func fail(_ failures: [MovedTopic], in image: MetadataImage) async throws(MirrorRefusal) {
         guard !failures.isEmpty else { return }
         let names = failures.compactMap { image.topic(id: $0.id)?.name }
-        let plans = try await self.clients.viewsOfAllBrokers(names, of: self.link).map {
-            TopicPlan(self.link, source: $0.sourceTopics, image: image) { _ in false }
+        let views: [ClientMetadata]
+        do {
+            views = try await self.clients.viewsOfAllBrokers(names, of: self.link)
+        } catch {
+            let reason = "it seems to be deleted at the source, but \(error)"
+            return self.report.omissions += names.map { Omission(.topic, $0, reason, isFault: true) }
         }
+        let plans = views.map { TopicPlan(self.link, source: $0.sourceTopics, image: image) { _ in false } }
         let certain = failures.filter { topic in
             plans.allSatisfy { $0.absent[topic.id] ?? $0.replaced[topic.id] != nil }
         }

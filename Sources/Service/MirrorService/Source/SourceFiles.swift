@@ -47,13 +47,10 @@ struct SourceFiles: Sendable {
             try PropertyFile.parse(try self.bytes(of: "\(self.directory)/\(name)"), file: name))
         var values = resolved.values
         for key in ["ssl.keystore.location", "ssl.truststore.location"] {
-            do {
-                values[key] = try values[key].map {
-                    String(decoding: Base64.encode(try self.bytes(of: $0)), as: UTF8.self)
-                }
-            } catch {
-                throw MirrorProblem("\(name): \(key): \(error); give its absolute path on the brokers")
-            }
+            // The client reports a store that it needs and cannot read.
+            guard case .success(let store)? = values[key].map({ path in Result { try self.bytes(of: path.trimmed) } })
+            else { continue }
+            values[key] = String(decoding: Base64.encode(store), as: UTF8.self)
         }
         if let known, known.values == values { return known }
         let properties = ClientProperties(resolved, file: name)

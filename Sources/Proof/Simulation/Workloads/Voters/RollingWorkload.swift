@@ -22,6 +22,8 @@ final class RollingWorkload: Workload {
     private let changes: VoterRequests
     private var random: SeededRandom
     private var phase = Phase.waitingForReady
+    /// As of the last poll.
+    private var fenced: Set<NodeID> = []
     private var isWinding = false
 
     private static let pollInterval = Interval.milliseconds(10)
@@ -79,8 +81,12 @@ final class RollingWorkload: Workload {
 
     private func advance() {
         let now = self.context.world.now
+        let brokers = self.context.watch.memory.metadata.brokers
+        let before = exchange(&self.fenced, with: Set(brokers.keys.filter { brokers[$0]?.isFenced == true }))
         switch self.phase {
         case .waitingForReady:
+            // No node can know of a fencing in the instant of its commit.
+            guard self.fenced.isSubset(of: before) else { return }
             let areReady = self.cluster.nodes.allSatisfy { node in
                 // A paused process does not answer its probe.
                 node.state == .running && node.host?.isPaused == false

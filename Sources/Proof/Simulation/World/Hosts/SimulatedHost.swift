@@ -66,6 +66,9 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
         return loop
     }
 
+    /// How long the jobs that its pool has now will take.
+    var backlog: Interval { Interval(nanoseconds: max(0, (self.workers.max() ?? 0) - self.world.now.nanoseconds)) }
+
     var loops: [EventLoop] { self.seats.map(\.loop) }
 
     // MARK: - VirtualHost

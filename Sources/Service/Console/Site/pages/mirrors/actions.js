@@ -134,7 +134,7 @@ function promotionState({ step, topics, differences, difference_count, verified_
   return [
     step === "refused"
       ? notice("bad", "The promotion is refused.")
-      : notice("info", text, " Keep this open. Without it, the promotion goes on for 30 seconds and then gives up."),
+      : notice("info", text, " Keep this open. Without it, the promotion gives up within 10 seconds."),
     h(
       "div.slot",
       excerpt("Differences", differences, [
@@ -190,6 +190,7 @@ export function promote(name) {
 
 /** @param {API.MirrorTopic} topic */
 function missing({ partitions, unknown_partitions: unknown, open_transactions: open, ...topic }) {
+  if (topic.state === "failed") return `an unknown number, because it has failed: ${topic.problem}`;
   const lag = plural(Number(topic.last_known_lag_records), "record");
   return [
     unknown < partitions && `${lag} at the source's last answer, ${duration(topic.silent_seconds)} ago, and all since`,
@@ -202,7 +203,8 @@ function missing({ partitions, unknown_partitions: unknown, open_transactions: o
 export function failOver(name) {
   /** The worst come first, because the list is cut off. @param {API.MirrorTopic} a @param {API.MirrorTopic} b */
   const byLoss = (a, b) =>
-    b.unknown_partitions - a.unknown_partitions || Number(b.last_known_lag_records) - Number(a.last_known_lag_records);
+    Number(b.state === "failed") - Number(a.state === "failed") || b.unknown_partitions - a.unknown_partitions ||
+    Number(b.last_known_lag_records) - Number(a.last_known_lag_records);
   change({
     title: `Fail over ${name}`,
     text:

@@ -14,8 +14,8 @@ export const stateOf = ({ state }) => status(state, TONES[state]);
 /** With nothing to copy, the API reports no lag and full progress. @param {Copy} copy */
 export const isIdle = (copy) => copy.state === "promoted" || ("topic_count" in copy && copy.topic_count === 0);
 
-/** The API's lag of a mirror leaves out its failed topics. @param {Copy} copy */
-export const isKnown = (copy) => !isIdle(copy) && copy.state !== "failed" && copy.lag_records !== null;
+/** @param {Copy} copy */
+export const isKnown = (copy) => !isIdle(copy) && copy.lag_records !== null;
 
 /** @param {Copy} copy */
 export const lagOf = (copy) =>

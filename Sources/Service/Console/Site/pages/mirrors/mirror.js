@@ -31,14 +31,12 @@ function actions({ name, state, paused, topics }) {
 /** @param {API.Mirror} mirror */
 function summary(mirror) {
   const { throttle, late_topics: late, skipped_records: skipped, last_known_lag_records: last } = mirror;
-  const failed = mirror.topics.filter(({ state }) => state === "failed").length;
   const faults = mirror.omissions.filter(({ fault }) => fault).length;
   const problems = [
     ...mirror.problems,
-    failed > 0 && `${plural(failed, "topic")} failed. Resume tries again.`,
     faults > 0 && `"Not copied" lists ${plural(faults, "fault")}. A fault stops a promotion.`,
     Number(skipped) > 0 && `The source deleted ${plural(Number(skipped), "record")} before the mirror had them.`,
-    late.length > 0 && `The source of ${plural(late.length, "promoted topic")} was written, such as ${late[0]}.`,
+    late.length > 0 && `It writes to ${plural(late.length, "promoted topic")}, such as ${late[0]}.`,
   ].filter(Boolean);
   const progress = progressOf(mirror);
   const behind = isKnown(mirror)
