@@ -17,6 +17,7 @@ extension Node {
         status.broker = self.parts.broker.map {
             NodeStatus.Broker(epoch: $0.services.brokerEpoch, refusal: $0.runtime.refusal.withLock { $0 })
         }
+        status.broker?.standsAside = self.parts.broker?.services.steering.standsAside == true
         status.controllerIncarnation = self.parts.controller?.incarnationID
         return status
     }

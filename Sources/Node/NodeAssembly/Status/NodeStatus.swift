@@ -9,6 +9,8 @@ package struct NodeStatus: Sendable {
         package var epoch: BrokerEpoch
         /// The error with which the controller has answered the latest registration.
         package var refusal: ErrorCode
+        /// Whether it sends its clients to other brokers. With a disk that hangs, its metadata does not show why.
+        package var standsAside = false
 
         package init(epoch: BrokerEpoch, refusal: ErrorCode = .noError) {
             self.epoch = epoch
@@ -75,6 +77,7 @@ package struct NodeStatus: Sendable {
         guard let registration = self.image.brokers[self.nodeID], registration.epoch == broker.epoch,
             !registration.isFenced
         else { return self.healthProblem }
+        guard !broker.standsAside else { return "the broker is fenced or cut off; its log has the reason" }
         return self.votingProblem ?? self.replicaProblem
     }
 

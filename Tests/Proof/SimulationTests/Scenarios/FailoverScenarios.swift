@@ -78,6 +78,7 @@ struct FailoverScenarios {
             _ = s.beginWrite(to: events, at: replicas[0])
             #expect(try self.failover(s, of: events, from: 1) < .milliseconds(2500))
             try s.pass(.seconds(3))
+            #expect(s.node(1).node?.status.readinessProblem != nil)
             try s.heal()
             try s.pass(.seconds(25))
             #expect(try s.leader(of: events) == 2)

@@ -22,8 +22,8 @@ final class RollingWorkload: Workload {
     private let changes: VoterRequests
     private var random: SeededRandom
     private var phase = Phase.waitingForReady
-    /// As of the last poll.
-    private var fenced: Set<NodeID> = []
+    /// When each registration was last seen unfenced.
+    private var unfencedAt: [BrokerEpoch: Instant] = [:]
     private var isWinding = false
 
     private static let pollInterval = Interval.milliseconds(10)
@@ -81,12 +81,10 @@ final class RollingWorkload: Workload {
 
     private func advance() {
         let now = self.context.world.now
-        let brokers = self.context.watch.memory.metadata.brokers
-        let before = exchange(&self.fenced, with: Set(brokers.keys.filter { brokers[$0]?.isFenced == true }))
+        let hasNews = self.hasUnheardFencing(now: now)
         switch self.phase {
         case .waitingForReady:
-            // No node can know of a fencing in the instant of its commit.
-            guard self.fenced.isSubset(of: before) else { return }
+            guard !hasNews else { return }
             let areReady = self.cluster.nodes.allSatisfy { node in
                 // A paused process does not answer its probe.
                 node.state == .running && node.host?.isPaused == false
@@ -102,6 +100,17 @@ final class RollingWorkload: Workload {
             self.phase = .waitingForReady
             start()
         }
+    }
+
+    /// A broker whose disk hangs hears of its fencing only with the answer to its next beat.
+    private func hasUnheardFencing(now: Instant) -> Bool {
+        self.cluster.nodes.count { node in
+            guard let broker = self.context.watch.memory.metadata.brokers[node.id],
+                broker.epoch == node.node?.brokerEpoch
+            else { return false }
+            if !broker.isFenced { self.unfencedAt[broker.epoch] = now }
+            return broker.isFenced && self.unfencedAt[broker.epoch].map { now - $0 < .milliseconds(500) } == true
+        } > 0
     }
 
     private func stop(_ node: SimulatedNode) {
