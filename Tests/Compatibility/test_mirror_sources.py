@@ -153,7 +153,7 @@ def test_acls_follow_with_their_denials(source, target, secured):
 
     secured.run("failover", "--topics", topic)
     kept = acls(target)
-    source.shell.run(f"acls remove --deny-principal User:mallory --operation Read --topic {topic} --force")
+    source.shell.run(f"acls remove --deny-principal User:mallory --operation Read --topic {topic}")
     secured.run("sync")
     assert acls(target) == kept != acls(source)
 

@@ -706,7 +706,7 @@ declare namespace API {
   }
 
   interface MirrorOmission {
-    kind: "topic" | "config" | "group" | "acl" | "user" | "schema";
+    kind: "topic" | "group" | "schema" | "acl" | "user" | "config";
     name: string;
     reason: string;
     /** Whether it should have been copied, which stops a promotion. */
