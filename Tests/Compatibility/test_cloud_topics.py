@@ -1,6 +1,7 @@
 """Cloud topics with real clients: brokers die, lose their disks, join and leave, and no record is lost or reordered."""
 
 import contextlib
+import logging
 import shutil
 import subprocess
 import threading
@@ -64,8 +65,11 @@ class Writer(threading.Thread):
 
     def __init__(self, cluster):
         super().__init__(daemon=True)
-        self.producer = Producer({"bootstrap.servers": cluster.plain, "enable.idempotence": True,
-                                  "retry.backoff.max.ms": 100, "reconnect.backoff.max.ms": 200})
+        self.has_overtaken = False
+        log = logging.Logger("producer")
+        log.addFilter(self.logged)
+        self.producer = Producer({"bootstrap.servers": cluster.plain, "enable.idempotence": True, "debug": "eos",
+                                  "retry.backoff.max.ms": 100, "reconnect.backoff.max.ms": 200}, logger=log)
         self.acknowledged, self.errors = [[] for _ in range(PARTITIONS)], []
         self.finishing = threading.Event()
         self.start()
@@ -83,6 +87,17 @@ class Writer(threading.Thread):
             self.errors.append(error)
         else:
             self.acknowledged[message.partition()].append(message.value().decode())
+
+    def logged(self, record):
+        """Notes that librdkafka has sent a batch to a new leader before the old one had refused its predecessor."""
+        text = record.getMessage()
+        if "skipped sequence numbers" in text and "NOT_LEADER_FOR_PARTITION" in text:
+            self.has_overtaken = True
+        return False
+
+    def without_own_repeats(self, partitions):
+        """After that, it raises its epoch and sends all unacknowledged records as new ones."""
+        return [list(dict.fromkeys(values)) for values in partitions] if self.has_overtaken else partitions
 
     def await_progress(self):
         """Waits until every partition has acknowledged a record that was not sent yet."""
@@ -113,7 +128,7 @@ def test_records_survive_kills_and_the_loss_of_all_disks(cloud):
     add_broker(cloud)
     await_shares(cloud, 0, 1, 2, 3)
     writer.await_progress()
-    assert writer.finish() == read(cloud)
+    assert writer.finish() == writer.without_own_repeats(read(cloud))
 
 
 def test_brokers_that_start_with_an_older_store_keep_every_record(cloud, tmp_path):
