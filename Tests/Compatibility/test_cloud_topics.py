@@ -66,7 +66,8 @@ class Writer(threading.Thread):
     def __init__(self, cluster):
         super().__init__(daemon=True)
         self.has_overtaken = False
-        log = logging.Logger("producer")
+        log = logging.getLogger(self.name)
+        log.setLevel(logging.DEBUG)
         log.addFilter(self.logged)
         self.producer = Producer({"bootstrap.servers": cluster.plain, "enable.idempotence": True, "debug": "eos",
                                   "retry.backoff.max.ms": 100, "reconnect.backoff.max.ms": 200}, logger=log)
