@@ -85,10 +85,4 @@ extension Int {
         guard (1...9).contains(digits.count), digits.allSatisfy({ (48...57).contains($0) }) else { return nil }
         self = digits.reduce(0) { $0 * 10 + Int($1 - 48) }
     }
-
-    /// The digits with leading zeros.
-    func padded(to width: Int) -> String {
-        let digits = String(self)
-        return String(repeating: "0", count: Swift.max(0, width - digits.utf8.count)) + digits
-    }
 }

@@ -62,9 +62,7 @@ package enum JSONValue: Hashable, Sendable {
             case "\n": quoted += "\\n"
             case "\r": quoted += "\\r"
             case "\t": quoted += "\\t"
-            case "\0"..<" ":
-                let digits = String(scalar.value, radix: 16)
-                quoted += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+            case "\0"..<" ": quoted += "\\u" + scalar.value.padded(to: 4, radix: 16)
             default: quoted.unicodeScalars.append(scalar)
             }
         }

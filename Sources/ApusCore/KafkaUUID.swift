@@ -75,3 +75,21 @@ extension KafkaUUID: LosslessStringConvertible {
         return String(decoding: text, as: UTF8.self)
     }
 }
+
+extension KafkaUUID {
+    /// The usual form of a UUID, as in Java's `UUID.toString`: 8-4-4-4-12 hexadecimal digits.
+    package var hyphenated: String {
+        let digits = Array(self.high.padded(to: 16, radix: 16) + self.low.padded(to: 16, radix: 16))
+        return [0..<8, 8..<12, 12..<16, 16..<20, 20..<32].map { String(digits[$0]) }.joined(separator: "-")
+    }
+
+    /// Parses the form of `hyphenated`, with letters in either case.
+    package init?(hyphenated text: String) {
+        let digits = text.filter { $0 != "-" }
+        guard let high = UInt64(digits.prefix(16), radix: 16), let low = UInt64(digits.dropFirst(16), radix: 16) else {
+            return nil
+        }
+        self.init(high: high, low: low)
+        guard self.hyphenated == text.lowercased() else { return nil }
+    }
+}

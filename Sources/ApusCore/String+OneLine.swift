@@ -10,3 +10,13 @@ extension String {
         return String(String.UnicodeScalarView(scalars))
     }
 }
+
+extension Unicode.Scalar {
+    /// Whether a terminal would take the character as a command, a line break, or a change of direction.
+    package var controlsTerminal: Bool {
+        switch self.value {
+        case 0..<0x20, 0x7f...0x9f, 0x61c, 0x200e, 0x200f, 0x2028...0x202e, 0x2066...0x2069: true
+        default: false
+        }
+    }
+}

@@ -4,6 +4,9 @@ extension String {
     /// The characters besides letters and digits that never need an escape in a URL.
     package static let unreservedPunctuation = "-._~"
 
+    /// A host as it stands before `:port`. An IPv6 address has brackets there (section 3.2.2).
+    package var bracketedIfIPv6: String { self.contains(":") ? "[\(self)]" : self }
+
     /// The text with all characters escaped but ASCII letters, digits and `punctuation`.
     package func percentEncoded(keeping punctuation: String) -> String {
         self.percentEncoded(where: { scalar in

@@ -38,15 +38,7 @@ extension ReportPart {
     }
 
     /// The payload as the value of a config.
-    package var hexadecimal: String {
-        let digits = Array("0123456789abcdef".utf8)
-        var text: [UInt8] = []
-        for byte in self.payload.array {
-            text.append(digits[Int(byte >> 4)])
-            text.append(digits[Int(byte & 15)])
-        }
-        return String(decoding: text, as: UTF8.self)
-    }
+    package var hexadecimal: String { String(hexadecimalOf: self.payload.array) }
 }
 
 /// An enumeration that is written as the name of its case.

@@ -100,23 +100,3 @@ extension MessagePath {
         guard self.indexes.allSatisfy({ $0 >= 0 }) else { return nil }
     }
 }
-
-extension KafkaUUID {
-    /// The usual form of a UUID, in which the registry has GUIDs.
-    package var hyphenated: String {
-        let digits = Array(
-            [self.high, self.low].map { String($0, radix: 16) }.map {
-                String(repeating: "0", count: 16 - $0.count) + $0
-            }.joined())
-        return [0..<8, 8..<12, 12..<16, 16..<20, 20..<32].map { String(digits[$0]) }.joined(separator: "-")
-    }
-
-    package init?(hyphenated text: String) {
-        let digits = text.filter { $0 != "-" }
-        guard let high = UInt64(digits.prefix(16), radix: 16), let low = UInt64(digits.dropFirst(16), radix: 16) else {
-            return nil
-        }
-        self.init(high: high, low: low)
-        guard self.hyphenated == text.lowercased() else { return nil }
-    }
-}

@@ -110,10 +110,7 @@ package enum ObjectKeys {
         return KafkaUUID(String(folder.dropFirst(Self.topics.count).dropLast())).map { TopicID($0) }
     }
 
-    static func digits(_ number: Int64, width: Int = 20) -> String {
-        let digits = String(number)
-        return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
-    }
+    static func digits(_ number: Int64, width: Int = 20) -> String { number.padded(to: width) }
 
     static func number(_ text: String, width: Int = 20) -> Int64? {
         text.utf8.count == width && text.utf8.allSatisfy { (48...57).contains($0) } ? Int64(text) : nil

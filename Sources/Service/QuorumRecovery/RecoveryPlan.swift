@@ -253,7 +253,6 @@ package struct RecoveryPlan: Sendable {
         let parts = [writer.finish().array] + self.reports.map { $0.encoded() }
         self.checksum = parts.reduce(0) { sum, part in part.withUnsafeBytes { CRC32C.checksum(of: $0, continuing: sum) }
         }
-        let digits = String(self.checksum, radix: 16)
-        self.id = String(repeating: "0", count: 8 - digits.count) + digits
+        self.id = self.checksum.padded(to: 8, radix: 16)
     }
 }

@@ -54,7 +54,7 @@ extension ScalingSample {
                 } else {
                     broker?.isUp == true ? .active : .down
                 }
-            let address = self.endpoints[id].map { "\($0.host.contains(":") ? "[\($0.host)]" : $0.host):\($0.port)" }
+            let address = self.endpoints[id].map { "\($0.host.bracketedIfIPv6):\($0.port)" }
             return BrokerSummary(
                 id: id, state: state, zone: broker?.zone, address: address,
                 holding: holdings[id] ?? ClusterLoad.Holding(), disk: broker?.disk, isFenced: self.fenced.contains(id))

@@ -17,7 +17,7 @@ package struct Digest {
         return Digest(bytes: result)
     }
 
-    package var hexadecimal: String { self.bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
+    package var hexadecimal: String { String(hexadecimalOf: self.bytes) }
 
     package var base64: String { String(decoding: Base64.encode(self.bytes), as: UTF8.self) }
 

@@ -38,7 +38,7 @@ package struct DescribedQuorum: Hashable, Sendable {
         }
 
         package var description: String {
-            "\(self.name)://\(self.host.contains(":") ? "[\(self.host)]" : self.host):\(self.port)"
+            "\(self.name)://\(self.host.bracketedIfIPv6):\(self.port)"
         }
     }
 

@@ -132,7 +132,7 @@ package struct GroupCoordinator: CoordinatorMachine {
     mutating func newMemberID(for name: String) -> String {
         // The member id must fit into a string of the protocol.
         let prefix = String(decoding: name.utf8.prefix(1000), as: UTF8.self)
-        return "\(prefix)-\(KafkaUUID.random(using: &self.random).hexadecimal)"
+        return "\(prefix)-\(KafkaUUID.random(using: &self.random).hyphenated)"
     }
 }
 
@@ -265,18 +265,5 @@ extension GroupCoordinator {
         // The deletion visits all groups, which is not needed for topics that never had offsets here.
         let committed = deletedTopics.values.filter { self.topics.number(of: $0) != nil }
         self.cleanup.forget(committed, before: self.endOffset)
-    }
-}
-
-extension KafkaUUID {
-    /// The format of Java's `UUID.toString`: 8-4-4-4-12 hexadecimal digits.
-    var hexadecimal: String {
-        let digits = [self.high, self.low].map { half in
-            let text = String(half, radix: 16)
-            return String(repeating: "0", count: 16 - text.count) + text
-        }
-        let text = Array((digits[0] + digits[1]).utf8)
-        let parts = [text[0..<8], text[8..<12], text[12..<16], text[16..<20], text[20..<32]]
-        return parts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: "-")
     }
 }

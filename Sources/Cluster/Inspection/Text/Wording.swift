@@ -78,8 +78,7 @@ package enum Wording {
         for part in parts {
             for byte in Array(part.utf8) + [0xFF] { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
         }
-        let digits = String(hash, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
+        return hash.padded(to: 16, radix: 16)
     }
 
     /// Escapes `&`, `<` and `>`, as HTML and Slack require.

@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The address of the HTTP server.
 package struct HTTPListenerAddress: Hashable, Sendable, CustomStringConvertible {
     /// Empty for all interfaces.
@@ -22,7 +24,5 @@ package struct HTTPListenerAddress: Hashable, Sendable, CustomStringConvertible 
         }
     }
 
-    package var description: String {
-        self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
-    }
+    package var description: String { "\(self.host.bracketedIfIPv6):\(self.port)" }
 }

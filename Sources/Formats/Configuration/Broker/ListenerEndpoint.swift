@@ -23,10 +23,7 @@ package struct ListenerEndpoint: Hashable, Sendable, CustomStringConvertible {
     /// Whether the host stands for all interfaces, so that other nodes cannot connect to it.
     package var isOnAllInterfaces: Bool { ["", "0.0.0.0", "::"].contains(self.host) }
 
-    package var description: String {
-        let host = self.host.contains(":") ? "[\(self.host)]" : self.host
-        return "\(self.name)://\(host):\(self.port)"
-    }
+    package var description: String { "\(self.name)://\(self.host.bracketedIfIPv6):\(self.port)" }
 
     /// Parses `NAME://host:port`. The caller sets the security protocol. Returns nil for anything else.
     init?(_ text: String) {

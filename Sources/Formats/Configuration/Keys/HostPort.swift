@@ -1,3 +1,5 @@
+import ApusCore
+
 /// A host and a port in the format `host:port`. IPv6 addresses have brackets.
 package struct HostPort: Hashable, Sendable, CustomStringConvertible {
     /// Without brackets.
@@ -24,9 +26,7 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
         self.init(host: String(host), port: port)
     }
 
-    package var description: String {
-        self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
-    }
+    package var description: String { "\(self.host.bracketedIfIPv6):\(self.port)" }
 
     private static func isHostByte(_ byte: UInt8) -> Bool {
         switch byte {

@@ -1,3 +1,5 @@
+import ApusCore
+
 /// The text of a file that a person has saved, in whatever encoding the editor has chosen.
 package enum FileText {
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
@@ -51,7 +53,7 @@ package enum FileText {
     static func escaped(_ text: String) -> String {
         text.utf16.map { unit in
             guard !(0x20..<0x7F).contains(unit) else { return String(decoding: [unit], as: UTF16.self) }
-            return "\\u" + ("000" + String(unit, radix: 16)).suffix(4)
+            return "\\u" + unit.padded(to: 4, radix: 16)
         }.joined()
     }
 }

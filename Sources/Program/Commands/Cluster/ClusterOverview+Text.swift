@@ -86,8 +86,7 @@ extension ClusterOverview {
     }
 
     private static func address(of broker: Broker) -> String {
-        let host = broker.endpoint.host
-        return "\(host.contains(":") ? "[\(host)]" : host):\(broker.endpoint.port)"
+        "\(broker.endpoint.host.bracketedIfIPv6):\(broker.endpoint.port)"
     }
 }
 

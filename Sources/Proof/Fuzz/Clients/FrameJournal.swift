@@ -1,3 +1,4 @@
+import ApusCore
 import Foundation
 import KafkaPrimitives
 import KafkaProtocol
@@ -60,17 +61,9 @@ final class FrameJournal: Sendable {
     /// Writes the frames in the order in which they were sent. Port indexes are relative to `firstPort`.
     func write(to path: String, firstPort: Int) throws {
         let entries = self.state.withLock { Array($0.entries[$0.next...] + $0.entries[..<$0.next]) }
-        let digits = Array("0123456789abcdef".utf8)
         var text: [UInt8] = []
         for entry in entries {
-            text += Array("\(entry.port - firstPort) ".utf8)
-            entry.frame.withUnsafeBytes { bytes in
-                for byte in bytes {
-                    text.append(digits[Int(byte >> 4)])
-                    text.append(digits[Int(byte & 15)])
-                }
-            }
-            text.append(10)
+            text += Array("\(entry.port - firstPort) \(String(hexadecimalOf: entry.frame.array))\n".utf8)
         }
         try Data(text).write(to: URL(fileURLWithPath: path))
     }

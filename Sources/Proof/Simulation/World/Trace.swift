@@ -19,8 +19,8 @@ package struct Trace {
         /// The entry as one line of text.
         package var line: String {
             let seconds = self.time.nanoseconds / 1_000_000_000
-            let rest = String(self.time.nanoseconds % 1_000_000_000)
-            let time = "\(seconds)." + String(repeating: "0", count: 9 - rest.count) + rest
+            let rest = self.time.nanoseconds % 1_000_000_000
+            let time = "\(seconds).\(rest.padded(to: 9))"
             let place = self.host < 0 ? "world" : "host \(self.host)"
             return "\(time) \(place) \(self.kind) " + (self.text ?? "#\(self.subject) \(self.amount)")
         }

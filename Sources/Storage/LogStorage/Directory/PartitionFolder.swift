@@ -67,7 +67,7 @@ package struct PartitionFolder: Hashable, Sendable {
         guard let suffix = Self.suffixes.first(where: { $0.1 == state })?.0 else {
             return PartitionFolder(self.partition)
         }
-        let ending = "." + Self.hexadecimal(id.high) + Self.hexadecimal(id.low) + suffix
+        let ending = ".\(id.high.padded(to: 16, radix: 16))\(id.low.padded(to: 16, radix: 16))\(suffix)"
         let index = "-\(self.partition.partition)"
         let topic = self.partition.topic.prefix(Self.nameBytesMax - ending.utf8.count - index.utf8.count)
         var folder = self
@@ -81,10 +81,5 @@ package struct PartitionFolder: Hashable, Sendable {
         self.partition == partition
             || self.name.utf8.count == Self.nameBytesMax && self.partition.partition == partition.partition
                 && partition.topic.hasPrefix(self.partition.topic)
-    }
-
-    private static func hexadecimal(_ value: UInt64) -> String {
-        let digits = String(value, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
     }
 }

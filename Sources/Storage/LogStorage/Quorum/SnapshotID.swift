@@ -42,8 +42,6 @@ package struct SnapshotID: Hashable, Comparable, Sendable, CustomStringConvertib
     }
 
     package var description: String {
-        let digits = String(self.epoch.rawValue)
-        return SegmentFileName.digits(self.offset) + "-" + String(repeating: "0", count: max(0, 10 - digits.count))
-            + digits
+        SegmentFileName.digits(self.offset) + "-" + self.epoch.rawValue.padded(to: 10)
     }
 }

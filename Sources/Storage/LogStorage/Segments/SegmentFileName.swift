@@ -25,10 +25,7 @@ package enum SegmentFileName {
     }
 
     /// `offset` as 20 decimal digits.
-    package static func digits(_ offset: Offset) -> String {
-        let digits = String(offset.rawValue)
-        return String(repeating: "0", count: max(0, 20 - digits.count)) + digits
-    }
+    package static func digits(_ offset: Offset) -> String { offset.rawValue.padded(to: 20) }
 
     /// Parses a file name. Returns nil if the file does not belong to a segment.
     package static func parse(_ name: String) -> (offset: Offset, kind: Kind)? {

@@ -1,3 +1,5 @@
+import ApusCore
+
 /// A page of section 1 of the manual, in the notation of man(7). It has the same text as `--help`.
 package struct ManualPage: Hashable, Sendable {
     /// Such as `apus-topics.1`.
@@ -89,9 +91,7 @@ package struct ManualPage: Hashable, Sendable {
             case "~": result += "\\(ti"
             case "\n": result += " "
             case _ where scalar.isASCII: result.unicodeScalars.append(scalar)
-            default:
-                let digits = String(scalar.value, radix: 16, uppercase: true)
-                result += "\\[u\(String(repeating: "0", count: max(0, 4 - digits.count)))\(digits)]"
+            default: result += "\\[u\(scalar.value.padded(to: 4, radix: 16).uppercased())]"
             }
         }
         return result

@@ -1,3 +1,5 @@
+import ApusCore
+
 extension String {
     /// The text for one line of a terminal. Control characters, line breaks and changes of the direction of writing are
     /// escaped as in JSON, so that names cannot move the cursor or forge lines, and JSON keeps its meaning.
@@ -10,7 +12,7 @@ extension String {
         guard self.utf8.contains(where: { $0 < 0x20 || $0 >= 0x7f }) else { return self }
         var result = ""
         for scalar in self.unicodeScalars {
-            guard scalar.isControl, isWanted(scalar) else {
+            guard scalar.controlsTerminal, isWanted(scalar) else {
                 result.unicodeScalars.append(scalar)
                 continue
             }
@@ -18,20 +20,9 @@ extension String {
             case "\n": result += "\\n"
             case "\r": result += "\\r"
             case "\t": result += "\\t"
-            default:
-                let digits = String(scalar.value, radix: 16)
-                result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+            default: result += "\\u" + scalar.value.padded(to: 4, radix: 16)
             }
         }
         return result
-    }
-}
-
-extension Unicode.Scalar {
-    fileprivate var isControl: Bool {
-        switch self.value {
-        case 0..<0x20, 0x7f...0x9f, 0x61c, 0x200e, 0x200f, 0x2028...0x202e, 0x2066...0x2069: true
-        default: false
-        }
     }
 }

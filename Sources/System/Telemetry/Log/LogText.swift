@@ -1,3 +1,5 @@
+import ApusCore
+
 /// Builds the bytes of a log line.
 ///
 /// Fields that do not fit are omitted completely, so that the line can always be parsed.
@@ -39,9 +41,7 @@ struct LogText {
             case "\r": self.append("\\r")
             case "\t": self.append("\\t")
             case " "..."~": self.append(UInt8(ascii: scalar))
-            case _ where Self.isControl(scalar):
-                let digits = String(scalar.value, radix: 16)
-                self.append("\\u" + String(repeating: "0", count: 4 - digits.count) + digits)
+            case _ where scalar.controlsTerminal: self.append("\\u" + scalar.value.padded(to: 4, radix: 16))
             default: self.append(String(scalar))
             }
         }
@@ -54,15 +54,7 @@ struct LogText {
     }
 
     static func needsQuotes(_ text: String) -> Bool {
-        text.isEmpty || text.unicodeScalars.contains { $0 == " " || $0 == "\"" || $0 == "=" || Self.isControl($0) }
-    }
-
-    /// Whether a terminal would take the character as a command, a line break, or a change of direction.
-    private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
-        switch scalar.value {
-        case 0..<0x20, 0x7f...0x9f, 0x61c, 0x200e, 0x200f, 0x2028...0x202e, 0x2066...0x2069: true
-        default: false
-        }
+        text.isEmpty || text.unicodeScalars.contains { $0 == " " || $0 == "\"" || $0 == "=" || $0.controlsTerminal }
     }
 
     private static func shortened(_ text: String) -> String {
