@@ -14,27 +14,14 @@ extension Admin {
         return Dictionary(outcomes.flatMap { $0.value ?? [] }, uniquingKeysWith: { $1 })
     }
 
-    private func offsets(
+    /// Asks one leader. Partitions with an error are left out.
+    func offsets(
         at time: Timestamp, of partitions: [TopicPartition], on node: NodeID
     ) async throws(ClientError) -> [TopicPartition: Offset] {
+        guard !partitions.isEmpty else { return [:] }
         var request = ListOffsetsRequest()
         (request.replicaId, request.timeoutMs) = (.none, self.requestTimeoutMs)
-        request.topics = Self.byTopic(partitions, \.topic).map { name, partitions in
-            var topic = ListOffsetsRequest.ListOffsetsTopic()
-            topic.name = name
-            topic.partitions = partitions.map { partition in
-                var entry = ListOffsetsRequest.ListOffsetsPartition()
-                (entry.partitionIndex, entry.timestamp) = (partition.partition, time)
-                return entry
-            }
-            return topic
-        }
-        var offsets: [TopicPartition: Offset] = [:]
-        for topic in try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).topics {
-            for answer in topic.partitions where answer.errorCode == .noError && answer.offset >= 0 {
-                offsets[TopicPartition(topic: topic.name, partition: answer.partitionIndex)] = answer.offset
-            }
-        }
-        return offsets
+        for partition in partitions.sorted() { request.add(partition, at: time) }
+        return try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).offsets
     }
 }

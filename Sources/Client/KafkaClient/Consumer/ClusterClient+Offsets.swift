@@ -70,20 +70,12 @@ extension ClusterClient {
         request.isolationLevel = readsCommitted ? 1 : 0
         request.timeoutMs = Int32(clamping: self.configuration.requestTimeout.milliseconds)
         for partition in partitions {
-            var entry = ListOffsetsRequest.ListOffsetsPartition()
-            entry.partitionIndex = partition.partition
-            entry.currentLeaderEpoch = self.metadata.partition(partition.topic, partition.partition)?.leaderEpoch ?? -1
+            let epoch: LeaderEpoch = self.metadata.partition(partition.topic, partition.partition)?.leaderEpoch ?? -1
             switch positions[partition] {
-            case .earliest: entry.timestamp = -2
-            case .timestamp(let timestamp): entry.timestamp = timestamp
-            case .latest, .offset, nil: entry.timestamp = -1
+            case .earliest: request.add(partition, at: -2, leaderEpoch: epoch)
+            case .timestamp(let timestamp): request.add(partition, at: timestamp, leaderEpoch: epoch)
+            case .latest, .offset, nil: request.add(partition, at: -1, leaderEpoch: epoch)
             }
-            if request.topics.last?.name != partition.topic {
-                var topic = ListOffsetsRequest.ListOffsetsTopic()
-                topic.name = partition.topic
-                request.topics.append(topic)
-            }
-            request.topics[request.topics.count - 1].partitions.append(entry)
         }
         return request
     }

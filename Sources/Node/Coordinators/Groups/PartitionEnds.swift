@@ -101,16 +101,8 @@ enum PartitionEndBatch: PeerBatch {
     static func request(for items: [Item]) -> ListOffsetsRequest {
         var request = ListOffsetsRequest()
         request.replicaId = .none
-        for (partition, timestamp) in items.flatMap({ item in item.partitions.map { ($0, item.timestamp) } }) {
-            if request.topics.last?.name != partition.topic {
-                var topic = ListOffsetsRequest.ListOffsetsTopic()
-                topic.name = partition.topic
-                request.topics.append(topic)
-            }
-            var wanted = ListOffsetsRequest.ListOffsetsPartition()
-            wanted.partitionIndex = partition.partition
-            wanted.timestamp = timestamp
-            request.topics[request.topics.count - 1].partitions.append(wanted)
+        for item in items {
+            for partition in item.partitions { request.add(partition, at: item.timestamp) }
         }
         return request
     }

@@ -27,7 +27,7 @@ struct LeaderRequests: Sendable {
     /// The last version of Produce and Fetch that names topics.
     private static let namingVersion: Int16 = 12
     private static let pendingMax = 8
-    private static let fetchBytes: Int32 = 256 << 10
+    private static let fetchBytes = 256 << 10
 
     func leader(of partition: TopicPartition) -> NodeID {
         self.metadata.current.image.partition(partition)?.leader ?? .none
@@ -64,14 +64,7 @@ struct LeaderRequests: Sendable {
         _ partition: TopicPartition, from offset: Offset, deadline: Instant,
         completion: @escaping Completion<(batches: ByteSlice, highWatermark: Offset)>
     ) {
-        var wanted = FetchRequest.FetchPartition()
-        (wanted.partition, wanted.fetchOffset, wanted.partitionMaxBytes) = (
-            partition.partition, offset, Self.fetchBytes
-        )
-        var topic = FetchRequest.FetchTopic()
-        (topic.topic, topic.partitions) = (partition.topic, [wanted])
-        var request = FetchRequest()
-        request.topics = [topic]
+        let request = FetchRequest(partition, from: offset, bytesMax: Self.fetchBytes)
         self.ask(request, newest: Self.namingVersion, of: partition, deadline: deadline, completion: completion) {
             response in
             response.responses.first?.partitions.first.map { found in
@@ -87,12 +80,9 @@ struct LeaderRequests: Sendable {
     func offset(
         of partition: TopicPartition, at time: Timestamp, deadline: Instant, completion: @escaping Completion<Offset?>
     ) {
-        var wanted = ListOffsetsRequest.ListOffsetsPartition()
-        (wanted.partitionIndex, wanted.timestamp) = (partition.partition, max(0, time))
-        var topic = ListOffsetsRequest.ListOffsetsTopic()
-        (topic.name, topic.partitions) = (partition.topic, [wanted])
         var request = ListOffsetsRequest()
-        (request.replicaId, request.topics) = (.none, [topic])
+        request.replicaId = .none
+        request.add(partition, at: max(0, time))
         self.ask(request, newest: 9, of: partition, deadline: deadline, completion: completion) { response in
             response.topics.first?.partitions.first.map { ($0.errorCode, $0.offset >= 0 ? $0.offset : nil) }
         }

@@ -4,30 +4,6 @@ import KafkaPrimitives
 import KafkaProtocol
 import Mirroring
 
-extension FetchRequest {
-    /// The latest version with topic names.
-    static let newestByName: Int16 = 12
-
-    /// A fetch of one partition that does not wait.
-    init(_ partition: TopicPartition, id: TopicID = .zero, from offset: Offset, bytesMax: Int) {
-        self.init()
-        self.add(partition, id: id, from: offset, leaderEpoch: .unknown, bytesMax: bytesMax)
-    }
-
-    mutating func add(_ name: TopicPartition, id: TopicID, from offset: Offset, leaderEpoch: LeaderEpoch, bytesMax: Int)
-    {
-        var entry = FetchPartition()
-        (entry.partition, entry.currentLeaderEpoch) = (name.partition, leaderEpoch)
-        (entry.fetchOffset, entry.partitionMaxBytes) = (offset, Int32(clamping: bytesMax))
-        if self.topics.last?.topic != name.topic {
-            var topic = FetchTopic()
-            (topic.topic, topic.topicId) = (name.topic, id)
-            self.topics.append(topic)
-        }
-        self.topics[self.topics.count - 1].partitions.append(entry)
-    }
-}
-
 extension FetchResponse.PartitionData {
     var bytes: ByteSlice { if case .bytes(let bytes) = self.records { bytes } else { .empty } }
 }
@@ -42,31 +18,7 @@ extension ListOffsetsRequest {
     init(_ bound: Bound, of partitions: [(name: TopicPartition, leaderEpoch: LeaderEpoch)]) {
         self.init()
         (self.replicaId, self.timeoutMs) = (.none, 10_000)
-        for (name, epoch) in partitions {
-            var entry = ListOffsetsPartition()
-            (entry.partitionIndex, entry.currentLeaderEpoch) = (name.partition, epoch)
-            entry.timestamp = Timestamp(bound.rawValue)
-            if self.topics.last?.name != name.topic {
-                var topic = ListOffsetsTopic()
-                topic.name = name.topic
-                self.topics.append(topic)
-            }
-            self.topics[self.topics.count - 1].partitions.append(entry)
-        }
-    }
-}
-
-extension ListOffsetsResponse {
-    /// Partitions with an error are left out.
-    var offsets: [TopicPartition: Offset] {
-        var offsets: [TopicPartition: Offset] = [:]
-        for topic in self.topics {
-            for entry in topic.partitions where entry.errorCode == .noError {
-                let offset = entry.oldStyleOffsets.first ?? entry.offset
-                if offset >= 0 { offsets[TopicPartition(topic: topic.name, partition: entry.partitionIndex)] = offset }
-            }
-        }
-        return offsets
+        for (name, epoch) in partitions { self.add(name, at: Timestamp(bound.rawValue), leaderEpoch: epoch) }
     }
 }
 

@@ -54,7 +54,7 @@ extension Admin {
         let running = overview.brokers.filter { !$0.isFenced }.map(\.endpoint.node)
         let outcomes = await self.onEach(of: running) { node async throws(ClientError) in
             var report = ClusterSample.Report()
-            report.ends = try await self.ends(of: led[node] ?? [], on: node)
+            report.ends = try await self.offsets(at: -1, of: led[node] ?? [], on: node)
             do throws(ClientError) {
                 report.disks = BrokerDisks(try await self.describeLogDirectories(of: node))
             } catch {
@@ -66,31 +66,6 @@ extension Admin {
         var reports: [NodeID: ClusterSample.Report] = [:]
         for outcome in outcomes { reports[outcome.subject] = outcome.value }
         return ClusterSample(time: time, overview: overview, moves: moves, reports: reports)
-    }
-
-    private func ends(
-        of partitions: [TopicPartition], on node: NodeID
-    ) async throws(ClientError) -> [TopicPartition: Offset] {
-        guard !partitions.isEmpty else { return [:] }
-        var request = ListOffsetsRequest()
-        (request.replicaId, request.timeoutMs) = (.none, self.requestTimeoutMs)
-        request.topics = Self.byTopic(partitions, \.topic).map { name, partitions in
-            var topic = ListOffsetsRequest.ListOffsetsTopic()
-            topic.name = name
-            topic.partitions = partitions.map { partition in
-                var entry = ListOffsetsRequest.ListOffsetsPartition()
-                (entry.partitionIndex, entry.currentLeaderEpoch, entry.timestamp) = (partition.partition, -1, -1)
-                return entry
-            }
-            return topic
-        }
-        var ends: [TopicPartition: Offset] = [:]
-        for topic in try await self.cluster.request(request, to: .broker(node), timeout: self.timeout).topics {
-            for answer in topic.partitions where answer.errorCode == .noError && answer.offset >= 0 {
-                ends[TopicPartition(topic: topic.name, partition: answer.partitionIndex)] = answer.offset
-            }
-        }
-        return ends
     }
 
     /// The groups of a coordinator. Those that it is still loading are missing.
