@@ -50,7 +50,7 @@ extension MetadataRecord {
     }
 
     /// Encodes the record with its frame. `version` must be a valid version of its message;
-    /// `version(atMetadataVersion:)` returns the version that the cluster can read.
+    /// `writtenVersion(at:)` in `ClusterMetadata` returns the version that Kafka writes.
     public func encode(into writer: inout ByteWriter, version: Int16) {
         writer.writeUnsignedVarint(Self.frameVersion)
         writer.writeUnsignedVarint(UInt32(self.recordType))

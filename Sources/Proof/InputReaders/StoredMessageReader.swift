@@ -36,8 +36,7 @@ enum StoredMessageReader {
     private static func readMetadata(_ bytes: ByteSlice) throws(MetadataRecordError) {
         let record = try MetadataRecord(decoding: bytes)
         var writer = ByteWriter()
-        // The level that writes the newest versions.
-        record.encode(into: &writer, metadataVersion: .max)
+        record.encode(into: &writer, version: record.validVersions.upperBound)
         do throws(MetadataRecordError) {
             _ = try MetadataRecord(decoding: writer.finish())
         } catch {

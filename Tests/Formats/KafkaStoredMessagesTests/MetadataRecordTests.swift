@@ -36,34 +36,4 @@ struct MetadataRecordTests {
     func refusals(bytes: [UInt8], error: MetadataRecordError) {
         #expect(throws: error) { try MetadataRecord(decoding: ByteSlice(bytes)) }
     }
-
-    @Test("at level 30 records have the versions that Kafka 4.3 writes")
-    func newestVersions() {
-        #expect(MetadataRecord.registerBroker(RegisterBrokerRecord()).version(atMetadataVersion: 30) == 4)
-        #expect(MetadataRecord.partition(PartitionRecord()).version(atMetadataVersion: 30) == 2)
-        #expect(MetadataRecord.partitionChange(PartitionChangeRecord()).version(atMetadataVersion: 30) == 2)
-        #expect(MetadataRecord.topic(TopicRecord()).version(atMetadataVersion: 30) == 0)
-    }
-
-    @Test("lower metadata versions require lower record versions")
-    func olderVersions() {
-        let levels: [Int16] = [7, 8, 16, 17, 22, 23, 29, 30, 31]
-        let broker = MetadataRecord.registerBroker(RegisterBrokerRecord())
-        let partition = MetadataRecord.partition(PartitionRecord())
-        #expect(levels.map { broker.version(atMetadataVersion: $0) } == [1, 2, 2, 3, 3, 3, 3, 4, 4])
-        #expect(levels.map { partition.version(atMetadataVersion: $0) } == [0, 0, 0, 1, 1, 2, 2, 2, 2])
-    }
-
-    @Test("a registration change has the lowest version that supports its fields")
-    func registrationChanges() {
-        var change = BrokerRegistrationChangeRecord()
-        change.fenced = 1
-        #expect(MetadataRecord.brokerRegistrationChange(change).version(atMetadataVersion: 30) == 0)
-        change.inControlledShutdown = 1
-        #expect(MetadataRecord.brokerRegistrationChange(change).version(atMetadataVersion: 30) == 1)
-        change.logDirs = [KafkaUUID(high: 1, low: 2)]
-        #expect(MetadataRecord.brokerRegistrationChange(change).version(atMetadataVersion: 30) == 2)
-        change.cordonedLogDirs = []
-        #expect(MetadataRecord.brokerRegistrationChange(change).version(atMetadataVersion: 30) == 3)
-    }
 }

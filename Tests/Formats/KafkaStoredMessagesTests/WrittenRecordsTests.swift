@@ -21,7 +21,8 @@ struct WrittenRecordsTests {
             let bytes = try #require(ByteSlice(hex: line[0]))
             let record = try MetadataRecord(decoding: bytes)
             var writer = ByteWriter()
-            record.encode(into: &writer, metadataVersion: 30)
+            // The third byte of the frame is the version.
+            record.encode(into: &writer, version: Int16(bytes.array[2]))
             #expect(writer.finish().array == bytes.array, "\(record)")
         }
     }

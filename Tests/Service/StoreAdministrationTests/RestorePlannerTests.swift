@@ -30,7 +30,7 @@ struct RestorePlannerTests {
         var backup = Backup(.metadata, metadataOffset: 100, metadataEpoch: 2, time: 5, writer: 7)
         backup.records = records.map { record in
             var writer = ByteWriter()
-            record.encode(into: &writer, metadataVersion: 21)
+            record.encode(into: &writer, version: record.writtenVersion(at: MetadataVersion(rawValue: 21)))
             return Backup.Record(value: writer.finish())
         }
         return backup
@@ -94,7 +94,7 @@ struct RestorePlannerTests {
         var metadata = Self.metadata
         for record in [MetadataRecord.topic(topic), .partition(state.record(topic: topic.topicId, partition: 0))] {
             var writer = ByteWriter()
-            record.encode(into: &writer, metadataVersion: 21)
+            record.encode(into: &writer, version: record.writtenVersion(at: MetadataVersion(rawValue: 21)))
             metadata.records.append(Backup.Record(value: writer.finish()))
         }
         var backup = Backup(.shares(0), metadataOffset: 100, metadataEpoch: 2, time: 5, writer: 7)

@@ -15,9 +15,13 @@ struct WrittenVersionTests {
         }
         #expect(versions(7) == [1, 0, 0, 0])
         #expect(versions(8) == [2, 0, 0, 0])
+        #expect(versions(16) == [2, 0, 0, 0])
         #expect(versions(17) == [3, 1, 1, 0])
+        #expect(versions(22) == [3, 1, 1, 0])
         #expect(versions(23) == [3, 2, 2, 0])
+        #expect(versions(29) == [3, 2, 2, 0])
         #expect(versions(30) == [4, 2, 2, 0])
+        #expect(versions(31) == [4, 2, 2, 0])
     }
 
     @Test("A registration change is written in the lowest version that has all its fields")

@@ -121,7 +121,7 @@ struct StoredCluster {
         var backup = Backup(.metadata, metadataOffset: offset, metadataEpoch: 2, time: 5, writer: 7)
         backup.records = records.map { record in
             var writer = ByteWriter()
-            record.encode(into: &writer, metadataVersion: 21)
+            record.encode(into: &writer, version: record.writtenVersion(at: MetadataVersion(rawValue: 21)))
             return Backup.Record(value: writer.finish())
         }
         return backup
