@@ -33,11 +33,7 @@ package struct NodeProcess: Equatable, Sendable {
         defer { posix_spawnattr_destroy(&attributes) }
         posix_spawnattr_setflags(&attributes, Self.newSession)
 
-        let merged = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-        var words = ([program] + arguments).map { strdup($0) }
-        var variables = merged.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
-        words.append(nil)
-        variables.append(nil)
+        let (words, variables) = Self.cStrings([program] + arguments, environment: environment)
         defer {
             for word in words + variables { free(word) }
         }
@@ -58,11 +54,7 @@ package struct NodeProcess: Equatable, Sendable {
     package static func startBound(
         program: String, arguments: [String], logFile: String, environment: [String: String] = [:]
     ) throws(LocalClusterError) -> NodeProcess {
-        let merged = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-        var words = ([program] + arguments).map { strdup($0) }
-        var variables = merged.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
-        words.append(nil)
-        variables.append(nil)
+        let (words, variables) = Self.cStrings([program] + arguments, environment: environment)
         defer {
             for word in words + variables { free(word) }
         }
@@ -74,6 +66,18 @@ package struct NodeProcess: Equatable, Sendable {
             throw LocalClusterError(.spawn, "\(program) exited immediately; see \(logFile)")
         }
         return NodeProcess(pid: pid, startTicks: usage.startTicks)
+    }
+
+    /// The arguments and the whole environment of a new process. Each list ends with nil. The caller frees the strings.
+    private static func cStrings(
+        _ arguments: [String], environment: [String: String]
+    ) -> (words: [UnsafeMutablePointer<CChar>?], variables: [UnsafeMutablePointer<CChar>?]) {
+        let merged = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+        var words = arguments.map { strdup($0) }
+        var variables = merged.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
+        words.append(nil)
+        variables.append(nil)
+        return (words, variables)
     }
 
     /// The resource usage from `/proc`, or nil after the process has ended.

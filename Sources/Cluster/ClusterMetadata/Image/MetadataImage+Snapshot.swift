@@ -62,16 +62,7 @@ extension MetadataImage {
         for entity in self.clientQuotas.keys.sorted() {
             let quotas = self.clientQuotas[entity] ?? [:]
             for (key, value) in quotas.sorted(by: { $0.key < $1.key }) {
-                var record = ClientQuotaRecord()
-                record.entity = entity.parts.map { part in
-                    var entityPart = ClientQuotaRecord.EntityData()
-                    entityPart.entityType = part.type
-                    entityPart.entityName = part.name
-                    return entityPart
-                }
-                record.key = key
-                record.value = value
-                records.append(.clientQuota(record))
+                records.append(.clientQuota(entity.record(key: key, value: value)))
             }
         }
     }

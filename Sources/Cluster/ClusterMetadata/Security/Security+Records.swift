@@ -27,6 +27,22 @@ extension AccessControlEntry {
     }
 }
 
+extension ClientQuotaEntity {
+    /// The record that sets a quota of the entity.
+    package func record(key: String, value: Double) -> ClientQuotaRecord {
+        var record = ClientQuotaRecord()
+        record.entity = self.parts.map { part in
+            var entityPart = ClientQuotaRecord.EntityData()
+            entityPart.entityType = part.type
+            entityPart.entityName = part.name
+            return entityPart
+        }
+        record.key = key
+        record.value = value
+        return record
+    }
+}
+
 extension ScramCredential {
     package func record(key: Key) -> UserScramCredentialRecord {
         var record = UserScramCredentialRecord()

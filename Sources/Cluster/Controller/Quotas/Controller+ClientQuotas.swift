@@ -79,15 +79,7 @@ extension Controller {
         }
         let present = draft.image.clientQuotas[entity] ?? [:]
         for change in changes where present[change.key] != (change.remove ? nil : change.value) {
-            var record = ClientQuotaRecord()
-            record.entity = entity.parts.map { part in
-                var entityPart = ClientQuotaRecord.EntityData()
-                entityPart.entityType = part.type
-                entityPart.entityName = part.name
-                return entityPart
-            }
-            record.key = change.key
-            record.value = change.remove ? 0 : change.value
+            var record = entity.record(key: change.key, value: change.remove ? 0 : change.value)
             record.remove = change.remove
             draft.append(.clientQuota(record))
         }

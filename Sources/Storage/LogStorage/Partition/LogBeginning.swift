@@ -24,11 +24,7 @@ extension PartitionLog {
         // A cache has a mark only while it is served.
         try self.setStoreMark(isDurable ? self.storeMark ?? StoreMark() : nil)
         try self.changing { () throws(LogError) in
-            self.truncations += 1
-            self.closedSegmentChanges += 1
-            var removed: [FileSlot] = []
-            for segment in self.segments.reversed() { removed += try self.retire(segment) }
-            self.deletions.append(PendingDeletion(slots: removed, due: nil))
+            try self.retireAllSegments()
             let (folder, fileSystem) = (self.folder, self.fileSystem)
             try LogError.storage { () throws(FileSystemError) in
                 _ = try self.producers.removeSnapshots(folder: folder, fileSystem) { _ in true }

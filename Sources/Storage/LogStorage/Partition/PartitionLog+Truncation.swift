@@ -46,6 +46,15 @@ extension PartitionLog {
         return true
     }
 
+    /// Retires the segments, the newest first. They stay in `segments` until the caller has begun a new one.
+    func retireAllSegments() throws(LogError) {
+        self.truncations += 1
+        self.closedSegmentChanges += 1
+        var removed: [FileSlot] = []
+        for segment in self.segments.reversed() { removed += try self.retire(segment) }
+        self.deletions.append(PendingDeletion(slots: removed, due: nil))
+    }
+
     /// Removes all records and starts at `offset`. A follower does this if it is too far behind, and the metadata log
     /// when a snapshot replaces it.
     ///
@@ -53,11 +62,7 @@ extension PartitionLog {
     package func truncateFully(startingAt offset: Offset, now: Timestamp = .none) throws(LogError) {
         precondition(offset >= 0)
         try self.changing { () throws(LogError) in
-            self.truncations += 1
-            self.closedSegmentChanges += 1
-            var removed: [FileSlot] = []
-            for segment in self.segments.reversed() { removed += try self.retire(segment) }
-            self.deletions.append(PendingDeletion(slots: removed, due: nil))
+            try self.retireAllSegments()
             try self.beginSegment(at: offset, now: now)
             self.segments.removeFirst(self.segments.count - 1)
             _ = try LogError.storage { () throws(FileSystemError) in
