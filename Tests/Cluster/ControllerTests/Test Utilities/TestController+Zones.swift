@@ -40,21 +40,8 @@ extension TestController {
     mutating func placeTopic(
         _ name: String, partitions: Int32, replicationFactor: Int16, configs: [(String, String)] = []
     ) throws -> TopicID {
-        var topic = CreateTopicsRequest.CreatableTopic()
-        topic.name = name
-        topic.numPartitions = partitions
-        topic.replicationFactor = replicationFactor
-        topic.configs = configs.map { key, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            config.name = key
-            config.value = value
-            return config
-        }
-        var request = CreateTopicsRequest()
-        request.topics = [topic]
-        let result = try self.run { $0.createTopics(request, context: $1) }
-        #expect(result.response.topics.map(\.errorCode) == [.noError])
-        return result.response.topics[0].topicId
+        let values: [(String, String?)] = configs.map { ($0.0, Optional($0.1)) }
+        return try self.create(Self.creatable(name, partitions: partitions, factor: replicationFactor, configs: values))
     }
 
     mutating func addPartitions(_ name: String, count: Int32) throws {

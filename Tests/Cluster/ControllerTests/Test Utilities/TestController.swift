@@ -169,11 +169,18 @@ struct TestController {
     mutating func createTopic(
         _ name: String, replicas: [[NodeID]], configs: [(String, String?)] = []
     ) throws -> TopicID {
+        try self.create(Self.creatable(name, partitions: -1, factor: -1, assignments: replicas, configs: configs))
+    }
+
+    static func creatable(
+        _ name: String, partitions: Int32 = 1, factor: Int16 = 1, assignments: [[NodeID]] = [],
+        configs: [(String, String?)] = []
+    ) -> CreateTopicsRequest.CreatableTopic {
         var topic = CreateTopicsRequest.CreatableTopic()
         topic.name = name
-        topic.numPartitions = -1
-        topic.replicationFactor = -1
-        topic.assignments = replicas.enumerated().map { index, brokers in
+        topic.numPartitions = assignments.isEmpty ? partitions : -1
+        topic.replicationFactor = assignments.isEmpty ? factor : -1
+        topic.assignments = assignments.enumerated().map { index, brokers in
             var assignment = CreateTopicsRequest.CreatableReplicaAssignment()
             assignment.partitionIndex = PartitionIndex(Int32(index))
             assignment.brokerIds = brokers
@@ -185,6 +192,11 @@ struct TestController {
             config.value = value
             return config
         }
+        return topic
+    }
+
+    /// Creates a topic and returns its id.
+    mutating func create(_ topic: CreateTopicsRequest.CreatableTopic) throws -> TopicID {
         var request = CreateTopicsRequest()
         request.topics = [topic]
         let result = try self.run { $0.createTopics(request, context: $1) }

@@ -8,29 +8,6 @@ import Synchronization
 import Testing
 
 struct CreateTopicsTests {
-    private func topic(
-        _ name: String, partitions: Int32 = 1, factor: Int16 = 1, assignments: [[NodeID]] = [],
-        configs: [(String, String?)] = []
-    ) -> CreateTopicsRequest.CreatableTopic {
-        var topic = CreateTopicsRequest.CreatableTopic()
-        topic.name = name
-        topic.numPartitions = assignments.isEmpty ? partitions : -1
-        topic.replicationFactor = assignments.isEmpty ? factor : -1
-        topic.assignments = assignments.enumerated().map { index, brokers in
-            var assignment = CreateTopicsRequest.CreatableReplicaAssignment()
-            assignment.partitionIndex = PartitionIndex(Int32(index))
-            assignment.brokerIds = brokers
-            return assignment
-        }
-        topic.configs = configs.map { key, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            config.name = key
-            config.value = value
-            return config
-        }
-        return topic
-    }
-
     private func request(_ topics: [CreateTopicsRequest.CreatableTopic]) -> CreateTopicsRequest {
         var request = CreateTopicsRequest()
         request.topics = topics
@@ -41,8 +18,8 @@ struct CreateTopicsTests {
     func describedOnce() throws {
         var test = try TestController()
         try test.start([0])
-        var topics = (0..<50).map { self.topic("plain-\($0)") }
-        topics.append(self.topic("own", configs: [("min.insync.replicas", "1")]))
+        var topics = (0..<50).map { TestController.creatable("plain-\($0)") }
+        topics.append(TestController.creatable("own", configs: [("min.insync.replicas", "1")]))
         let asked = self.request(topics)
         let result = try test.run { $0.createTopics(asked, context: $1) }
         let values = result.response.topics.compactMap { $0.configs?.first?.value }
@@ -55,7 +32,7 @@ struct CreateTopicsTests {
         var test = try TestController()
         try test.start([0, 1, 2])
         let asked = self.request([
-            self.topic("beta", assignments: [[2, 0], [0, 1]], configs: [("min.insync.replicas", "1")])
+            TestController.creatable("beta", assignments: [[2, 0], [0, 1]], configs: [("min.insync.replicas", "1")])
         ])
         let result = try test.run { $0.createTopics(asked, context: $1) }
         let id = result.response.topics[0].topicId
@@ -106,58 +83,64 @@ struct CreateTopicsTests {
         try test.createTopic("old.topic", replicas: [[0]])
         let long = String(repeating: "x", count: 250)
         let cases: [(CreateTopicsRequest.CreatableTopic, ErrorCode, String)] = [
-            (self.topic(""), .invalidTopicException, "Topic name is invalid: the empty string is not allowed"),
-            (self.topic(".."), .invalidTopicException, "Topic name is invalid: '..' is not allowed"),
             (
-                self.topic(long), .invalidTopicException,
+                TestController.creatable(""), .invalidTopicException,
+                "Topic name is invalid: the empty string is not allowed"
+            ),
+            (TestController.creatable(".."), .invalidTopicException, "Topic name is invalid: '..' is not allowed"),
+            (
+                TestController.creatable(long), .invalidTopicException,
                 "Topic name is invalid: the length of '\(long)' is longer than the max allowed length 249"
             ),
             (
-                self.topic("a b"), .invalidTopicException,
+                TestController.creatable("a b"), .invalidTopicException,
                 "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', "
                     + "'_' and '-'"
             ),
-            (self.topic("old.topic"), .topicAlreadyExists, "Topic 'old.topic' already exists."),
+            (TestController.creatable("old.topic"), .topicAlreadyExists, "Topic 'old.topic' already exists."),
             (
-                self.topic("old_topic"), .invalidTopicException,
+                TestController.creatable("old_topic"), .invalidTopicException,
                 "Topic 'old_topic' collides with existing topic: old.topic"
             ),
             (
-                self.topic("a", partitions: 0), .invalidPartitions,
+                TestController.creatable("a", partitions: 0), .invalidPartitions,
                 "Number of partitions was set to an invalid non-positive value."
             ),
             (
-                self.topic("b", factor: 0), .invalidReplicationFactor,
+                TestController.creatable("b", factor: 0), .invalidReplicationFactor,
                 "Replication factor must be larger than 0, or -1 to use the default value."
             ),
             (
-                self.topic("c", factor: 3), .invalidReplicationFactor,
+                TestController.creatable("c", factor: 3), .invalidReplicationFactor,
                 "Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached "
                     + "because only 2 broker(s) are registered or some brokers have all their log directories cordoned."
             ),
             (
-                self.topic("d", assignments: [[0], [0, 1]]), .invalidReplicaAssignment,
+                TestController.creatable("d", assignments: [[0], [0, 1]]), .invalidReplicaAssignment,
                 "The manual partition assignment includes a partition with 2 replica(s), but this is not consistent "
                     + "with previous partitions, which have 1 replica(s)."
             ),
             (
-                self.topic("e", assignments: [[0, 0]]), .invalidReplicaAssignment,
+                TestController.creatable("e", assignments: [[0, 0]]), .invalidReplicaAssignment,
                 "The manual partition assignment includes the broker 0 more than once."
             ),
             (
-                self.topic("f", assignments: [[9]]), .invalidReplicaAssignment,
+                TestController.creatable("f", assignments: [[9]]), .invalidReplicaAssignment,
                 "The manual partition assignment includes broker 9, but no such broker is registered."
             ),
             (
-                self.topic("g", configs: [("unknown.key", "1")]), .invalidConfig,
+                TestController.creatable("g", configs: [("unknown.key", "1")]), .invalidConfig,
                 "Unknown topic config name: unknown.key"
             ),
             (
-                self.topic("h", configs: [("retention.ms", nil)]), .invalidConfig,
+                TestController.creatable("h", configs: [("retention.ms", nil)]), .invalidConfig,
                 "Null value not supported for topic configs: retention.ms"
             ),
         ]
-        let asked = self.request(cases.map(\.0) + [self.topic("fine"), self.topic("twice"), self.topic("twice")])
+        let asked = self.request(
+            cases.map(\.0) + [
+                TestController.creatable("fine"), TestController.creatable("twice"), TestController.creatable("twice"),
+            ])
         let result = try test.run { $0.createTopics(asked, context: $1) }
         var answers = result.response.topics
         #expect(answers.removeLast().errorMessage == "Duplicate topic name.")
@@ -175,7 +158,7 @@ struct CreateTopicsTests {
     func defaults() throws {
         var test = try TestController { $0.defaultPartitionCount = 4 }
         try test.start([0, 1, 2])
-        var asked = self.request([self.topic("t", partitions: -1, factor: -1)])
+        var asked = self.request([TestController.creatable("t", partitions: -1, factor: -1)])
         asked.validateOnly = true
         let validation = asked
         let validated = try test.run { $0.createTopics(validation, context: $1) }
@@ -192,11 +175,13 @@ struct CreateTopicsTests {
     func tooMany() throws {
         var test = try TestController()
         try test.start([0])
-        let asked = self.request([self.topic("a", partitions: 9999), self.topic("b", partitions: 2)])
+        let asked = self.request([
+            TestController.creatable("a", partitions: 9999), TestController.creatable("b", partitions: 2),
+        ])
         let result = try test.run { $0.createTopics(asked, context: $1) }
         #expect(result.records == [])
         #expect(result.response.topics.map(\.errorCode) == [.policyViolation, .policyViolation])
-        let inTwo = self.request([self.topic("a", partitions: 9999)])
+        let inTwo = self.request([TestController.creatable("a", partitions: 9999)])
         #expect(try test.run { $0.createTopics(inTwo, context: $1) }.records.count == 10_000)
     }
 }
