@@ -11,8 +11,6 @@ package struct BrokerFigures: Sendable {
     }
 
     package private(set) var status = Status.silent("the broker has not responded yet")
-    /// Its wall clock minus ours, in milliseconds. The error is at most half of the call's duration.
-    package private(set) var clockOffset: Int64?
     /// The last report, also if the broker is silent now, and the time of its round.
     package var report: BrokerReport?
     package var reportedAt: Timestamp?
@@ -36,10 +34,8 @@ package struct BrokerFigures: Sendable {
         self.span.flatMap { Rates.rate(from: $0.first.requests, to: $0.last.requests, $0.milliseconds) }
     }
 
-    /// - Parameter time: the middle of the call, by our clock.
-    package mutating func responded(_ totals: BrokerTotals, at time: Timestamp) {
+    package mutating func responded(_ totals: BrokerTotals) {
         self.status = .reporting
-        self.clockOffset = totals.time.rawValue.subtractingClamped(time.rawValue)
         // The broker has restarted, or its clock was set back.
         if let last = self.samples.last, totals.requests < last.requests || totals.time < last.time {
             self.samples = []
@@ -54,7 +50,6 @@ package struct BrokerFigures: Sendable {
 
     package mutating func failed(_ status: Status) {
         self.status = status
-        self.clockOffset = nil
         self.samples = []
     }
 

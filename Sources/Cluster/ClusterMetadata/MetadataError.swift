@@ -15,7 +15,6 @@ package struct MetadataError: Error, Equatable, CustomStringConvertible {
         case unknownCredential
         case unsupportedFeatureLevel
         case unexpectedTransactionRecord
-        case unsupportedRecord
     }
 
     package let code: Code

@@ -174,14 +174,12 @@ package final class ReportKeeper: NodeComponent {
     }
 
     private func ping(_ broker: NodeID) async {
-        let sent = self.loop.clock.wall
         let result: Result<BrokerTotals, NodeCallError> = await self.polling.ask(
             .totals, of: broker, timeout: Self.totalsTimeout)
-        let middle = sent + (self.loop.clock.wall - sent) / 2
         self.state.withLock { state in
             var figures = state.brokers[broker] ?? BrokerFigures()
             switch result {
-            case .success(let totals): figures.responded(totals, at: middle)
+            case .success(let totals): figures.responded(totals)
             case .failure(.unsupported): figures.failed(.notInspected)
             case .failure(let error): figures.failed(.silent(error.description))
             }

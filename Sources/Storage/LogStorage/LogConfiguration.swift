@@ -43,8 +43,6 @@ package struct LogConfiguration: Hashable, Sendable {
     package var producerIDExpirationMilliseconds: Int64 = 86_400_000
     /// `unclean.leader.election.enable`
     package var uncleanLeaderElection = false
-    /// `min.insync.replicas`
-    package var inSyncReplicasMin = 1
 
     /// `remote.storage.enable` and `apus.storage`
     package var storage = Storage.local

@@ -170,7 +170,7 @@ struct ClusterReportTests {
         var rates: [Double?] = []
         for (time, count): (Timestamp, Int64) in [(0, 0), (1000, 10), (2000, 40), (3000, 40), (4000, 1), (5000, 3)] {
             let traffic = Traffic(bytesIn: 0, recordsIn: 0, bytesOut: 0)
-            figures.responded(BrokerTotals(time: time, traffic: traffic, requests: count, connections: 1), at: time)
+            figures.responded(BrokerTotals(time: time, traffic: traffic, requests: count, connections: 1))
             rates.append(figures.requestsPerSecond)
         }
         #expect(rates == [nil, 10, 20, 15, nil, 2])

@@ -103,7 +103,6 @@ final class TopicPolicies: Sendable {
         }
         log.fileDeleteDelay = .milliseconds(values.fileDeleteDelayMs)
         log.uncleanLeaderElection = values.uncleanLeaderElectionEnable
-        log.inSyncReplicasMin = values.minInsyncReplicas
         Self.setStorage(of: &log, values)
         return log
     }

@@ -25,8 +25,6 @@ package struct TierFigures: Equatable, Sendable {
     package let localStartOffset: Offset
     /// From the last manifest that this replica knows; 0 without one.
     package let remoteBytes: Int64
-    package let remoteSegments: Int
-    package let remoteEndOffset: Offset
     /// What is not uploaded; 0 for a local topic. The bytes are an estimate.
     package let pendingBytes: Int64
     package let pendingRecords: Int64
@@ -72,8 +70,7 @@ extension Partition {
         return TierFigures(
             storage: storage, localBytes: size,
             localStartOffset: max(log.logStartOffset, log.segments[0].offsets.lowerBound),
-            remoteBytes: remote?.byteCount ?? 0, remoteSegments: remote?.segments.count ?? 0,
-            remoteEndOffset: remote?.endOffset ?? 0, pendingBytes: storage == .local ? 0 : log.byteCount(from: end),
+            remoteBytes: remote?.byteCount ?? 0, pendingBytes: storage == .local ? 0 : log.byteCount(from: end),
             pendingRecords: storage == .local ? 0 : max(0, log.endOffset - end))
     }
 

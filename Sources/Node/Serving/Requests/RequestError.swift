@@ -1,8 +1,6 @@
 /// An invalid request that cannot be answered. Its connection is closed, and this error is logged.
 package struct RequestError: Error, Equatable, CustomStringConvertible {
     package enum Code: Equatable, Sendable {
-        /// The frame is too short for a request header, or the header is invalid.
-        case malformedHeader
         /// The listener does not support the API or its version.
         case unsupportedAPI
         /// A field has an invalid value.

@@ -50,10 +50,6 @@ package enum AnomalyClass: String, Hashable, Sendable, CaseIterable, Comparable 
 
     /// Anomalies that can occur in a correct cluster.
     package static let allowedByDefault: Set<AnomalyClass> = [.intSendSkip, .writeCycle]
-    /// With consumer groups, partitions move between readers.
-    package static let allowedWithSubscribe: Set<AnomalyClass> = [.pollSkip, .nonmonotonicPoll]
-    /// The writes of concurrent transactions interleave, so cycles with write edges are not errors.
-    package static let allowedWithWriteEdges: Set<AnomalyClass> = [.readCycle]
     /// Without idempotence, a retry may be stored in addition to the first attempt.
     package static let allowedWithoutIdempotence: Set<AnomalyClass> = [
         .duplicate, .nonmonotonicSend, .intNonmonotonicSend, .writeCycleProcess, .writeCycleRealtime,

@@ -94,16 +94,6 @@ package final class OutgoingConnection: @unchecked Sendable {
         if case .open(let socket) = self.state { CloseProbe(socket.wire) } else { nil }
     }
 
-    /// Stops reading until `unmute`. Only on the loop.
-    package func mute() {
-        if case .open(let socket) = self.state { socket.pause(.muted) }
-    }
-
-    /// Continues reading. Only on the loop.
-    package func unmute() {
-        if case .open(let socket) = self.state { socket.resume(.muted) }
-    }
-
     private func send(_ message: OutgoingMessage) {
         switch self.state {
         case .open(let socket): socket.send(message)
