@@ -40,16 +40,6 @@ package struct CompressionSetting: Hashable, Sendable {
         self.codec = codec
         self.level = level
     }
-
-    /// The valid levels of a codec, or nil if it has none.
-    package static func levels(of codec: CompressionCodec) -> ClosedRange<Int32>? {
-        switch codec {
-        case .none, .snappy: nil
-        case .gzip: 1...9
-        case .lz4: 1...17
-        case .zstd: -131_072...22
-        }
-    }
 }
 
 /// The compression of a topic's batches, as set by `compression.type` and the level.

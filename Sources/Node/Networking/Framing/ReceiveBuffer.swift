@@ -17,9 +17,6 @@ struct ReceiveBuffer {
     /// The number of bytes that were not delivered.
     var pending: Int { self.end - self.start }
 
-    /// Whether a buffer is borrowed.
-    var isHolding: Bool { self.storage != nil }
-
     /// The number of bytes to read at once if less is missing of the current frame.
     private static let aheadMax = 64 * 1024
 
