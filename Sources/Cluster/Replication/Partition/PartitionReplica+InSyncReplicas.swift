@@ -2,7 +2,7 @@ package import ApusCore
 
 extension PartitionReplica {
     /// Proposes to remove lagging followers from the ISR, and completes produce requests that timed out. Call it at
-    /// least twice within `lagTimeMax`, and at `ProduceWaiters.earliestDeadline`.
+    /// least twice within `lagTimeMax`, and at the deadline of each produce request.
     package mutating func tick(now: Instant, effects: inout ReplicaEffects) {
         self.produceWaiters.expire(now: now, into: &effects.completedProduces)
         self.flushWaiters.expire(now: now, into: &effects.completedProduces)

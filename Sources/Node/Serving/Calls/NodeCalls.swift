@@ -51,11 +51,11 @@ package enum NodeCallError: Error, Equatable, Sendable, CustomStringConvertible 
 
 /// The private API between brokers: components serve their kinds of calls, and call other brokers. Thread-safe.
 ///
-/// Calls are served on the inter-broker listener only, and require CLUSTER_ACTION on the cluster; only a `CommandRequest`
-/// may come from any client. Each kind has its own
-/// connection to a broker, which the first call opens. Calls of different kinds therefore never wait for each other.
+/// Calls are served on the inter-broker listener and on controller listeners, and require CLUSTER_ACTION on the cluster.
+/// A `CommandRequest` may come from any client: to any listener of a broker, or to a node that is only a controller.
 ///
-/// Controller listeners serve calls too, and commands if the node is only a controller.
+/// Each kind has its own connection to a broker, which the first call opens. Calls of different kinds therefore never
+/// wait for each other.
 package final class NodeCalls: NodeComponent {
     package typealias Reply = @Sendable (Result<ByteSlice, NodeCallError>) -> Void
     /// Called on any thread, also on a data loop, so it must not block. It calls `reply` once, on any thread.

@@ -29,7 +29,7 @@ package struct FaultSchedule: Hashable, Sendable {
         for kind in kinds where Int.random(in: 0..<3, using: &random) == 0 {
             plan.weights[kind] = Int.random(in: 1...10, using: &random)
         }
-        // From 20 faults per second to one in eight seconds. With few faults, the cluster makes more progress.
+        // From five faults per second to one in 6.4 seconds. With few faults, the cluster makes more progress.
         plan.pause = .milliseconds(50 << Int64.random(in: 2...7, using: &random))
         let longest = Int64(200) << Int64.random(in: 0...6, using: &random)
         let choices = plan.weights.sorted { $0.key.rawValue < $1.key.rawValue }
