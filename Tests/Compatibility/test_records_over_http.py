@@ -96,6 +96,15 @@ def test_a_refused_record_fails_alone_and_keys_reach_the_partitions_of_java(clus
     assert len(values(cluster, name)) == 30
 
 
+def test_data_may_be_left_out_only_without_a_schema(cluster):
+    name = topic(cluster)
+    nulls = [{}, {"type": "BINARY"}, {"type": "STRING"}, {"type": "JSON"}, {"type": "AVRO", "data": None}]
+    refused = [{"type": "AVRO"}, {"type": "PROTOBUF"}, {"type": "JSONSCHEMA"}, {"schema_id": 1}]
+    results = post(cluster, name, *({part: payload} for payload in nulls + refused for part in ("key", "value")))
+    assert [result["error_code"] for result in results] == [200] * 10 + [400] * 8
+    assert all("is required with a schema" in result["message"] for result in results[10:])
+
+
 @pytest.mark.direct("nginx reads a whole request before it passes it on")
 def test_a_stream_answers_each_record_before_the_next_is_sent(cluster):
     name = topic(cluster)

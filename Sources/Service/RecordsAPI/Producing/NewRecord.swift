@@ -171,7 +171,9 @@ extension NewRecord {
         guard !namesSchema || format == nil || format?.schemaFormat != nil else {
             throw .invalid("must be AVRO, PROTOBUF or JSONSCHEMA with a schema", field: "type")
         }
-        guard !namesSchema || seen.contains(1) else { throw .invalid("is required with a schema", field: "data") }
+        guard seen.contains(1) || !namesSchema && format?.schemaFormat == nil else {
+            throw .invalid("is required with a schema", field: "data")
+        }
         if let early {
             var again = BodyReader(early)
             do { payload = try Self.data(&again, format ?? (namesSchema ? .json : .binary)) } catch {
