@@ -184,7 +184,7 @@ def test_a_record_is_edited_and_sent_to_another_topic_with_all_its_digits(cluste
     expect(console.page.locator("main img, dialog img")).to_have_count(0)
     console.dialog.get_by_role("button", name="Edit and send").click()
     edited = console.dialog.locator("[name=value]").input_value().replace(json.dumps(MARKUP), '"edited"')
-    for value in (edited[:-1], '{}, "schema_id": 1'):
+    for value in (edited[:-1], '{}, "schema_id": 1', ""):
         console.fill({"value": value})
         assert console.dialog.locator("[name=value]").evaluate("field => field.validationMessage") == "This is not JSON."
     console.complete("id", topic=other, value='{"id": true, "name": ""}')

@@ -70,7 +70,7 @@ function partFields(name, given) {
       value: name === "value" && type === "SCHEMA" ? indented(value) : value,
       when: (values) => values[`${name}Type`] !== "",
       // The text becomes a part of the body as it is.
-      problem: (text, values) => hasSchema(values) && text && !tokens(text) ? "This is not JSON." : "",
+      problem: (text, values) => hasSchema(values) && !tokens(text) ? "This is not JSON." : "",
     },
   ];
 }
@@ -82,7 +82,7 @@ function content(name, values) {
   const choice = /^\d+$/.test(schema.trim())
     ? { schema_id: Number(schema) }
     : { subject: schema.trim() || `${values.topic}-${name}` };
-  return { ...choice, message: message.trim() || undefined, data: new Verbatim(data || "null") };
+  return { ...choice, message: message.trim() || undefined, data: data ? new Verbatim(data) : undefined };
 }
 
 /** @param {string} topic @param {API.Record} [record] What the fields begin with. It may go to any topic. */
