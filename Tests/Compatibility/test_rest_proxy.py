@@ -244,9 +244,25 @@ def test_a_topic_that_is_created_again_is_read_from_its_start(cluster, source, s
     fill(cluster, name, range(5))
     instance = Instance(cluster, settings).post(source, {"topics": [name]} if source == "subscription" else listed(name, 0))
     assert instance.values(5) == list(range(5))
+    create_again(cluster, name, range(100, 108))
+    assert instance.values(1, max_bytes=1) == [100]
+    instance.delete()
+
+
+def create_again(cluster, name, numbers):
     cluster.admin.delete_topics([name])[name].result(60)
     wait_until(lambda: call(cluster, "GET", f"/topics/{name}")[0] == 404, 20, "the topic is gone")
-    fill(cluster, topic(cluster, name=name), range(100, 108))
+    fill(cluster, topic(cluster, name=name), numbers)
+
+
+@pytest.mark.parametrize("seek", ["positions", "positions/end"])
+def test_a_seek_does_not_apply_to_a_topic_that_is_created_again(cluster, seek):
+    name = topic(cluster)
+    fill(cluster, name, range(5))
+    instance = Instance(cluster, MANUAL).post("assignments", listed(name, 0))
+    instance.post(seek, offsets(name, 3) if seek == "positions" else listed(name, 0))
+    create_again(cluster, name, range(100, 108))
+    assert instance.post("offsets").committed() == []
     assert instance.values(1, max_bytes=1) == [100]
     instance.delete()
 

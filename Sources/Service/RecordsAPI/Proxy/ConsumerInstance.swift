@@ -133,11 +133,11 @@ final class ConsumerInstance: Sendable {
 
     // MARK: - Positions
 
-    func seek(_ offsets: [TopicPartition: Offset]) throws(APIError) {
+    func seek(_ offsets: [TopicPartition: Offset], in image: MetadataImage) throws(APIError) {
         try self.state.withLock { state throws(APIError) in
             state.followMember()
             do throws(InstancePositions.Unassigned) {
-                try state.positions.seek(offsets)
+                try state.positions.seek(offsets, in: image)
             } catch {
                 throw APIError(
                     status: 409, code: 40903,

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import KafkaClient
 import ManagementAPI
 import Networking
@@ -207,7 +208,7 @@ struct ConsumerRoutes: Sendable {
     private var seek: Route {
         self.change(.post, "/positions", id: "proxySeek", "Set the offsets that the next fetch begins at.") { r in
             let offsets = r.field("offsets", Self.offsets)
-            return { try $0.seek($1[offsets]) }
+            return { try $0.seek($1[offsets], in: $1.node.image) }
         }
     }
 
@@ -217,9 +218,10 @@ struct ConsumerRoutes: Sendable {
             return { instance, call in
                 let wanted = call[partitions].isEmpty ? instance.positions.partitions : call[partitions]
                 for partition in wanted { _ = try call.proxiedTopic(of: partition) }
+                let image = call.node.image
                 let found = try await call.admin.listOffsets(
                     Dictionary(wanted.map { ($0, edge) }) { $1 }, readsCommitted: instance.settings.readsCommitted)
-                try instance.seek(found.mapValues(\.offset))
+                try instance.seek(found.mapValues(\.offset), in: image)
             }
         }
     }

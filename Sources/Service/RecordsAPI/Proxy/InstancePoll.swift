@@ -94,8 +94,9 @@ struct InstancePoll {
         let committed = try await self.call.admin.committedOffsets(of: self.instance.group)
         var starts: [TopicPartition: StartPosition] = [:]
         for partition in unplaced {
+            guard let topic = image.topicIDs[partition.topic] else { continue }
             if let offset = committed[partition], offset >= 0 {
-                positions[partition] = .init(offset: offset)
+                positions[partition] = .init(offset: offset, topic: topic)
             } else if settings.reset == .none {
                 throw APIError(
                     status: 409, code: 40903, "The group has no offset for \(partition), and auto.offset.reset is none."
@@ -106,7 +107,8 @@ struct InstancePoll {
         }
         for (partition, found) in try await self.call.admin.listOffsets(starts, readsCommitted: settings.readsCommitted)
         {
-            positions[partition] = .init(offset: found.offset)
+            guard let topic = image.topicIDs[partition.topic] else { continue }
+            positions[partition] = .init(offset: found.offset, topic: topic)
         }
         return positions
     }
@@ -122,12 +124,12 @@ struct InstancePoll {
         var form = FoundRecord.Form()
         form.decodes = settings.format.ofRecords.schemaFormat != nil
         let fetchBytes = max(32 << 10, min(self.bytesMax, PartitionReader.fetchBytesMax) / partitions.count)
-        let readers = partitions.compactMap { partition in
-            positions[name(partition)].map {
-                PartitionReader(
-                    .init(partition: partition, offset: $0.offset, epoch: $0.epoch), isBackward: false,
-                    fetchBytes: fetchBytes)
-            }
+        let readers = partitions.compactMap { partition -> PartitionReader? in
+            // The topic may have been created again since the round began.
+            guard let position = positions[name(partition)], position.topic == topic.id else { return nil }
+            return PartitionReader(
+                .init(partition: partition, offset: position.offset, epoch: position.epoch), isBackward: false,
+                fetchBytes: fetchBytes)
         }
         let scan = BatchScan(
             filter: RecordFilter(), form: form, isBackward: false, readsCommitted: settings.readsCommitted,

@@ -7,8 +7,8 @@ struct InstancePositions: Sendable {
         var offset: Offset
         /// Of the last batch that was read, by which the leader detects a truncation.
         var epoch = LeaderEpoch.unknown
-        /// Nil until a poll has read from it. A topic that is created again begins anew.
-        var topic: TopicID?
+        /// A topic that is created again begins anew.
+        var topic: TopicID
     }
 
     /// Nil for a partition that starts at the group's committed offset.
@@ -25,9 +25,7 @@ struct InstancePositions: Sendable {
 
     /// The known positions, without those in topics that were deleted since.
     func valid(in image: MetadataImage) -> [TopicPartition: Position] {
-        self.byPartition.compactMapValues { $0 }.filter {
-            $0.value.topic == nil || $0.value.topic == image.topicIDs[$0.key.topic]
-        }
+        self.byPartition.compactMapValues { $0 }.filter { $0.value.topic == image.topicIDs[$0.key.topic] }
     }
 
     /// The partitions by topic, in the order in which they have their turn.
@@ -46,12 +44,16 @@ struct InstancePositions: Sendable {
         self.revision += 1
     }
 
+    /// - Parameter image: has the topics that the offsets belong to. A partition of another topic loses its position.
     /// - Throws: the first partition that is not assigned; nothing has changed then.
-    mutating func seek(_ offsets: [TopicPartition: Offset]) throws(Unassigned) {
+    mutating func seek(_ offsets: [TopicPartition: Offset], in image: MetadataImage) throws(Unassigned) {
         if let other = offsets.keys.sorted().first(where: { self.byPartition[$0] == nil }) {
             throw Unassigned(partition: other)
         }
-        for (partition, offset) in offsets { self.byPartition[partition] = Position(offset: offset) }
+        for (partition, offset) in offsets {
+            let position: Position? = image.topicIDs[partition.topic].map { Position(offset: offset, topic: $0) }
+            self.byPartition.updateValue(position, forKey: partition)
+        }
         self.revision += 1
     }
 
