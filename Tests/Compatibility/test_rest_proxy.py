@@ -267,6 +267,18 @@ def test_a_seek_does_not_apply_to_a_topic_that_is_created_again(cluster, seek):
     instance.delete()
 
 
+def test_an_automatic_commit_does_not_reach_a_topic_that_is_created_again(cluster):
+    name = topic(cluster)
+    fill(cluster, name, range(5))
+    instance = Instance(cluster).subscribe(name)
+    assert instance.values(5) == list(range(5))
+    create_again(cluster, name, range(100, 108))
+    instance.delete()
+    successor = Instance(cluster, MANUAL, instance.group).post("assignments", listed(name, 0))
+    assert successor.values(1, max_bytes=1) == [100]
+    successor.delete()
+
+
 def test_where_an_instance_starts_and_which_transactions_it_sees(cluster):
     name = topic(cluster)
     producer = Producer(cluster.client | {"transactional.id": name})

@@ -33,6 +33,14 @@ package protocol GroupConsumerHandler: AnyObject, Sendable {
     func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex)
 
     func noticed(_ event: GroupConsumerEvent)
+
+    /// Whether the topic that was consumed is deleted. Its offset is then dropped, because a commit names only the topic,
+    /// and would apply to a new one of that name.
+    func isDeleted(_ partition: TopicPartition) -> Bool
+}
+
+extension GroupConsumerHandler {
+    package func isDeleted(_ partition: TopicPartition) -> Bool { false }
 }
 
 /// A member of a consumer group with the classic protocol and the range assignor. It reads its assigned partitions from
@@ -91,6 +99,9 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
     package func consumed(_ partition: TopicPartition, upTo offset: Offset) {
         self.membership.consumed(partition, upTo: offset)
     }
+
+    /// What was consumed of a partition belongs to a deleted topic. Only on the loop.
+    package func forgetOffsets(of partition: TopicPartition) { self.membership.forgetOffsets(of: partition) }
 
     /// Joins the group. Only on the loop.
     package func start() {
@@ -315,6 +326,12 @@ extension GroupConsumer {
     }
 
     private func commit(_ offsets: [TopicPartition: Offset]) {
+        let deleted = offsets.keys.filter { self.handler?.isDeleted($0) == true }
+        guard deleted.isEmpty else {
+            // The next action commits the others.
+            for partition in deleted { self.membership.forgetOffsets(of: partition) }
+            return
+        }
         var request = OffsetCommitRequest(group: self.configuration.group, offsets)
         request.generationIdOrMemberEpoch = self.membership.generation
         request.memberId = self.membership.memberID

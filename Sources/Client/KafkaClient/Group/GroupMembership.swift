@@ -148,6 +148,12 @@ package struct GroupMembership: Equatable, Sendable {
         self.positions[partition] = offset
     }
 
+    /// The topic of a partition was deleted, so its offsets must not be committed.
+    package mutating func forgetOffsets(of partition: TopicPartition) {
+        self.positions[partition] = nil
+        self.committed[partition] = nil
+    }
+
     /// Commits the offsets and leaves the group.
     package mutating func leave(now: Instant) {
         guard self.leaveBy == nil else { return }

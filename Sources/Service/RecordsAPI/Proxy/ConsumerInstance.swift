@@ -91,7 +91,10 @@ final class ConsumerInstance: Sendable {
             let hasChanged = topics != state.member?.topics ?? [] || failure != nil
             let former = hasChanged ? state.member.take() : nil
             if hasChanged, !topics.isEmpty, failure == nil {
-                state.member = InstanceMember(of: self.group, topics: topics, self.clients.makeClient(as: call.caller))
+                let node = call.node
+                state.member = InstanceMember(
+                    of: self.group, topics: topics, self.clients.makeClient(as: call.caller),
+                    topicID: { node.image.topicIDs[$0] })
             }
             if case .partitions(let partitions) = state.source {
                 if partitions != state.positions.partitions { state.positions.assign(partitions, keepsPositions: true) }
@@ -153,7 +156,7 @@ final class ConsumerInstance: Sendable {
             state.followMember()
             guard state.positions.advance(progress) else { return false }
             if self.settings.commitsAutomatically, let member = state.member {
-                member.consumed(progress.positions.mapValues(\.offset), inAssignment: state.assignment)
+                member.consumed(progress.positions, inAssignment: state.assignment)
                 state.positions.committed(at: state.positions.revision)
             }
             return true

@@ -20,16 +20,24 @@ final class InstanceMember: GroupConsumerHandler {
         /// Nil when the member has ended.
         var consumer: GroupConsumer?
         var whenEnded: [@Sendable () -> Void] = []
+        /// The topics that the consumed offsets of this assignment belong to.
+        var consumedTopics: [TopicPartition: TopicID] = [:]
     }
 
     let topics: [String]
     private let cluster: ClusterClient
+    private let topicID: @Sendable (String) -> TopicID?
     private let state = Mutex(State())
 
     /// Joins the group. `leave` must follow.
     ///
-    /// - Parameter cluster: acts as the owner of the instance. The member closes it.
-    init(of group: String, topics: [String], _ cluster: ClusterClient) {
+    /// - Parameters:
+    ///   - cluster: acts as the owner of the instance. The member closes it.
+    ///   - topicID: returns the id that a topic has now.
+    init(
+        of group: String, topics: [String], _ cluster: ClusterClient, topicID: @escaping @Sendable (String) -> TopicID?
+    ) {
+        self.topicID = topicID
         self.topics = topics
         self.cluster = cluster
         let consumer = GroupConsumer(
@@ -41,12 +49,21 @@ final class InstanceMember: GroupConsumerHandler {
 
     var standing: Standing { self.state.withLock { $0.standing } }
 
-    /// Lets the member commit these offsets, unless their assignment has ended.
-    func consumed(_ offsets: [TopicPartition: Offset], inAssignment number: Int) {
+    /// Lets the member commit these positions, unless their assignment has ended.
+    func consumed(_ positions: [TopicPartition: InstancePositions.Position], inAssignment number: Int) {
         self.cluster.loop.execute {
             let consumer = self.state.withLock { $0.standing.number == number ? $0.consumer : nil }
-            for (partition, offset) in offsets { consumer?.consumed(partition, upTo: offset) }
+            guard let consumer else { return }
+            for (partition, position) in positions {
+                let former = self.state.withLock { $0.consumedTopics.updateValue(position.topic, forKey: partition) }
+                if let former, former != position.topic { consumer.forgetOffsets(of: partition) }
+                consumer.consumed(partition, upTo: position.offset)
+            }
         }
+    }
+
+    func isDeleted(_ partition: TopicPartition) -> Bool {
+        self.state.withLock { $0.consumedTopics[partition] } != self.topicID(partition.topic)
     }
 
     /// Commits what was consumed, and leaves the group. `completion` is dropped if the node stops first.
@@ -67,6 +84,7 @@ final class InstanceMember: GroupConsumerHandler {
             case .assigned(let partitions, _):
                 state.standing.partitions = partitions
                 state.standing.identity = state.consumer?.identity
+                state.consumedTopics = [:]
             case .ended(let failure):
                 state.standing.partitions = []
                 state.standing.failure = failure
