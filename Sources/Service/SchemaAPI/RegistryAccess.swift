@@ -70,8 +70,6 @@ package struct RegistryAccess: Sendable {
             registry.key(of: name, in: hint.context) { call.mayRead($0, near: hint, in: registry) }
         }
         let copy = self.copy
-        // A read by id begins on the management loop, and the check of a popular schema may visit thousands of subjects.
-        if let key = copy.key(of: name, in: hint.context), !copy.hasFewUses(key) { await Task.yield() }
         if let key = key(in: copy), call.mayRead(key, near: hint, in: copy) { return (key, copy) }
         var registry = try await self.current(call)
         if key(in: registry) == nil { registry = try await self.current(call, isConfirmed: true) }
@@ -82,6 +80,17 @@ package struct RegistryAccess: Sendable {
             throw APIError.denied("\(call.caller.principal) needs DESCRIBE on a topic of the schema with \(name)")
         }
         return (key, registry)
+    }
+
+    /// `find` for a read by id, which begins on the management loop.
+    func findFromLoop(_ name: SchemaFrame.Name, near hint: Subject, _ call: Call) async throws -> (
+        key: SchemaKey, registry: Registry
+    ) {
+        try self.requireEnabled()
+        let copy = self.copy
+        // The check of a popular schema may visit thousands of subjects, so it leaves the loop.
+        if let key = copy.key(of: name, in: hint.context), !copy.hasFewUses(key) { await Task.yield() }
+        return try await self.find(name, near: hint, call)
     }
 
     private func patiently<Value: Sendable>(

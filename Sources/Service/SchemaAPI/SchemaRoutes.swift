@@ -29,7 +29,7 @@ package struct SchemaRoutes: Sendable {
         -> @Sendable (Call) async throws -> Found
     {
         let subject = r.subject("subject", "Chooses the context.")
-        return { try await self.access.find($0[name], near: $0[subject], $0) }
+        return { try await self.access.findFromLoop($0[name], near: $0[subject], $0) }
     }
 
     private func schema(named name: Parameter<SchemaFrame.Name>, _ r: inout RouteDeclaration)
