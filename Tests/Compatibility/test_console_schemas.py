@@ -125,7 +125,7 @@ def test_a_reference_leads_to_its_subject(cluster, console):
     register(cluster, "shop/order.avsc", SCHEMAS["avro"])
     console.open("schemas")
     console.click("Register schema")
-    console.complete("version 1", preview="is compatible", subject="carts-value", references="Order=shop/order.avsc",
+    console.complete("version 1", preview="is compatible", subject="carts-value", references="Order = shop/order.avsc ",
                      schema=avro_record({"name": "order", "type": "Order"}, name="Cart"))
     console.main.get_by_role("link", name="Order", exact=True).click()
     expect(console.main.locator("h1")).to_have_text("shop/order.avsc")

@@ -39,7 +39,7 @@ export function registerSchema(latest) {
       schemaType,
       schema,
       references: pairs(references).map(([name, target]) => {
-        const [, subject, version = "-1"] = (target ?? name).match(/^(.*?)(?::(\d+))?$/s) ?? [];
+        const [, subject, version = "-1"] = (target ?? name).trim().match(/^(.*?)(?::(\d+))?$/s) ?? [];
         return { name, subject, version: Number(version) };
       }),
     },
