@@ -100,7 +100,7 @@ export function deleteSchema(subject, permanent, version) {
     text: permanent
       ? "Its records can no longer be decoded, unless another subject has the same schema."
       : "It is hidden from lists and checks. Its records can still be decoded.",
-    submit: "Delete",
+    submit: permanent ? "Delete permanently" : "Delete",
     destructive: true,
     confirm: permanent ? subject : undefined,
     call: () => ({

@@ -57,6 +57,7 @@ function content(subject, { numbers, summary, shown, other, check, allows }) {
   const { version, references = [] } = shown;
   const isDeleted = shown.deleted === true;
   const isGone = summary?.versions === 0;
+  const how = (/** @type {boolean} */ permanent) => permanent ? " permanently" : "";
   const link = (/** @type {Query} */ query) => href("subject", { name: subject, ...query });
   return [
     heading(name(subject), {
@@ -65,8 +66,9 @@ function content(subject, { numbers, summary, shown, other, check, allows }) {
         allows("WRITE") && button("New version", () => registerSchema(shown), { icon: "plus", kind: "primary" }),
         menu("More actions", [
           allows("ALTER_CONFIGS") && ["Set compatibility", () => setLevel(subject, summary?.compatibility ?? "")],
-          allows("DELETE") && [`Delete version ${version}`, () => deleteSchema(subject, isDeleted, version), "danger"],
-          allows("DELETE") && ["Delete subject", () => deleteSchema(subject, isGone), "danger"],
+          allows("DELETE") &&
+          [`Delete version ${version}${how(isDeleted)}`, () => deleteSchema(subject, isDeleted, version), "danger"],
+          allows("DELETE") && [`Delete subject${how(isGone)}`, () => deleteSchema(subject, isGone), "danger"],
         ]),
       ],
     }),
