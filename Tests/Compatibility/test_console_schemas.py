@@ -122,6 +122,20 @@ def test_subjects_with_odd_names_are_registered_opened_and_deleted(cluster, cons
     assert subject not in call(cluster, "GET", "/subjects", subjectPrefix=":*:")[1]
 
 
+def test_a_subject_has_its_summary_behind_a_thousand_that_contain_its_name(cluster, console):
+    register(cluster, "popular", SCHEMAS["avro"])
+
+    def behind_others(route):
+        page = route.fetch(url=route.request.url.replace("offset=1000", "offset=0")).json()
+        if "offset=1000" not in route.request.url:
+            page["data"] = [page["data"][0] | {"subject": f"{number}-popular"} for number in range(1000)]
+        route.fulfill(json=page)
+
+    console.page.route(lambda url: "/apus/v1/subjects?" in url, behind_others)
+    console.open("subject", name="popular")
+    console.sees("CompatibilityBackward")
+
+
 def test_a_reference_leads_to_its_subject(cluster, console):
     register(cluster, "shop/order.avsc", SCHEMAS["avro"])
     console.open("schemas")

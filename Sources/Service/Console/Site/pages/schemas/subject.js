@@ -16,6 +16,15 @@ import { differences } from "./text.js";
 /** The most versions that are offered on each side of the shown one. */
 const NEIGHBOURS = 25;
 
+/** The search also finds all longer names. @param {string} subject */
+async function summaryOf(subject) {
+  for (let offset = 0;; offset += 1000) {
+    const { data } = await get("subjects", { search: subject.slice(0, 60), deleted: true, offset, limit: 1000 });
+    const summary = data.find((one) => one.subject === subject);
+    if (summary || data.length < 1000) return summary;
+  }
+}
+
 /** @param {View} view @param {string} subject */
 async function load(view, subject) {
   const path = `/subjects/${subjectSegment(subject)}/versions`;
@@ -23,8 +32,7 @@ async function load(view, subject) {
   const read = (tail) => send({ method: "GET", path: path + tail, query: { deleted: true } }, { signal: view.signal });
   /** @type {number[]} */
   const numbers = await read("");
-  const { data } = await get("subjects", { search: subject.slice(0, 60), deleted: true, limit: 1000 });
-  const summary = data.find((one) => one.subject === subject);
+  const summary = await summaryOf(subject);
   const number = Number(view.get("version")) || summary?.latest_version || numbers.at(-1);
   const against = Number(view.get("against")) || numbers.findLast((one) => one < Number(number));
   if (!numbers.includes(Number(number))) throw new ApiError(404, `The subject has no version ${number}.`);
