@@ -1,5 +1,7 @@
 """A browser takes a mirror from its creation to its deletion, between two clusters of one node."""
 
+import re
+
 import pytest
 from browser import TIMEOUT_MS, Console, chromium, expect
 from cluster import create_topic, free_port
@@ -73,3 +75,16 @@ def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
     console.choose("Delete mirror")
     console.complete("Deleted")
     console.sees("No mirrors yet")
+
+
+def test_late_writes_are_named_directly_after_their_producer(console):
+    def with_problems(route):
+        problems = {"problems": ["a producer still writes to the source"], "late_topics": ["orders"], "skipped_records": "3"}
+        route.fulfill(json=route.fetch().json() | problems)
+
+    console.page.route(re.compile(r"/apus/v1/mirrors/old(\?|$)"), with_problems)
+    console.open("mirrors")
+    console.click("Create mirror")
+    console.complete("Created", preview="It copies 3 topics", name="old", source="old.properties")
+    expect(console.main.locator(".notice.warn p")).to_contain_text(["a producer still", "It writes to", "The source deleted"])
+    console.page.unroute_all(behavior="ignoreErrors")

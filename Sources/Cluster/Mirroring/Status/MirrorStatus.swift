@@ -126,7 +126,6 @@ package struct MirrorStatus: Sendable {
             }
         }
     }
-
 }
 
 extension MirrorStatus.Condition {

@@ -34,9 +34,10 @@ function summary(mirror) {
   const faults = mirror.omissions.filter(({ fault }) => fault).length;
   const problems = [
     ...mirror.problems,
+    // The last of those is the producer that still writes to the source.
+    late.length > 0 && `It writes to ${plural(late.length, "promoted topic")}, such as ${late[0]}.`,
     faults > 0 && `"Not copied" lists ${plural(faults, "fault")}. A fault stops a promotion.`,
     Number(skipped) > 0 && `The source deleted ${plural(Number(skipped), "record")} before the mirror had them.`,
-    late.length > 0 && `It writes to ${plural(late.length, "promoted topic")}, such as ${late[0]}.`,
   ].filter(Boolean);
   const progress = progressOf(mirror);
   const behind = isKnown(mirror)
