@@ -8,7 +8,7 @@ import zlib
 
 import lz4.frame
 import pytest
-from cluster import wait_until
+from cluster import paused, wait_until
 from confluent_kafka import TopicPartition
 from kafka.codec import gzip_encode, lz4_encode, snappy_encode
 from managed import MANAGEMENT, Client
@@ -264,6 +264,28 @@ def test_a_source_that_is_gone_stops_a_promotion_but_not_a_failover(apus, tmp_pa
         target.node.start()
         target.write(topic, [b"here"])
         assert target.values(topic, "read_committed") == [b"copied", b"here"]
+
+
+def test_a_failure_that_cannot_be_confirmed_is_reported_beside_a_source_that_is_gone(apus, tmp_path, target):
+    with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
+        source, topic = mirror.source, mirror.topic(partitions=2)
+        source.transaction(topic, [{"value": b"open", "partition": 0}])
+        mirror.create()
+        mirror.await_ends(topic)
+
+        def is_reported(*texts):
+            return any(all(text in problem for text in texts) for problem in mirror.json("status")["problems"])
+
+        # The copy keeps its connections, but a confirmation needs the file.
+        mirror.file.unlink()
+        with paused(target.node.process):
+            for _ in range(3):
+                source.write(topic, [{"value": b"lost", "partition": 0}])
+            source.delete_records(topic, 0, 4)
+        wait_until(lambda: is_reported("cannot be confirmed"), 15, "the failure is reported", pause=0.3)
+        node.stop(signal.SIGKILL)
+
+        wait_until(lambda: is_reported("cannot be confirmed", "no broker of"), 15, "both are reported", pause=0.3)
 
 
 def test_the_throttle_holds_the_copy_back_and_metrics_show_the_lag(source, target, mirror):

@@ -49,7 +49,10 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
 
     private var unrouted: Set<TopicPartition> = []
     private var file: SourceFile?
+    /// Why the leaders of the source cannot be found.
     private var problem: MirrorProblem?
+    /// Why the failures of partitions cannot be recorded.
+    private var verdictProblem: MirrorProblem?
     private var rates = CopyRates()
     private var routing = (isUnderWay: false, nextAt: Instant(nanoseconds: 0), pause: LinkCopier.routePauseMin)
     private var isFailing = false
@@ -139,7 +142,10 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
             report.partitions.append(copy.progress(log, time: time))
         }
         report.partitions.sort { $0.id < $1.id }
-        report.problem = self.problem
+        report.problem = self.problem ?? self.verdictProblem
+        if let first = self.problem, let second = self.verdictProblem {
+            report.problem = MirrorProblem("\(first); \(second)", isRefusal: first.isRefusal)
+        }
         (report.bytesPerSecond, report.gainPerSecond) = (self.rates.bytesPerSecond, self.rates.gainPerSecond)
         return report
     }
@@ -149,6 +155,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         self.rates.sample(
             bytes: self.copied.bytes, lag: MirrorLag(report.partitions).lastKnownRecords, now: self.loop.now)
         let verdicts = self.copies.values.compactMap(CopyVerdict.init).sorted { $0.id < $1.id }
+        if verdicts.isEmpty { self.verdictProblem = nil }
         guard !verdicts.isEmpty, !self.isFailing else { return }
         self.isFailing = true
         self.services.fail(verdicts, self.link) { result in
@@ -156,14 +163,16 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
                 self.isFailing = false
                 switch result {
                 case .success(let refuted): self.beginAgain(refuted)
-                case .failure(let problem): self.note(problem)
+                case .failure(let problem):
+                    if problem != self.verdictProblem { self.warn(of: problem) }
+                    self.verdictProblem = problem
                 }
             }
         }
     }
 
     private func beginAgain(_ refuted: [CopyVerdict]) {
-        self.problem = nil
+        self.verdictProblem = nil
         for verdict in refuted {
             guard let copy = self.copies[verdict.name], CopyVerdict(copy) == verdict else { continue }
             self.remove(copy.name)
@@ -204,11 +213,13 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
     }
 
     private func note(_ problem: MirrorProblem?) {
-        if let problem, problem != self.problem {
-            self.services.log.warn(
-                "a mirror cannot copy", ["mirror": LogValue(self.link.name), "reason": LogValue(problem.text)])
-        }
+        if let problem, problem != self.problem { self.warn(of: problem) }
         self.problem = problem
+    }
+
+    private func warn(of problem: MirrorProblem) {
+        self.services.log.warn(
+            "a mirror cannot copy", ["mirror": LogValue(self.link.name), "reason": LogValue(problem.text)])
     }
 
     // MARK: - Routes
