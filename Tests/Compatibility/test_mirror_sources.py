@@ -123,6 +123,23 @@ def test_a_wrong_password_is_reported_and_not_shown(secured):
     assert SECRETS["carol"] not in error
 
 
+def test_an_acl_that_covers_another_topic_is_an_omission_unless_it_exists_here(source, target, secured):
+    secured.topic()
+    allow_own_names(secured)
+    allow(secured, "--cluster", "Describe")
+    target.shell.run(f"topics create -t {secured.name}.own")
+    grant = f"acls add --operation Read --resource-pattern-type prefixed --topic {secured.name} --allow-principal"
+    source.shell.run(grant, "User:new")
+    source.shell.run(grant, "User:known")
+    target.shell.run(grant, "User:known")
+
+    def omitted():
+        names = " ".join(omission["name"] for omission in secured.create("--dry-run", "--acls")["omissions"])
+        return [user for user in ("User:new", "User:known") if user in names]
+
+    wait_until(lambda: omitted() == ["User:new"], 10, "only the new permission is left out", pause=0.3)
+
+
 def test_acls_follow_with_their_denials(source, target, secured):
     topic = secured.topic()
     allow_own_names(secured)

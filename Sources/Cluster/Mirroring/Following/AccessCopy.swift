@@ -36,7 +36,8 @@ package struct AccessCopy: Equatable, Sendable {
             case .topic:
                 let isAhead = isTopic(entry.resourceName) && entry.firstCovered(among: promoted) == nil
                 guard isAhead || entry.firstCovered(among: following) != nil else { continue }
-                if entry.permission == .allow {
+                // One that this cluster has already opens nothing.
+                if entry.permission == .allow, !image.accessControl.contains(entry) {
                     reason = entry.firstCovered(among: own).map { "it would also open topic '\($0)' of this cluster" }
                 }
             case .group:
