@@ -20,6 +20,18 @@ struct FollowingTests {
         #expect(copy.commits[self.partition]?.offset == committed)
     }
 
+    @Test(
+        "a group advances only if an offset changes, and not with its metadata alone",
+        arguments: [(6, 5, true), (5, -1, true), (12, 9, true), (5, 5, false), (4, 5, false), (12, 10, false)]
+            as [(Offset, Offset, Bool)])
+    func advances(source: Offset, ours: Offset, advances: Bool) {
+        let position = GroupPosition(source, metadata: "new")
+        let copy = GroupCopy(
+            source: [self.partition: position], ours: [self.partition: GroupPosition(ours)], ends: [self.partition: 10])
+        #expect(copy.advances == advances)
+        #expect(copy.commits.isEmpty == (!advances && source != ours))
+    }
+
     @Test("the source's defaults are copied too, and its own configs that stay ours are listed")
     func configs() {
         let values = [

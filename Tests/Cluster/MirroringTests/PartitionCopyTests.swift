@@ -185,6 +185,41 @@ struct PartitionCopyTests {
         #expect(copier.copy.endOffset == 9)
     }
 
+    @Test("a stalled partition gets one filler up to the source's end, if it is compacted", arguments: [false, true])
+    func stalled(isCompacted: Bool) throws {
+        var copier = Copier()
+        copier.rules.tombstoneMilliseconds = isCompacted ? 60_000 : nil
+        copier.answer(try batch(0, "a"), end: 9)
+        #expect(!copier.copy.isStalled)
+        copier.answer([], end: 9)
+        #expect(copier.copy.isStalled)
+        copier.seconds = 10
+        copier.sourceIsEmpty()
+        copier.sourceIsEmpty()
+        let expected: [String] = isCompacted ? ["0..<1", "1..<9"] : ["0..<1"]
+        #expect(copier.ranges == expected)
+        #expect(copier.copy.isStalled != isCompacted)
+    }
+
+    @Test("the wait for a filler begins again after records, and after a lost connection", arguments: [false, true])
+    func interruptedStall(isLost: Bool) throws {
+        var copier = Copier()
+        copier.rules.tombstoneMilliseconds = 60_000
+        copier.answer(try batch(0, "a"), end: 9)
+        copier.answer([], end: 9)
+        copier.seconds = 9
+        if isLost { try copier.restart() } else { copier.answer(try batch(1, "b"), end: 9) }
+        #expect(!copier.copy.isStalled)
+        let end = copier.copy.endOffset
+        copier.answer([], end: 9)
+        copier.seconds = 18
+        copier.sourceIsEmpty()
+        #expect(copier.copy.endOffset == end)
+        copier.seconds = 19
+        copier.sourceIsEmpty()
+        #expect(copier.copy.endOffset == 9)
+    }
+
     @Test(
         "the copy ends before a batch with a wrong bit in its records or its offset, and names it", arguments: [2, 65])
     func damage(place: Int) throws {
