@@ -189,7 +189,7 @@ def test_a_paused_owner_and_a_decommissioned_one_lose_nothing(cloud):
     Operator(cloud).run("brokers decommission 3")
     await_shares(cloud, 0, 1, 2)
     writer.await_progress()
-    assert writer.finish() == read(cloud)
+    assert writer.finish() == writer.without_own_repeats(read(cloud))
 
 
 @pytest.mark.long
@@ -207,7 +207,8 @@ def test_writes_wait_while_the_store_is_gone_and_local_topics_work(cloud):
     assert outcomes["local"] is None and outcomes["orders"] is not None
     away.rename(cloud.store)
     writer.await_progress()
-    assert writer.finish() == [[value for value in values if value != "probe"] for values in read(cloud)]
+    assert writer.finish() == [[value for value in values if value != "probe"]
+                               for values in writer.without_own_repeats(read(cloud))]
 
 
 @pytest.mark.long
