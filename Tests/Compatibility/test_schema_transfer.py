@@ -1,8 +1,10 @@
 """`apus schemas`, and moving a registry: from another one, back to it, and through a backup."""
 
 import contextlib
+import http.server
 import json
 import shutil
+import threading
 
 import pytest
 from cluster import wait_until
@@ -189,6 +191,29 @@ def test_another_registry_is_imported_through_its_api(node, other):
     assert [imported(node, "--from-url", f"http://127.0.0.1:{other.registry.port}/") for _ in range(2)] == [(7, 2), (0, 0)]
     assert content(node) == content(other)
     assert node.registry.register("new", avro("New")) == 8
+
+
+def test_another_registry_is_reached_through_the_proxy_of_the_environment(node, monkeypatch):
+    targets = []
+
+    class EmptyRegistry(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            targets.append(self.path)
+            self.send_response(200 if "/subjects" in self.path else 404)
+            self.end_headers()
+            self.wfile.write(b"[]")
+
+    with http.server.HTTPServer(("127.0.0.1", 0), EmptyRegistry) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        # This address leads to the same server, but is not exempt as a loopback address is.
+        url = f"http://0.0.0.0:{server.server_port}"
+        monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{server.server_port}")
+        for exempt in ("other.test", "0.0.0.0"):
+            monkeypatch.setenv("no_proxy", exempt)
+            assert imported(node, "--from-url", url) == (0, 0)
+        server.shutdown()
+    paths = ["/subjects?deleted=true", "/config"]
+    assert targets == [url + path for path in paths] + paths, "only a proxy gets whole URLs"
 
 
 def test_the_config_of_a_context_is_imported_through_the_api(node, other):

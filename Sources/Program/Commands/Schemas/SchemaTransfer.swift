@@ -81,11 +81,14 @@ enum SchemaTransfer {
     }
 
     private static func read(url: String, _ parsed: ParsedCommand) throws -> ForeignLog {
-        guard WebAddress(url) != nil else { throw parsed.invalid("--from-url", "a URL such as http://localhost:8081") }
+        guard let address = WebAddress(url) else {
+            throw parsed.invalid("--from-url", "a URL such as http://localhost:8081")
+        }
         let login = try parsed.value("--login-file").map { try AdminInput.text(of: $0).trimmed }
         /// Nil for 404.
         func get(_ path: String) throws -> ExactJSON? {
             var request = WebRequest(url: (url.hasSuffix("/") ? String(url.dropLast()) : url) + path)
+            request.proxy = WebProxy(for: address)
             request.timeout = .seconds(60)
             request.responseBytesMax = 64 << 20
             request.authorities = parsed.value("--ca-file").map { .file($0) } ?? .system
