@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 from cluster import free_port, wait_until
+from command_line import Shell
 from secured import PLAIN, SECRETS, SecuredCluster, jaas
 
 OAUTH = "org.apache.kafka.common.security.oauthbearer"
@@ -127,3 +128,8 @@ def test_missing_tls_is_named(secured):
 
 def test_a_refused_connection_is_named_while_the_command_waits(apus):
     assert "connection refused; check" in first_complaint(apus, "topics", "list", "-b", f"127.0.0.1:{free_port()}")
+
+
+def test_the_help_of_inspect_names_what_it_shows_and_what_enables_it(apus):
+    words = " ".join(Shell(apus).run("inspect --help").stdout.split())
+    assert [part for part in ("pending", "not inspected", "another account", "a throughput") if part not in words] == []

@@ -9,13 +9,16 @@ enum InspectCommand {
             CommandDeclaration(
                 "inspect", "Show what is wrong with the cluster, why, and what to do.",
                 discussion: """
-                    The cluster inspects itself each minute if it has a management listener, an edition or \
-                    apus.inspection.enable=true. The exit status is 1 if an open finding is critical and not recovering, or \
-                    if the cluster does not answer.
+                    Shows the open findings, those that are still pending, and the brokers that are not inspected. Findings \
+                    of other accounts' rules are only counted. It needs Describe on the cluster, and omits the groups and \
+                    topics that you may not describe. The cluster inspects itself each minute, and within seconds of a \
+                    change, if it has apus.inspection.enable=true. A management listener, an edition or a throughput \
+                    implies that config. The exit status is 1 if an open finding is critical, and neither recovering nor of \
+                    another account's rule, or if the cluster does not answer.
                     """,
                 options: [
                     .flag("--all", "Also show the findings that were resolved."),
-                    OptionDeclaration("--days", value: "NUMBER", "How far back --all goes; default: 7."),
+                    OptionDeclaration("--days", value: "NUMBER", "How far back --all goes, up to 100; default: 7."),
                 ] + RouteCall.options,
                 examples: ["apus inspect", "apus inspect --all --days 30 --json"])
         ) { try self.run($0, $1) }
