@@ -11,14 +11,14 @@ struct RouteWalkTests {
     private enum Caller: String, CaseIterable {
         case stranger = "anyone"
         case neighbour = "user"
-        case owner, `operator`
+        case owner, admin
 
         var login: [String: String] {
             switch self {
             case .stranger: [:]
             case .neighbour: APICluster.login("bob")
             case .owner: APICluster.login("acme")
-            case .operator: APICluster.login("admin")
+            case .admin: APICluster.login("admin")
             }
         }
 
@@ -222,8 +222,8 @@ struct RouteWalkTests {
     @Test("each route serves the callers that docs/routes.md names, refuses the others, and tells a neighbour no name")
     func walk() throws {
         let documented = try self.documented()
-        // The owner deletes what the operator would need.
-        for callers in [[Caller.stranger, .neighbour, .owner], [.operator]] {
+        // The owner deletes what the admin would need.
+        for callers in [[Caller.stranger, .neighbour, .owner], [.admin]] {
             try APICluster.run(
                 APICluster.inspection.merging(["apus.schema.registry.enable": "true"]) { $1 }, hasSource: true
             ) { api in
