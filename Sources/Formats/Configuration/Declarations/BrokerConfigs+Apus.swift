@@ -27,7 +27,7 @@ extension BrokerConfigs {
             "apus.producers.per.partition.max", .int, "1000000", valid: .between(1, 20_000_000), .low,
             update: .clusterWide,
             "The maximum number of producer ids in the state of a partition; further ones are refused until others "
-                + "expire."),
+                + "expire. A tiered or cloud partition has at most 1,500,000."),
         ConfigKey(
             "apus.producers.per.broker.max", .int, "10000000", valid: .atLeast(1), .low, update: .clusterWide,
             "The maximum number of producer ids in the states of all replicas of a broker, about 300 bytes each; "
