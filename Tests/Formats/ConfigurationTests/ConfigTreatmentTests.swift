@@ -27,10 +27,18 @@ struct ConfigTreatmentTests {
         #expect(report.configuration?.warnings == report.warnings)
     }
 
-    @Test("Share groups have one assignor")
-    func shareAssignors() throws {
-        #expect(try self.report("group.share.assignors=simple").configuration?.warnings == [])
-        #expect(try self.report("group.share.assignors=com.example.Assignor").configuration?.warnings.count == 1)
+    @Test("Assignors have a name or Kafka's class, and others cause a warning")
+    func assignors() throws {
+        let kafka = "org.apache.kafka.coordinator.group.assignor"
+        let known =
+            "group.share.assignors=\(kafka).SimpleAssignor\ngroup.consumer.assignors=\(kafka).RangeAssignor, uniform"
+        #expect(try self.report(known).configuration?.warnings == [])
+        let unknown = try self.report("group.consumer.assignors=range,a.B\ngroup.share.assignors=range")
+        #expect(
+            unknown.configuration?.warnings == [
+                "f:13: group.consumer.assignors=range,a.B: there is no assignor a.B; use uniform or range",
+                "f:14: group.share.assignors=range: there is no assignor range; use simple",
+            ])
     }
 
     @Test("Unsupported settings that operators rely on prevent the start; all are reported at once")

@@ -62,7 +62,8 @@ extension BrokerConfigs {
             "The maximum number of members of a consumer group."),
         ConfigKey(
             "group.consumer.assignors", .list, "uniform,range", valid: .list(emptyAllowed: false), .medium,
-            "The assignors of consumer groups; the first is the default."),
+            "The assignors of consumer groups: uniform, range, or Kafka's classes for them. "
+                + "The first is the default. Others cause a warning."),
         ConfigKey(
             "group.consumer.migration.policy", .string, "bidirectional",
             valid: .oneOfIgnoringCase(["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]), .medium,

@@ -36,7 +36,7 @@ extension BrokerConfigs {
             "The maximum number of share sessions of a broker."),
         ConfigKey(
             "group.share.assignors", .list, "simple", valid: .list(emptyAllowed: false), .medium,
-            "The assignors of share groups."),
+            "The assignor of share groups: simple, or Kafka's class for it. Others cause a warning."),
         ConfigKey(
             "group.share.delivery.count.limit", .int, "5", valid: .between(2, 10), .medium,
             "The maximum number of delivery attempts of a record."),

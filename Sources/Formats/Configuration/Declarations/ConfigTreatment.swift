@@ -86,7 +86,6 @@ package enum ConfigTreatment: Hashable, Sendable {
         "group.coordinator.background.threads": Self.coordinators,
         "group.coordinator.cached.buffer.max.bytes": Self.coordinators,
         "group.coordinator.threads": Self.coordinators,
-        "group.share.assignors": "the only assignor is simple",
         "group.share.persister.class.name": "share state is always stored in __share_group_state",
         "internal.metadata.delete.delay.millis": "segments of the metadata log are deleted immediately",
         "internal.metadata.max.batch.size.in.bytes": "batches of the metadata log have no separate limit",

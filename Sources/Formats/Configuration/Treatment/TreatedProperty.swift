@@ -41,9 +41,12 @@ extension BrokerConfigurationCheck {
         guard lines.isEmpty else { throw ConfigurationError(.unsupported, lines.joined(separator: "\n")) }
     }
 
-    /// Returns a warning for each ignored config that is set.
+    /// Returns a warning for each ignored config that is set, and for assignors that do not exist.
     func meaningless() -> [String] {
-        TreatedProperty.all(in: self.layers.properties).compactMap { property in
+        TreatedProperty.all(in: self.layers.properties).compactMap { property -> String? in
+            if let warning = AssignorNames.warning(key: property.property.key, value: property.property.value) {
+                return "\(property.text): \(warning)"
+            }
             guard case .meaningless(let reason) = property.treatment else { return nil }
             return "\(property.text) is ignored: \(reason)"
         }

@@ -151,7 +151,9 @@ extension GroupConfiguration {
             settings, "group.consumer.assignment.interval.ms",
             between: "group.consumer.min.assignment.interval.ms", and: "group.consumer.max.assignment.interval.ms")
         self.consumerMemberCountMax = settings.int("group.consumer.max.size")
-        self.assignors = settings.list("group.consumer.assignors").compactMap(Assignor.init)
+        self.assignors = settings.list("group.consumer.assignors").compactMap {
+            Assignor(rawValue: AssignorNames.name(of: $0))
+        }
         let policy = settings.string("group.consumer.migration.policy")?.lowercased()
         self.migrationPolicy = policy.flatMap(MigrationPolicy.init) ?? .bidirectional
         self.patternRefreshInterval = settings.interval("group.consumer.regex.refresh.interval.ms")

@@ -145,14 +145,16 @@ import Testing
         return try test.ask(request)
     }
 
-    @Test("Consumer groups have their interval, size and assignors from the settings")
-    func consumerGroupSettings() throws {
+    @Test(
+        "Consumer groups have their interval, size and assignors from the settings",
+        arguments: ["range", "org.apache.kafka.coordinator.group.assignor.RangeAssignor"])
+    func consumerGroupSettings(assignor: String) throws {
         let test = try self.serving([
             "group.consumer.heartbeat.interval.ms": "6000", "group.consumer.max.size": "1",
-            "group.consumer.assignors": "range",
+            "group.consumer.assignors": assignor,
         ])
         #expect(try self.heartbeat(test, "a", assignor: "uniform").errorCode == .unsupportedAssignor)
-        let first = try self.heartbeat(test, "a")
+        let first = try self.heartbeat(test, "a", assignor: "range")
         #expect(first.errorCode == .noError && first.heartbeatIntervalMs == 6000)
         #expect(try self.heartbeat(test, "b").errorCode == .groupMaxSizeReached)
     }
