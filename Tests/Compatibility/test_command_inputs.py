@@ -118,6 +118,12 @@ def test_a_denied_producer_ends_although_its_input_does_not(secured):
         assert "may not write to topic 'denied'" in process.stderr.read()
 
 
+def test_a_producer_shows_why_the_broker_refuses_a_record(secured):
+    run(secured, "topics", "create", "--topic", "compacted", "--config", "cleanup.policy=compact")
+    error = run(secured, "produce", "-t", "compacted", lines="value\n", code=1)
+    assert "key" in error and "(INVALID_RECORD)" in error
+
+
 def test_a_missing_login_is_named(secured):
     assert "requires a SASL login with " in run(secured, "topics", "list", "-b", secured.plain, user=None, code=1)
 

@@ -257,11 +257,19 @@ extension Producer {
                 self.end(partition, .refused(attempt.code))
             }
         case .refused:
-            self.end(partition, .refused(attempt.code))
+            self.end(partition, .refused(attempt.code), message: answer.flatMap(Self.message(of:)))
         case .unknown:
-            self.end(partition, .unknown(attempt.code))
+            self.end(partition, .unknown(attempt.code), message: answer.flatMap(Self.message(of:)))
         }
         self.activateRest(of: partition)
+    }
+
+    /// The error message of a batch, and that of its first invalid record.
+    private static func message(of answer: ProduceResponse.PartitionProduceResponse) -> String? {
+        let ofBatch = answer.errorMessage ?? ""
+        let ofRecord = answer.recordErrors.first?.batchIndexErrorMessage ?? ""
+        if ofRecord.isEmpty || ofBatch.contains(ofRecord) { return ofBatch.isEmpty ? nil : ofBatch }
+        return ofBatch.isEmpty ? ofRecord : "\(ofBatch): \(ofRecord)"
     }
 
     private func retry(

@@ -151,7 +151,7 @@ package final class Producer: ClusterObserver, IterationEndHandler, @unchecked S
     // MARK: Results
 
     /// The first batch of the partition has finished.
-    func end(_ partition: ProducerPartition, _ outcome: DeliveryOutcome) {
+    func end(_ partition: ProducerPartition, _ outcome: DeliveryOutcome, message: String? = nil) {
         let batch = partition.batches.removeFirst()
         self.batchCount -= 1
         self.bufferedBytes -= batch.bytes
@@ -162,7 +162,7 @@ package final class Producer: ClusterObserver, IterationEndHandler, @unchecked S
         self.handler?.delivered(
             Delivery(
                 topic: partition.topic, partition: partition.index, recordCount: batch.recordCount, bytes: batch.bytes,
-                outcome: outcome, began: batch.began, ended: self.loop.now, attempts: batch.attempts))
+                outcome: outcome, began: batch.began, ended: self.loop.now, attempts: batch.attempts, message: message))
         if self.batchCount == 0 { self.completeFlushes() }
         if self.hasRefusedRoom, self.bufferedBytes <= self.configuration.bufferedBytesMax / 4 * 3, !self.isClosed {
             self.hasRefusedRoom = false
@@ -272,6 +272,11 @@ package struct Delivery: Hashable, Sendable {
     package var began: Instant
     package var ended: Instant
     package var attempts: Int
+    /// The broker's error message, if it has sent one.
+    package var message: String?
+
+    /// The error of the outcome, with the broker's message.
+    package func explain(_ code: ErrorCode) -> String { self.message.map { "\($0) (\(code))" } ?? "\(code)" }
 }
 
 /// Receives the results of a producer on its loop.

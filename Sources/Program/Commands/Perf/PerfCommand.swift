@@ -105,7 +105,8 @@ enum PerfCommand {
         guard let error = report.firstError else { return 0 }
         let remedy =
             error == .messageTooLarge ? "; lower --record-size or --batch-size, or raise max.message.bytes" : ""
-        terminal.complain("the first record that failed got \(error)\(remedy)")
+        let message = report.firstMessage.map { " (\($0))" } ?? ""
+        terminal.complain("the first record that failed got \(error)\(message)\(remedy)")
         return 1
     }
 

@@ -194,9 +194,11 @@ enum SchemaTransfer {
             let leader = try await admin.leaders(of: [partition])[partition] ?? .none
             // A repeated batch does no harm, because each record sets its key.
             let response = try await admin.cluster.request(request, newest: 12, to: .broker(leader))
-            let code = response.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError
+            let answer = response.responses.first?.partitionResponses.first
+            let code = answer?.errorCode ?? .unknownServerError
             guard code == .noError else {
-                throw ClientError.refused(code, nil, "writing to '\(name)'; delete it and export again")
+                throw ClientError.refused(
+                    code, answer?.errorMessage, "writing to '\(name)'; delete it and export again")
             }
         }
     }

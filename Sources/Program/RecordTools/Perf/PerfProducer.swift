@@ -96,6 +96,7 @@ package final class PerfProducer: ProducerHandler, @unchecked Sendable {
             switch delivery.outcome {
             case .refused(let code), .unknown(let code):
                 measured.report.failed += delivery.recordCount
+                if measured.report.firstError == nil { measured.report.firstMessage = delivery.message }
                 measured.report.firstError = measured.report.firstError ?? code
             case .stored:
                 measured.report.records += delivery.recordCount

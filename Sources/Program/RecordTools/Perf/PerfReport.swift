@@ -7,6 +7,8 @@ package struct PerfReport: Sendable {
     var bytes = 0
     package var failed = 0
     package var firstError: ErrorCode?
+    /// The broker's message for that error.
+    package var firstMessage: String?
     var seconds: Double = 0
     var latency: LatencyHistogram?
     var pauses: PauseWatch?

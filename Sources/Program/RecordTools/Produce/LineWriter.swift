@@ -80,9 +80,9 @@ package final class LineWriter: ProducerHandler, @unchecked Sendable {
             self.stopped.store(true, ordering: .relaxed)
             self.fail("this user may not write to topic '\(self.topic)' (\(code)); allow WRITE with 'apus acls add'")
         case .refused(let code):
-            self.fail("\(delivery.recordCount) records were not stored: \(code)")
+            self.fail("\(delivery.recordCount) records were not stored: \(delivery.explain(code))")
         case .unknown(let code):
-            self.fail("\(delivery.recordCount) records may not be stored: \(code)")
+            self.fail("\(delivery.recordCount) records may not be stored: \(delivery.explain(code))")
         }
     }
 
