@@ -132,6 +132,33 @@ def test_missing_tls_is_named(secured):
     assert "pass --tls" in first_complaint(secured.program, "topics", "list", "-b", secured.tls)
 
 
+@pytest.mark.parametrize("listener, login, omitted, remedy", [
+    ("tls", {"tls": True}, "ssl.truststore", "pass --tls-ca, or set ssl.truststore.location"),
+    ("plain", {"tls": True}, None, "set security.protocol to PLAINTEXT or SASL_PLAINTEXT"),
+    ("tls", {}, None, "set security.protocol in"),
+    ("plain", {"mechanism": "SCRAM-SHA-512"}, None, "set sasl.mechanism to one of these"),
+    ("plain", {"password": "wrong"}, None, "check the credentials in sasl.jaas.config"),
+], ids=["untrusted", "needless-tls", "missing-tls", "mechanism", "password"])
+def test_a_failed_handshake_names_its_remedy(secured, tmp_path, listener, login, omitted, remedy):
+    """`omitted` is the beginning of the lines that the file lacks."""
+    lines = pathlib.Path(secured.client_file("alice", **login)).read_text().splitlines(keepends=True)
+    (tmp_path / "client").write_text("".join(line for line in lines if not (omitted and line.startswith(omitted))))
+    assert remedy in first_complaint(secured.program, "topics", "list", "-b", getattr(secured, listener),
+                                     "--command-config", tmp_path / "client")
+
+
+def test_a_certificate_for_another_host_names_its_remedy(secured):
+    # This address leads to the same listener, and is not in the certificate.
+    error = run(secured, "topics", "list", "-b", secured.tls.replace("127.0.0.1", "0.0.0.0").replace("localhost", "0.0.0.0"),
+                "--command-config", secured.client_file(tls=True), user=None, code=1)
+    assert "mismatch; connect with a name that is in the broker's certificate" in error
+
+
+def test_a_login_to_a_listener_without_sasl_names_its_remedy(secured, cluster):
+    error = run(secured, "topics", "list", "-b", cluster.plain, "--command-config", secured.client_file(), user=None, code=1)
+    assert "the listener has no SASL" in error
+
+
 def test_a_refused_connection_is_named_while_the_command_waits(apus):
     assert "connection refused; check" in first_complaint(apus, "topics", "list", "-b", f"127.0.0.1:{free_port()}")
 
