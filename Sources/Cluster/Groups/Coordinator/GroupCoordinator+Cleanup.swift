@@ -42,6 +42,22 @@ extension GroupCoordinator {
         }
         self.cleanup.stop(
             round.position < self.groups.positionRange.upperBound ? round : nil, hasTombstones: !turn.records.isEmpty)
+        if self.topics.hasGrown { self.forgetUnusedTopics() }
+    }
+
+    /// The number of topic names and ids in memory.
+    package var storedTopicCount: Int { self.topics.count }
+
+    private mutating func forgetUnusedTopics() {
+        var names: Set<TopicNames.Number> = []
+        var ids: Set<TopicNames.IDNumber> = []
+        for position in self.groups.positionRange {
+            self.groups[position: position]?.offsets.visit { name, offset in
+                names.insert(name)
+                ids.insert(offset.topicID)
+            }
+        }
+        self.topics.keep(names, ids)
     }
 
     private func tombstone(_ group: GroupID, _ partition: GroupOffsets.Partition) -> GroupRecord {

@@ -54,6 +54,14 @@ struct GroupOffsets: Equatable, Sendable {
         return found
     }
 
+    /// Visits all committed and pending offsets, in any order.
+    func visit(_ body: (TopicNames.Number, CommittedOffset) -> Void) {
+        for (topic, offsets) in self.topics {
+            for offset in offsets.entries { body(topic, offset) }
+        }
+        for (partition, offset) in self.pending.values.joined() { body(partition.topic, offset) }
+    }
+
     subscript(partition: Partition) -> CommittedOffset? { self.topics[partition.topic]?[partition.index] }
 
     /// The topics with committed offsets, in ascending order of number.

@@ -14,36 +14,61 @@ struct TopicNames: Equatable, Sendable {
         fileprivate let rawValue: UInt32
     }
 
-    private var names: [String] = []
-    private var numbers: [String: Number] = [:]
-    private var ids: [TopicID] = [.zero]
-    private var idNumbers: [TopicID: IDNumber] = [.zero: IDNumber(rawValue: 0)]
+    /// Numbers values, and hands the numbers of removed ones out again.
+    private struct Table<Value: Hashable & Sendable>: Equatable, Sendable {
+        /// A free place keeps its last value.
+        private(set) var values: [Value] = []
+        private(set) var numbers: [Value: UInt32] = [:]
+        private var free: [UInt32] = []
 
-    subscript(number: Number) -> String { self.names[Int(number.rawValue)] }
+        mutating func add(_ value: Value) -> UInt32 {
+            if let number = self.numbers[value] { return number }
+            let number = self.free.popLast() ?? UInt32(self.values.count)
+            if number == self.values.count { self.values.append(value) } else { self.values[Int(number)] = value }
+            self.numbers[value] = number
+            return number
+        }
 
-    subscript(number: IDNumber) -> TopicID { self.ids[Int(number.rawValue)] }
-
-    /// All ids, some of which may no longer be in use.
-    var knownIDs: ArraySlice<TopicID> { self.ids.dropFirst() }
-
-    /// The number of a known name; nil for an unknown name.
-    func number(of name: String) -> Number? { self.numbers[name] }
-
-    /// The number of a name, which is added if it is unknown.
-    mutating func add(_ name: String) -> Number {
-        if let number = self.numbers[name] { return number }
-        let number = Number(rawValue: UInt32(self.names.count))
-        self.names.append(name)
-        self.numbers[name] = number
-        return number
+        mutating func remove(where isUnused: (UInt32) -> Bool) {
+            self.free += self.numbers.values.filter(isUnused).sorted(by: >)
+            self.numbers = self.numbers.filter { !isUnused($0.value) }
+        }
     }
 
+    private var names = Table<String>()
+    private var ids = Table<TopicID>()
+    /// The count after the last `keep`.
+    private var keptCount = 0
+
+    /// So few entries are not worth a search of all offsets.
+    private static let spareCount = 256
+
+    subscript(number: Number) -> String { self.names.values[Int(number.rawValue)] }
+
+    subscript(number: IDNumber) -> TopicID { self.ids.values[Int(number.rawValue)] }
+
+    /// All ids, some of which may no longer be in use.
+    var knownIDs: some Sequence<TopicID> { self.ids.numbers.keys.lazy.filter { $0 != .zero } }
+
+    /// The number of names and ids.
+    var count: Int { self.names.numbers.count + self.ids.numbers.count }
+
+    /// Whether the count has doubled since the last `keep`.
+    var hasGrown: Bool { self.count > 2 * self.keptCount + Self.spareCount }
+
+    /// The number of a known name; nil for an unknown name.
+    func number(of name: String) -> Number? { self.names.numbers[name].map(Number.init) }
+
+    /// The number of a name, which is added if it is unknown.
+    mutating func add(_ name: String) -> Number { Number(rawValue: self.names.add(name)) }
+
     /// The number of an id, which is added if it is unknown.
-    mutating func add(_ id: TopicID) -> IDNumber {
-        if let number = self.idNumbers[id] { return number }
-        let number = IDNumber(rawValue: UInt32(self.ids.count))
-        self.ids.append(id)
-        self.idNumbers[id] = number
-        return number
+    mutating func add(_ id: TopicID) -> IDNumber { IDNumber(rawValue: self.ids.add(id)) }
+
+    /// Forgets all other names and ids. Their numbers will mean other topics.
+    mutating func keep(_ names: Set<Number>, _ ids: Set<IDNumber>) {
+        self.names.remove { !names.contains(Number(rawValue: $0)) }
+        self.ids.remove { !ids.contains(IDNumber(rawValue: $0)) }
+        self.keptCount = self.count
     }
 }

@@ -25,6 +25,26 @@ struct OffsetCleanupTests {
         #expect(harness.coordinator.groupCount == 0)
     }
 
+    @Test("Topics that no offset uses any more leave the memory, and the others keep their offsets")
+    func unusedTopics() throws {
+        let harness = Harness()
+        for round in 0..<10 {
+            var request = Harness.commitRequest("passing", [0: 1])
+            request.topics = (0..<300).map { index in
+                var topic = request.topics[0]
+                topic.name = "passing-\(round)-\(index)"
+                return topic
+            }
+            _ = try harness.ask(.commitOffsets(request), version: 9)
+            #expect(try harness.commit("lasting", [PartitionIndex(Int32(round)): 7]) == [.noError])
+            #expect(try harness.delete("passing") == .noError)
+            harness.advance(.seconds(600))
+            // The name of the lasting topic, and its id.
+            #expect(harness.coordinator.storedTopicCount == 2)
+        }
+        #expect(try harness.fetch("lasting", [0, 9]) == [7, 7])
+    }
+
     @Test("Offsets of a classic group expire seven days after its last member left")
     func classicGroup() throws {
         let harness = Harness()
