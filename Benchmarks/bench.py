@@ -2,7 +2,7 @@
 """Compares a cluster of Apus with one of Apache Kafka in one run, and prints a table.
 
 usage: bench.py [--apus PROGRAM] [--no-kafka] [--short | --quick] [--only NAME[,NAME]] [--alone NAME[,NAME]]
-                [--output FILE [--section TITLE]]
+                [--output FILE]
 
 KAFKA_HOME is the installation of Kafka.
 """
@@ -255,7 +255,6 @@ def main():
         "--only", default=",".join(sorted(everything)), help=f"measurements, or groups of them: {', '.join(GROUPS)}")
     parser.add_argument("--alone", default=",".join(ALONE), help="measurements that are not repeated with Kafka")
     parser.add_argument("--output", help="also write the results and their method, without the targets, to this file")
-    parser.add_argument("--section", metavar="TITLE", help="write only this section of the output file, and keep the rest")
     options = parser.parse_args()
     plan = Plan(options.size)
     wanted, alone = ({name for word in words.split(",") if word for name in GROUPS.get(word, [word])}
@@ -264,8 +263,6 @@ def main():
         parser.error(f"unknown measurements: {', '.join(sorted(unknown))}")
     if options.output and not Path(options.output).parent.is_dir():
         parser.error(f"the directory of {options.output} does not exist")
-    if options.section and not (options.output and Path(options.output).is_file()):
-        parser.error("--section needs --output with a file that exists")
     if wanted & transactions.NAMES and not transactions.PROGRAM.exists():
         sys.exit(f"{transactions.PROGRAM} does not exist; `make bench` builds it")
     apus = Path(options.apus).resolve()
@@ -289,10 +286,7 @@ def main():
         setting += f", Apache Kafka {release} (`{java['KAFKA_HEAP_OPTS']}`)"
     setting += f" and librdkafka {confluent_kafka.libversion()[0]}"
     print(f"{setting}\n\n{figures.table(plan, ours, kafka, with_targets=True)}")
-    if options.section:
-        output, table = Path(options.output), figures.table(plan, ours, kafka, with_targets=False)
-        output.write_text(page.with_section(output.read_text(), options.section, command(parser, options), setting, table))
-    elif options.output:
+    if options.output:
         Path(options.output).write_text(page.text(command(parser, options), setting, plan, ours, kafka))
     if failures:
         sys.exit(f"These measurements failed, so their figures are missing: {'; '.join(failures)}")

@@ -1,6 +1,5 @@
 """The page `results.md`: the table of one run, and how it was measured."""
 
-import re
 import textwrap
 
 from . import figures
@@ -17,13 +16,3 @@ def text(command: str, setting: str, plan: Plan, ours: dict[str, float], kafka: 
         "[README.md](README.md) has the method of each row and its limits.")
     paragraph = textwrap.fill(method, 120, break_long_words=False, break_on_hyphens=False)
     return f"# Benchmark results\n\n{paragraph}\n\n{figures.table(plan, ours, kafka, with_targets=False)}\n"
-
-
-def with_section(page: str, title: str, command: str, setting: str, table: str) -> str:
-    """`page` with one run under the heading `title`. The section is replaced, or added at the end."""
-    paragraph = textwrap.fill(f"`{command}` on {setting}.", 120, break_long_words=False, break_on_hyphens=False)
-    heading = f"## {title}\n"
-    section = f"{heading}\n{paragraph}\n\n{table}"
-    parts = re.split(r"^(?=## )", page, flags=re.MULTILINE)
-    parts = [section if part.startswith(heading) else part.rstrip() for part in parts if part]
-    return "\n\n".join(parts if section in parts else [*parts, section]) + "\n"
