@@ -95,19 +95,13 @@ extension TopicRead {
     }
 
     private func request(at time: Timestamp, _ indexes: [Int]) -> ListOffsetsRequest {
-        var topic = ListOffsetsRequest.ListOffsetsTopic()
-        topic.name = self.leaders.name
-        topic.partitions = indexes.map { index in
-            var partition = ListOffsetsRequest.ListOffsetsPartition()
-            partition.partitionIndex = self.readers[index].partition
-            partition.timestamp = time
-            return partition
-        }
         var request = ListOffsetsRequest()
         request.replicaId = .none
         request.isolationLevel = self.scan.readsCommitted ? 1 : 0
         request.timeoutMs = Int32(Self.timeout.milliseconds)
-        request.topics = [topic]
+        for index in indexes {
+            request.add(TopicPartition(topic: self.leaders.name, partition: self.readers[index].partition), at: time)
+        }
         return request
     }
 }

@@ -101,12 +101,10 @@ extension Scenario {
 
     /// Asks the leader for the last stable offset; nil if it answers with an error.
     package func lastStableOffset(of partition: TopicPartition) throws(Violation) -> Offset? {
-        var entry = ListOffsetsRequest.ListOffsetsPartition()
-        (entry.partitionIndex, entry.timestamp) = (partition.partition, -1)
-        var topic = ListOffsetsRequest.ListOffsetsTopic()
-        (topic.name, topic.partitions) = (partition.topic, [entry])
         var request = ListOffsetsRequest()
-        (request.replicaId, request.isolationLevel, request.topics) = (.none, 1, [topic])
+        request.replicaId = .none
+        request.isolationLevel = 1
+        request.add(partition, at: -1)
         return try self.result(
             of: self.send(request, to: self.leader(of: partition)) { response in
                 response?.topics.first?.partitions.first.flatMap { $0.errorCode == .noError ? $0.offset : nil }
