@@ -536,7 +536,7 @@ let targets: [Target] =
                 [
                     "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History",
                     "KafkaProtocol", "KafkaRecords", "KafkaClient", "LocalCluster", "Authorization", "Networking",
-                    "SASL", "Inspection", "Serving", "FaultTruth",
+                    "SASL", "Inspection", "Serving", "FaultTruth", "Shares",
                 ]),
         ])
     + room(

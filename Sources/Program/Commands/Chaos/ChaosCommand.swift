@@ -45,7 +45,7 @@ struct ChaosCommand {
             .flag("--secured", "Use TLS, SASL and ACLs on all listeners."),
             OptionDeclaration(
                 "--storage", value: "KIND", completion: .choices(ClusterPlan.Storage.allCases.map(\.rawValue)),
-                "Make all topics tiered or cloud topics, with a directory as their store; default: as in the scenario."),
+                "Make the topics that name no kind tiered or cloud topics, with a directory as their store."),
             OptionDeclaration(
                 "--client", value: "COMMAND", repeated: true,
                 "Also run this program with the servers in $BOOTSTRAP, and report its longest pause. It prints a line for "
@@ -86,7 +86,10 @@ struct ChaosCommand {
         let path = try ScenarioFiles(installation: installation).path(of: self.parsed.operands[0])
         var scenario = try ScenarioReader.read(path: path)
         // The reports of both kinds of clusters can be in the same directory.
-        if self.parsed.has("--secured") { scenario.name += "-secured" }
+        if self.parsed.has("--secured") {
+            scenario.name += "-secured"
+            scenario.cluster.isSecured = true
+        }
         if let word = self.parsed.value("--storage") {
             guard let storage = ClusterPlan.Storage(rawValue: word),
                 storage != .local || scenario.cluster.storage == .local
@@ -151,8 +154,7 @@ struct ChaosCommand {
             throw CommandFailure("cannot create \(folder): \(FileFailure.reason(error))")
         }
         var run = ScenarioRun(
-            scenario, program: program, folder: folder, isSecured: self.parsed.has("--secured"),
-            interruption: interruption
+            scenario, program: program, folder: folder, interruption: interruption
         ) {
             self.terminal.progress((number.map { "run \($0): " } ?? "") + $0)
         }

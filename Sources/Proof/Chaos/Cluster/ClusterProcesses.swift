@@ -32,6 +32,8 @@ final class ClusterProcesses {
 
     func logFile(of node: Int) -> String { "\(self.folder)/\(node)/server.log" }
 
+    var operatorLogFile: String { "\(self.folder)/operator.log" }
+
     func dataFolder(of node: Int) -> String { "\(self.folder)/\(node)/data" }
 
     func logDirectories(of node: Int) -> [String] {
@@ -166,7 +168,7 @@ final class ClusterProcesses {
 
     /// Creates or removes a node's link to the object store. Does nothing in a cluster without one.
     func setStore(isMounted: Bool, on node: Int) throws(ChaosError) {
-        guard self.plan.storage != .local else { return }
+        guard self.plan.hasStore else { return }
         let link = self.storeLink(of: node)
         mkdir("\(self.folder)/store", 0o777)
         guard isMounted ? symlink("../store", link) == 0 || errno == EEXIST : unlink(link) == 0 || errno == ENOENT
@@ -180,7 +182,7 @@ final class ClusterProcesses {
         try self.write("shift \(shift.milliseconds)\n", to: self.clockControlFile(of: node))
     }
 
-    private func write(_ text: String, to file: String) throws(ChaosError) {
+    func write(_ text: String, to file: String) throws(ChaosError) {
         do {
             try text.write(toFile: file, atomically: true, encoding: .utf8)
         } catch {

@@ -31,6 +31,7 @@ package struct ClusterProgram: Equatable, Sendable {
                 return "the library for disk faults was not built"
             case .join where self.kind == .kafka, .decommission where self.kind == .kafka:
                 return "Apache Kafka has no balancer"
+            case .randomOperator where self.kind == .kafka: return "the operator needs the commands of Apus"
             default: continue
             }
         }

@@ -21,6 +21,8 @@ struct ClusterSecurity {
 
     private static let mechanism = Mechanism.scramSHA512
     private static let module = "org.apache.kafka.common.security.scram.ScramLoginModule"
+    private static let nodeLogin =
+        #"\#(Self.module) required username="\#(User.node.rawValue)" password="\#(User.node.password)";"#
 
     /// The key and certificate of all nodes.
     private let identityFile: String
@@ -62,16 +64,15 @@ struct ClusterSecurity {
 
     /// The lines for `server.properties`.
     var properties: [String] {
-        let (name, node) = (Self.mechanism.rawValue, User.node)
-        let entry = #"\#(Self.module) required username="\#(node.rawValue)" password="\#(node.password)";"#
+        let name = Self.mechanism.rawValue
         return [
             "sasl.enabled.mechanisms=\(name)",
             "sasl.mechanism.inter.broker.protocol=\(name)",
             "sasl.mechanism.controller.protocol=\(name)",
-            "listener.name.internal.\(name.lowercased()).sasl.jaas.config=\(entry)",
-            "listener.name.controller.\(name.lowercased()).sasl.jaas.config=\(entry)",
+            "listener.name.internal.\(name.lowercased()).sasl.jaas.config=\(Self.nodeLogin)",
+            "listener.name.controller.\(name.lowercased()).sasl.jaas.config=\(Self.nodeLogin)",
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            "super.users=User:\(node.rawValue)",
+            "super.users=User:\(User.node.rawValue)",
             "ssl.keystore.type=PEM",
             "ssl.keystore.location=\(self.identityFile)",
             "ssl.truststore.type=PEM",
@@ -89,6 +90,15 @@ struct ClusterSecurity {
             throw ChaosError(.client, error.reason)
         }
         configuration.login = ClientLogin(Self.mechanism, user: user.rawValue, password: user.password)
+    }
+
+    /// The lines of a client file with the login of the nodes.
+    var clientProperties: [String] {
+        [
+            "security.protocol=SASL_SSL", "sasl.mechanism=\(Self.mechanism.rawValue)",
+            "sasl.jaas.config=\(Self.nodeLogin)", "ssl.truststore.type=PEM",
+            "ssl.truststore.location=\(self.certificateFile)",
+        ]
     }
 
     /// What the workload may do.

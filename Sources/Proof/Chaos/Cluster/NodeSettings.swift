@@ -32,7 +32,7 @@ struct NodeSettings {
             "transaction.state.log.min.isr=\(max(1, replicas - 1))",
         ]
         if node.isBroker { lines.append("inter.broker.listener.name=INTERNAL") }
-        if self.plan.storage != .local {
+        if self.plan.hasStore {
             lines += [
                 "apus.cloud.store=\(store)", "remote.log.manager.task.interval.ms=250",
                 "log.segment.delete.delay.ms=1000",

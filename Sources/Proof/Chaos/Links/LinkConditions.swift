@@ -72,7 +72,7 @@ package struct LinkConditions: Equatable, Sendable {
         case .refuse:
             self.change(inside, inside + outside + [.clients], .both) { $0.isRefused = true }
         case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm, .join,
-            .decommission, .slowStore, .storeDown, .hungDisk:
+            .decommission, .slowStore, .storeDown, .hungDisk, .randomOperator:
             break
         }
     }

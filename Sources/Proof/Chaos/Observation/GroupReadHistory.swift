@@ -68,7 +68,7 @@ package struct GroupReadHistory: Sendable {
 
     /// The number of records below `ends` that the group has not read yet.
     package func unread(below ends: [Int: Int64]) -> Int {
-        ends.reduce(0) { $0 + Int(max(0, $1.value - self.partitions[$1.key].readEnd)) }
+        self.partitions.indices.reduce(0) { $0 + Int(max(0, ends[$1, default: 0] - self.partitions[$1].readEnd)) }
     }
 
     /// - Parameter ends: the ends of the acknowledged records. What was not read of them counts as skipped.

@@ -52,8 +52,6 @@ package struct StepSeries: Equatable {
 
     package var maximum: Double { self.steps.map(\.value).max() ?? 0 }
 
-    package var minimum: Double { self.steps.map(\.value).min() ?? 0 }
-
     /// The curve as an SVG path in a box of 1000 x 100. For an area, the path is closed along the bottom.
     package func path(scale: TimeScale, maximum: Double, isArea: Bool) -> String {
         guard let first = self.steps.first, maximum > 0 else { return "" }

@@ -103,7 +103,7 @@ struct Timeline {
         switch kind {
         case "kill", "stop", "roll", "pause", "join", "decommission": "process"
         case "slow-disk", "hung-disk", "full-disk", "failing-fsync", "replace-voter", "slow-store", "store-down": "disk"
-        case "clock", "storm": "other"
+        case "clock", "storm", "operator": "other"
         default: "link"
         }
     }

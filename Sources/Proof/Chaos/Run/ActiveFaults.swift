@@ -48,7 +48,7 @@ package struct ActiveFaults: Equatable, Sendable {
                 if sync > .zero { lines.append("slow-fsync \(sync.milliseconds)") }
             case .hungDisk(let withWrites): lines += (withWrites ? ["hang-write"] : []) + ["hang-fsync"]
             case .slowStore(let latency): lines.append("slow-store \(latency.milliseconds)")
-            case .replaceVoter, .storeDown: break
+            case .replaceVoter, .storeDown, .randomOperator: break
             case .fullDisk: lines.append("full")
             case .failingSync: lines.append("fail-fsync EIO")
             case .kill, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm, .join, .decommission:

@@ -13,6 +13,7 @@ final class FaultAgenda {
 
     private let run: RunningCluster
     private let admin: Admin
+    private let commands: OperatorCommands
     /// The `join` or `decommission` in progress. The next one waits for it.
     private var scaling: ScalingStep?
     private var entries: [Entry] = []
@@ -33,11 +34,12 @@ final class FaultAgenda {
     private static let rollStepMax = Interval.seconds(40)
 
     init(
-        _ run: RunningCluster, admin: Admin,
+        _ run: RunningCluster, admin: Admin, commands: OperatorCommands,
         storm: @escaping (_ number: Int, _ plan: (producers: Int, rate: Int)?) throws(ChaosError) -> Void
     ) {
         self.run = run
         self.admin = admin
+        self.commands = commands
         self.storm = storm
     }
 
@@ -138,6 +140,18 @@ final class FaultAgenda {
             self.injectedCount -= 1
             self.scaling = try ScalingStep(targets, joins: fault.kind == .join, run: self.run, admin: self.admin)
             self.awaitScaling(span)
+        case .randomOperator(let pause):
+            // It counts when it is done.
+            self.injectedCount -= 1
+            self.operate(RandomOperator(self.commands, pause: pause, until: end ?? .distantFuture, in: self.run), span)
+        }
+    }
+
+    private func operate(_ randomOperator: RandomOperator, _ span: Int) {
+        self.soon { () throws(ChaosError) in
+            guard try randomOperator.advance() else { return self.operate(randomOperator, span) }
+            if randomOperator.isSuccessful { self.injectedCount += 1 }
+            self.spans[span].to = self.run.secondsNow
         }
     }
 

@@ -128,6 +128,8 @@ struct ResultAssembly {
         case .groupSkipped: Self.judge(result.group?.skipped ?? 0, expectation.bound, &outcome)
         case .groupReadAgain: Self.judge(result.group?.readAgain ?? 0, expectation.bound, &outcome)
         case .groupRebalances: Self.judge(result.group?.rebalances ?? 0, expectation.bound, &outcome)
+        case .shareSkipped: Self.judge(self.contents.unsharedCount, expectation.bound, &outcome)
+        case .schemasLost: Self.judge(self.contents.unconfirmedSchemas.count, expectation.bound, &outcome)
         case .groupPauseMax: Self.judge(result.group?.longestPause, expectation.bound, &outcome)
         case .pauseMax:
             Self.judge(self.contents.pauses.longest.map(\.seconds).max(), expectation.bound, &outcome)
@@ -172,7 +174,6 @@ struct ResultAssembly {
     /// Seconds to the millisecond: `0.412 s`.
     static func text(_ seconds: Double) -> String {
         let milliseconds = Int((seconds * 1000).rounded())
-        let rest = String(milliseconds % 1000)
-        return "\(milliseconds / 1000).\(String(repeating: "0", count: 3 - rest.utf8.count))\(rest) s"
+        return "\(milliseconds / 1000).\((milliseconds % 1000).padded(to: 3)) s"
     }
 }

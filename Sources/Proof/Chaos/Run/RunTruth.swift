@@ -24,7 +24,8 @@ struct RunTruth {
         var log = self.log
         for span in result.faults {
             // The steps of `roll` have spans but no plans.
-            let kind = scenario.faults.first { $0.kind.word == span.kind }?.kind.disturbance ?? .stopped
+            let fault = scenario.faults.first { $0.kind.word == span.kind }?.kind ?? .stop
+            guard let kind = fault.disturbance else { continue }
             log.begin(kind, on: Self.ids(span.nodes), at: instant(span.from), until: span.to.map(instant))
         }
         let judge = FindingJudge(
@@ -41,7 +42,8 @@ struct RunTruth {
 }
 
 extension FaultPlan.Kind {
-    fileprivate var disturbance: Disturbance.Kind {
+    /// Nil if it explains no finding about a node.
+    fileprivate var disturbance: Disturbance.Kind? {
         switch self {
         case .kill, .stop, .roll, .replaceVoter, .join, .decommission: .stopped
         case .pause, .cut, .slowLink, .reset, .refuse, .slowDisk, .hungDisk, .storm: .impaired
@@ -49,6 +51,7 @@ extension FaultPlan.Kind {
         case .failingSync: .failingDisk
         case .slowStore, .storeDown: .store
         case .clock: .wrongClock
+        case .randomOperator: nil
         }
     }
 }

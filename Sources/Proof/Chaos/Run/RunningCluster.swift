@@ -5,14 +5,16 @@ import EventLoop
 final class RunningCluster {
     let processes: ClusterProcesses
     let proxy: LinkProxy
+    let clientFile: String
     let record: RunRecord
     /// When the timeline began.
     var start = MonotonicClock.now()
     private var diskFaults: [Int: [String]] = [:]
 
-    init(processes: ClusterProcesses, proxy: LinkProxy, record: RunRecord) {
-        self.processes = processes
-        self.proxy = proxy
+    init(_ cluster: ProxiedCluster, record: RunRecord) {
+        self.processes = cluster.processes
+        self.proxy = cluster.proxy
+        self.clientFile = cluster.clientFile
         self.record = record
     }
 

@@ -11,7 +11,6 @@ package struct ScenarioRun {
     private let scenario: Scenario
     private let program: ClusterProgram
     private let folder: String
-    private let isSecured: Bool
     private let interruption: Interruption
     /// Receives progress messages.
     private let progress: (String) -> Void
@@ -22,17 +21,14 @@ package struct ScenarioRun {
     private static let overtimeMax = 60.0
     private static let tick = Interval.milliseconds(100)
 
-    /// - Parameters:
-    ///   - folder: the existing directory for the files of the nodes, which is not deleted.
-    ///   - isSecured: whether all listeners use TLS, SASL and ACLs.
+    /// - Parameter folder: the existing directory for the files of the nodes, which is not deleted.
     package init(
-        _ scenario: Scenario, program: ClusterProgram, folder: String, isSecured: Bool, interruption: Interruption,
+        _ scenario: Scenario, program: ClusterProgram, folder: String, interruption: Interruption,
         progress: @escaping (String) -> Void
     ) {
         self.scenario = scenario
         self.program = program
         self.folder = folder
-        self.isSecured = isSecured
         self.interruption = interruption
         self.progress = progress
     }
@@ -44,38 +40,49 @@ package struct ScenarioRun {
             result.skipped = reason
             return result
         }
-        if self.program.kind == .kafka, self.scenario.cluster.storage != .local {
-            result.skipped = "Apache Kafka has no object store without a plugin"
+        if self.program.kind == .kafka, let missing = self.scenario.missingInKafka {
+            result.skipped = "Apache Kafka has \(missing)"
             return result
         }
-        let reservation = try LoopbackReservation()
-        let nodes = self.scenario.cluster.nodes
-        let security =
-            self.isSecured
-            ? try ClusterSecurity(reservation.addresses, nodes: nodes.map(\.id), folder: self.folder) : nil
-        var plan = self.scenario.cluster
-        if self.expectedFindings != nil { plan.settings.insert(contentsOf: FindingsWatch.settings, at: 0) }
-        let processes = ClusterProcesses(
-            plan: plan, program: self.program, addresses: reservation.addresses, folder: self.folder,
-            security: security)
-        defer { processes.killAll() }
-        let proxy = try LinkProxy(
-            reservation.addresses.routes(nodes),
-            hosts: Dictionary(uniqueKeysWithValues: nodes.map { (reservation.addresses.host(of: $0.id), $0.id) }))
-        defer { proxy.stop() }
-        self.progress("formatting \(nodes.count) nodes")
-        try processes.format(clusterID: Self.newClusterID())
-        let clients = try WorkloadClients(
-            self.scenario, bootstrapServers: reservation.addresses.bootstrapServers(self.scenario.cluster.brokers),
-            security: security)
+        self.progress("formatting \(self.scenario.cluster.nodes.count) nodes")
+        let tested = try ProxiedCluster(self.plan, program: self.program, folder: self.folder)
+        defer { tested.stop() }
+        let source = try self.makeSource()
+        defer { source?.stop() }
+        try source?.processes.start(0)
+        let clients = try WorkloadClients(self.scenario, of: tested, source: source)
         defer { clients.stop() }
-        let cluster = RunningCluster(processes: processes, proxy: proxy, record: clients.record)
+        let cluster = RunningCluster(tested, record: clients.record)
         try self.startCluster(cluster, clients)
         let findings = self.expectedFindings.map(clients.watchFindings)
         defer { findings?.stop() }
         if let findings { try self.awaitInspection(findings, cluster) }
         try self.work(cluster, clients, findings, &result)
         return result
+    }
+
+    private var sourceFolder: String { "\(self.folder)/source" }
+
+    /// The cluster of the scenario, with the configs that its topics and expectations need.
+    private var plan: ClusterPlan {
+        var plan = self.scenario.cluster
+        var needed = self.expectedFindings == nil ? [] : FindingsWatch.settings
+        if self.scenario.topics.contains(where: \.hasSchema) {
+            needed.append(.init(name: "apus.schema.registry.enable", value: "true"))
+        }
+        if self.scenario.topics.contains(where: \.isMirrored) {
+            needed.append(.init(name: "apus.mirror.credentials.dir", value: self.sourceFolder))
+        }
+        plan.settings = needed + plan.settings
+        return plan
+    }
+
+    /// The cluster that the mirrored topics come from: one node without faults. Nil if there are no such topics.
+    private func makeSource() throws(ChaosError) -> ProxiedCluster? {
+        guard self.scenario.topics.contains(where: \.isMirrored) else { return nil }
+        var plan = ClusterPlan(nodes: [.init(id: 0, zone: "source", isBroker: true, isController: true)], settings: [])
+        plan.isSecured = self.scenario.cluster.isSecured
+        return try ProxiedCluster(plan, program: self.program, folder: self.sourceFolder)
     }
 
     /// Apache Kafka does not inspect itself.
@@ -90,11 +97,6 @@ package struct ScenarioRun {
             PartitionOutline(topic: $0.topic, index: Int($0.partition.rawValue))
         }
         return result
-    }
-
-    private static func newClusterID() -> String {
-        var random = SystemRandomNumberGenerator()
-        return KafkaUUID.random(using: &random).description
     }
 
     // MARK: The phases
@@ -118,9 +120,11 @@ package struct ScenarioRun {
             return clients.record.change { $0.view }.map { $0.isInSync() && !$0.leaders.contains(-1) } ?? false
         }
         guard isReady else { throw ChaosError(.cluster, "the topics have no leaders within \(Int(limit)) s") }
-        clients.startGroup()
+        clients.prepare()
         let hasJoined = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in clients.isGroupStable }
         guard hasJoined else { throw ChaosError(.client, "the consumer group has no members within \(Int(limit)) s") }
+        let hasSchemas = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in clients.hasSchemas }
+        guard hasSchemas else { throw ChaosError(.client, "no schema was registered within \(Int(limit)) s") }
     }
 
     /// Waits for the first inspection, because a cluster that has never had one reports nothing.
@@ -155,7 +159,8 @@ package struct ScenarioRun {
         clients.sampler.tell(running: cluster.processes.running)
         clients.sampler.begin(at: cluster.start)
         clients.record.change { $0.group?.beginMeasuring(at: cluster.start) }
-        let agenda = FaultAgenda(cluster, admin: clients.admin) { number, storm throws(ChaosError) in
+        let agenda = FaultAgenda(cluster, admin: clients.admin, commands: OperatorCommands(self.scenario)) {
+            number, storm throws(ChaosError) in
             try clients.storm(number, storm)
         }
         agenda.plan(self.scenario.faults, from: cluster.start)
@@ -253,7 +258,9 @@ package struct ScenarioRun {
         let isCopied = try self.interruption.wait(seconds: settle) { copied.isDone }
         if !isCopied { cluster.note("not all records were copied \(Int(settle)) s after healing") }
         clients.closeCopiers()
-        _ = try self.interruption.wait(seconds: settle) { clients.hasGroupReadAll }
+        _ = try self.interruption.wait(seconds: settle) { clients.haveGroupsReadAll }
+        let confirmed = clients.confirmSchemas()
+        _ = try self.interruption.wait(seconds: settle) { confirmed.isDone }
         self.progress("\(self.scenario.name): reading all records")
         let (reader, done) = clients.readEverything()
         let isRead = try self.interruption.wait(seconds: settle) { done.isDone }

@@ -36,12 +36,16 @@ package struct Expectation: Equatable, Sendable {
         case groupRebalances = "group-rebalances"
         /// The longest time in which the group read nothing of a partition.
         case groupPauseMax = "group-pause-max"
+        /// Acknowledged records that no member of the share group has received.
+        case shareSkipped = "share-skipped"
+        /// Acknowledged schemas that a broker does not have at the end.
+        case schemasLost = "schemas-lost"
 
         package var isTime: Bool {
             switch self {
             case .pauseMax, .pauseP50, .recoveryMax, .recoveryP50, .afterHealing, .groupPauseMax: true
             case .lost, .duplicated, .reordered, .otherAnomalies, .clientErrors, .acknowledged, .groupSkipped,
-                .groupReadAgain, .groupRebalances, .leaderChanges:
+                .groupReadAgain, .groupRebalances, .leaderChanges, .shareSkipped, .schemasLost:
                 false
             }
         }

@@ -38,6 +38,8 @@ package struct FaultPlan: Equatable, Sendable {
         case join
         /// Decommissions brokers, waits until they are empty, stops them and unregisters them.
         case decommission
+        /// Runs random commands of an operator with this pause between them, and undoes them in the end.
+        case randomOperator(pause: Interval)
 
         /// The name in the scenario.
         package var word: String {
@@ -61,6 +63,7 @@ package struct FaultPlan: Equatable, Sendable {
             case .storm: "storm"
             case .join: "join"
             case .decommission: "decommission"
+            case .randomOperator: "operator"
             }
         }
     }

@@ -9,7 +9,7 @@ struct FaultReader {
     private static let kinds = [
         "kill", "stop", "roll", "pause", "cut", "slow-link", "reset", "refuse", "slow-disk", "full-disk",
         "failing-fsync", "clock", "storm", "replace-voter", "join", "decommission", "slow-store", "store-down",
-        "hung-disk",
+        "hung-disk", "operator",
     ]
     private static let times = ["at", "for", "times", "every"]
     /// Keys that only some faults have.
@@ -48,9 +48,10 @@ struct FaultReader {
         if ["reset", "roll", "join", "decommission"].contains(word), length != nil {
             throw section.conflict("\(word) has no length")
         }
-        if word == "storm", length == nil { throw section.conflict("storm needs a length: for") }
+        let hasTarget = !["storm", "operator"].contains(word)
+        if !hasTarget, length == nil { throw section.conflict("\(word) needs a length: for") }
         let fault = FaultPlan(
-            kind: try self.kind(word, section), target: word == "storm" ? .all : try self.target(word, section),
+            kind: try self.kind(word, section), target: hasTarget ? try self.target(word, section) : .all,
             at: at, length: length, count: count, every: every ?? .zero, line: node.line)
         return fault
     }
@@ -77,6 +78,7 @@ struct FaultReader {
                 bytesPerSecond: try section.integer("bytes-per-second", in: 1000...1_000_000_000))
         case "join": return .join
         case "decommission": return .decommission
+        case "operator": return .randomOperator(pause: try section.interval("operator") ?? .zero)
         case "reset": return .reset
         case "refuse": return .refuse
         case "slow-disk":
@@ -91,7 +93,7 @@ struct FaultReader {
         case "full-disk": return .fullDisk
         case "failing-fsync": return .failingSync
         case "slow-store", "store-down":
-            guard self.cluster.storage != .local else { throw section.conflict("\(word) needs storage in cluster") }
+            guard self.cluster.hasStore else { throw section.conflict("\(word) needs storage in cluster") }
             guard word == "slow-store" else { return .storeDown }
             _ = try section.required("delay")
             return .slowStore(latency: try section.interval("delay") ?? .zero)

@@ -26,6 +26,13 @@ package struct Scenario: Equatable, Sendable {
         self.faults = faults
         self.expectations = expectations
     }
+
+    /// What the scenario needs and Apache Kafka lacks; nil if there is nothing.
+    package var missingInKafka: String? {
+        if self.cluster.hasStore { return "no object store without a plugin" }
+        if self.topics.contains(where: \.isMirrored) { return "no mirrors that keep offsets" }
+        return self.topics.contains(where: \.hasSchema) ? "no schema registry" : nil
+    }
 }
 
 /// The cluster of a scenario.
@@ -64,8 +71,12 @@ package struct ClusterPlan: Equatable, Sendable {
     package var nodes: [Node]
     /// The configuration of all nodes. It overrides the defaults of the harness.
     package var settings: [Setting]
-    /// The kind of all topics of the workload.
+    /// The kind of the topics that name none.
     package var storage = Storage.local
+    /// Whether all listeners use TLS, SASL and ACLs.
+    package var isSecured = false
+    /// Whether a topic names a kind that needs the store.
+    package var hasStoredTopic = false
     /// The log directories of each node. The first has the metadata log, and disk faults affect the last.
     package var diskCount = 1
 
@@ -91,6 +102,8 @@ package struct ClusterPlan: Equatable, Sendable {
         self.settings = settings
     }
 
+    package var hasStore: Bool { self.storage != .local || self.hasStoredTopic }
+
     package var zones: [String] { Set(self.nodes.map(\.zone)).sorted() }
 
     /// The brokers at the start.
@@ -107,6 +120,12 @@ package struct TopicPlan: Equatable, Sendable {
     package var settings: [ClusterPlan.Setting]
     /// The topic whose records are copied to this one in transactions; nil for a topic that producers write to.
     package var source: String?
+    /// Nil for the kind that the cluster names.
+    package var storage: ClusterPlan.Storage?
+    /// Whether producers write to it in another cluster, which this one mirrors.
+    package var isMirrored = false
+    /// Whether brokers validate its keys, which name the newest of ever new schemas.
+    package var hasSchema = false
 
     package init(
         name: String, partitionCount: Int, replicationFactor: Int, settings: [ClusterPlan.Setting],
@@ -126,8 +145,10 @@ package struct WorkloadPlan: Equatable, Sendable {
     package var consumerCount: Int
     /// The number of transactional clients for each topic that is a copy.
     package var copierCount: Int
-    /// The members of a consumer group that reads all topics.
+    /// The members of a consumer group that reads all topics but the copies, whose markers would look like skipped records.
     package var groupMemberCount: Int
+    /// The members of a share group that reads all topics but the copies.
+    package var shareMemberCount = 0
     /// How long the workload runs before the first fault.
     package var warmUp: Interval
     /// The duration of the workload after the warm-up.

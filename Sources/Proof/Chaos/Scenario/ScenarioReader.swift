@@ -33,8 +33,9 @@ package enum ScenarioReader {
             keys: ["summary", "cluster", "topics", "workload", "faults", "expect"])
         _ = try root.required("summary")
         let summary = try root.string("summary") ?? ""
-        let cluster = try ClusterReader(file: file).read(root.node("cluster"), line: root.line)
+        var cluster = try ClusterReader(file: file).read(root.node("cluster"), line: root.line)
         let topics = try self.topics(root, brokers: cluster.brokers.count)
+        cluster.hasStoredTopic = topics.contains { $0.storage ?? .local != .local }
         let workload = try WorkloadReader(file: file).read(root.node("workload"), line: root.line)
         var faults: [FaultPlan] = []
         for node in try root.list("faults") {
@@ -46,6 +47,12 @@ package enum ScenarioReader {
                 || faults.contains(where: \.target.needsGroup)
         {
             throw root.conflict("it needs group-members in its workload")
+        }
+        if workload.shareMemberCount == 0, expectations.contains(where: { $0.figure == .shareSkipped }) {
+            throw root.conflict("it needs share-members in its workload")
+        }
+        if !topics.contains(where: \.hasSchema), expectations.contains(where: { $0.figure == .schemasLost }) {
+            throw root.conflict("it needs a topic with a schema")
         }
         for fault in faults where fault.at > workload.duration {
             throw ScenarioError(
@@ -66,7 +73,8 @@ package enum ScenarioReader {
         var topics: [TopicPlan] = []
         for node in try root.list("topics") {
             let section = try ScenarioSection(
-                node, name: "the topic", file: root.file, keys: ["name", "copy-of", "partitions", "replicas", "config"])
+                node, name: "the topic", file: root.file,
+                keys: ["name", "copy-of", "partitions", "replicas", "config", "storage", "mirrored", "schema"])
             _ = try section.required("name")
             let name = try section.string("name") ?? ""
             guard !topics.contains(where: { $0.name == name }) else {
@@ -74,11 +82,17 @@ package enum ScenarioReader {
             }
             let source = try self.source(section, topics)
             let count = try section.integer("partitions", in: 1...1000)
-            topics.append(
-                TopicPlan(
-                    name: name, partitionCount: source?.partitionCount ?? count ?? 6,
-                    replicationFactor: try section.integer("replicas", in: 1...brokers) ?? min(3, brokers),
-                    settings: try section.settings("config"), source: source?.name))
+            var topic = TopicPlan(
+                name: name, partitionCount: source?.partitionCount ?? count ?? 6,
+                replicationFactor: try section.integer("replicas", in: 1...brokers) ?? min(3, brokers),
+                settings: try section.settings("config"), source: source?.name)
+            topic.storage = try section.choice("storage", of: ClusterPlan.Storage.self)
+            topic.isMirrored = try section.boolean("mirrored") ?? false
+            topic.hasSchema = try section.boolean("schema") ?? false
+            guard [source != nil, topic.isMirrored, topic.hasSchema].count(where: \.self) <= 1 else {
+                throw section.conflict("it has only one of copy-of, mirrored and schema")
+            }
+            topics.append(topic)
         }
         guard !topics.isEmpty else { throw root.conflict("there must be a topic") }
         return topics
@@ -105,7 +119,7 @@ struct ClusterReader {
     func read(_ node: YAMLNode?, line: Int) throws(ScenarioError) -> ClusterPlan {
         let section = try ScenarioSection(
             node ?? YAMLNode(.map([]), line: line), name: "cluster", file: self.file,
-            keys: ["nodes", "brokers", "controllers", "spares", "zones", "disks", "config", "storage"])
+            keys: ["nodes", "brokers", "controllers", "spares", "zones", "disks", "config", "storage", "secured"])
         let zones = try self.zones(section)
         var nodes: [ClusterPlan.Node] = []
         func add(_ count: Int, isBroker: Bool, isController: Bool) {
@@ -132,6 +146,7 @@ struct ClusterReader {
         for index in firstSpare..<nodes.count { nodes[index].isSpare = true }
         var plan = ClusterPlan(nodes: nodes, settings: try section.settings("config"))
         plan.storage = try section.choice("storage", of: ClusterPlan.Storage.self) ?? .local
+        plan.isSecured = try section.boolean("secured") ?? false
         plan.diskCount = try section.integer("disks", in: 1...4) ?? 1
         return plan
     }
@@ -159,7 +174,7 @@ struct WorkloadReader {
             node ?? YAMLNode(.map([]), line: line), name: "workload", file: self.file,
             keys: [
                 "producers", "rate", "record-size", "acks", "idempotent", "delivery-timeout", "consumers", "copiers",
-                "group-members", "warm-up", "duration", "settle",
+                "group-members", "share-members", "warm-up", "duration", "settle",
             ])
         let acknowledgement = try section.choice("acks", of: ProducerPlan.Acknowledgement.self) ?? .all
         let isIdempotent = try section.boolean("idempotent") ?? (acknowledgement == .all)
@@ -170,13 +185,14 @@ struct WorkloadReader {
             recordSize: try section.integer("record-size", in: 16...1_000_000) ?? 100,
             acknowledgement: acknowledgement, isIdempotent: isIdempotent,
             deliveryTimeout: try section.interval("delivery-timeout") ?? .seconds(60))
-        let plan = WorkloadPlan(
+        var plan = WorkloadPlan(
             producers: producers, consumerCount: try section.integer("consumers", in: 0...16) ?? 1,
             copierCount: try section.integer("copiers", in: 1...64) ?? 1,
             groupMemberCount: try section.integer("group-members", in: 0...16) ?? 0,
             warmUp: try section.interval("warm-up") ?? .seconds(1),
             duration: try section.interval("duration") ?? .seconds(12),
             settle: try section.interval("settle") ?? .seconds(20))
+        plan.shareMemberCount = try section.integer("share-members", in: 0...16) ?? 0
         guard plan.warmUp + plan.duration + plan.settle <= ScenarioReader.lengthMax else {
             throw section.conflict("a run takes at most \(Int(ScenarioReader.lengthMax.seconds)) s")
         }

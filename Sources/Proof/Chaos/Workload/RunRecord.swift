@@ -17,10 +17,24 @@ final class RunRecord: Sendable {
         /// The consumer group, if the workload has one, and the node that coordinates it.
         var group: GroupReadHistory?
         var groupCoordinator: Int?
+        /// The offsets that the share group has received, by the places of the partitions that it reads.
+        var shared: [Int: RangeSet<Int64>] = [:]
+        /// The id of the newest schema of each topic that has one.
+        var schemaIDs: [String: Int32] = [:]
+        /// The texts of the acknowledged schemas by id, until all brokers have shown them at the end.
+        var unconfirmedSchemas: [Int32: String] = [:]
         /// Batches that were not stored, by partition and reason.
         var failures: [String: Int] = [:]
         var notes: [Note] = []
         var nextProcess: Int32 = 0
+
+        /// The acknowledged records that the share group has not received.
+        var unsharedCount: Int {
+            self.shared.reduce(0) { count, each in
+                let missing = RangeSet(0..<self.acknowledgedEnds[each.key, default: 0]).subtracting(each.value)
+                return missing.ranges.reduce(count) { $0 + $1.count }
+            }
+        }
     }
 
     let partitions: [TopicPartition]
@@ -42,6 +56,14 @@ final class RunRecord: Sendable {
 
     func change<Value: Sendable>(_ body: (inout sending Contents) -> sending Value) -> Value {
         self.contents.withLock { body(&$0) }
+    }
+
+    /// Counts an error that an application would see.
+    func fail(_ text: String) {
+        self.change { contents in
+            contents.totals.clientErrors += 1
+            contents.failures[text, default: 0] += 1
+        }
     }
 
     func newProcess() -> ProcessID {

@@ -28,44 +28,49 @@ final class WorkloadClients {
     private let configuration: ClientConfiguration
     /// Creates the topics, and the ACLs of the other clients if the cluster is secured.
     private let administration: ClientConfiguration
-    private let isSecured: Bool
+    /// The same two for the cluster that mirrored topics come from.
+    private let source: (workload: ClientConfiguration, administration: ClientConfiguration)?
+    private var schemas: (workload: WorkloadSchemas, task: Task<Void, any Error>)?
     private var producers: [WorkloadProducer] = []
     private var consumers: [WorkloadConsumer] = []
     private var copiers: [WorkloadCopier] = []
     private var members: [WorkloadMember] = []
+    private var shareMembers: [WorkloadShareMember] = []
     private var storms: [Int: [WorkloadProducer]] = [:]
     private var finished: [WorkloadProducer] = []
     private var nextProducer = 1
 
-    /// - Parameter security: nil for a cluster without security.
-    init(_ scenario: Scenario, bootstrapServers: String, security: ClusterSecurity?) throws(ChaosError) {
+    /// - Parameter source: the cluster that the mirrored topics come from; nil if there are none.
+    init(_ scenario: Scenario, of cluster: ProxiedCluster, source: ProxiedCluster?) throws(ChaosError) {
         self.scenario = scenario
         let record = RunRecord(Self.partitions(scenario.topics), sources: Self.sources(scenario.topics))
         if scenario.workload.groupMemberCount > 0 {
             let group = GroupReadHistory(
-                memberCount: scenario.workload.groupMemberCount, partitionCount: record.partitions.count)
+                memberCount: scenario.workload.groupMemberCount, partitionCount: record.written.count)
             record.change { $0.group = group }
         }
+        if scenario.workload.shareMemberCount > 0 {
+            record.change {
+                $0.shared = Dictionary(uniqueKeysWithValues: record.written.indices.map { ($0, RangeSet()) })
+            }
+        }
         self.record = record
-        var configuration: ClientConfiguration
+        let administration = try cluster.configuration(as: .node)
+        self.administration = administration
+        self.configuration = try cluster.configuration(as: .workload)
+        self.source = try source.map { source throws(ChaosError) in
+            (try source.configuration(as: .workload), try source.configuration(as: .node))
+        }
         do throws(ClientError) {
             self.runtime = try ClientRuntime()
-            configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(bootstrapServers))
         } catch {
             throw ChaosError(.client, error.message)
         }
-        configuration.clientID = "chaos"
-        var administration = configuration
-        try security?.secure(&configuration, as: .workload)
-        try security?.secure(&administration, as: .node)
-        self.configuration = configuration
-        self.administration = administration
-        self.isSecured = security != nil
         self.admin = Admin(ClusterClient(administration, runtime: self.runtime), timeout: .seconds(2))
         var sampling = administration
         sampling.clientID = "chaos-sampler"
         // Long enough for a TLS handshake and a login on a busy machine.
-        sampling.requestTimeout = .milliseconds(security == nil ? 500 : 3000)
+        sampling.requestTimeout = .milliseconds(scenario.cluster.isSecured ? 3000 : 500)
         self.sampler = ClusterSampler(
             cluster: ClusterClient(sampling, runtime: self.runtime), record: self.record)
     }
@@ -97,24 +102,14 @@ final class WorkloadClients {
     func createTopics(_ interruption: Interruption) throws(ChaosError) {
         let cluster = ClusterClient(self.administration, runtime: self.runtime)
         defer { cluster.close() }
-        let (topics, kind) = (self.scenario.topics, self.scenario.cluster.storage.topicSettings)
-        let entries = self.isSecured ? ClusterSecurity.accessControlEntries : []
+        let source = self.source.map { ClusterClient($0.administration, runtime: self.runtime) }
+        defer { source?.close() }
+        let setup = WorkloadSetup(scenario: self.scenario, admin: Admin(cluster), source: source.map { Admin($0) })
         let done = Countdown(1)
         let failure = SharedFailure()
         Task.detached {
             do throws(ClientError) {
-                let admin = Admin(cluster)
-                // Before the topics, so that brokers that know a topic also know who may use it.
-                if !entries.isEmpty { try await admin.createAccessControlEntries(entries) }
-                for topic in topics {
-                    var draft = TopicDraft(
-                        topic.name, partitionCount: Int32(topic.partitionCount),
-                        replicationFactor: Int16(topic.replicationFactor))
-                    let defaults = kind.filter { setting in !topic.settings.contains { $0.name == setting.name } }
-                    draft.settings = (defaults + topic.settings).map { .init(name: $0.name, value: $0.value) }
-                    try await admin.createTopic(draft)
-                    try await admin.waitForLeaders(of: topic.name, partitionCount: topic.partitionCount)
-                }
+                try await setup.run()
             } catch {
                 failure.set(error)
             }
@@ -132,22 +127,34 @@ final class WorkloadClients {
         return FindingsWatch(expecting: checks, cluster: ClusterClient(configuration, runtime: self.runtime))
     }
 
-    /// Starts the members of the consumer group, which join it.
-    func startGroup() {
+    /// Starts what producers must not be ahead of: the members of both groups, and the registration of schemas.
+    func prepare() {
         self.members = (0..<self.scenario.workload.groupMemberCount).map { place in
             WorkloadMember(
                 place: place, coordination: self.makeCluster(), fetching: self.makeCluster(), record: self.record)
         }
         for member in self.members { member.start() }
+        self.shareMembers = (0..<self.scenario.workload.shareMemberCount).map { _ in
+            WorkloadShareMember(coordination: self.makeCluster(), fetching: self.makeCluster(), record: self.record)
+        }
+        for member in self.shareMembers { member.start() }
+        let topics = self.scenario.topics.filter(\.hasSchema).map(\.name)
+        guard !topics.isEmpty else { return }
+        let schemas = WorkloadSchemas(
+            topics: topics, cluster: ClusterClient(self.administration, runtime: self.runtime), record: self.record)
+        self.schemas = (schemas, Task.detached { try await schemas.register() })
     }
 
-    /// Whether all partitions are assigned to members of the group, or there is no group.
+    /// Whether all partitions are assigned to members of the consumer group, or there is no such group.
     var isGroupStable: Bool { self.record.change { $0.group?.isStable ?? true } }
 
-    /// Whether the group has read all acknowledged records, or there is no group.
-    var hasGroupReadAll: Bool {
+    /// Whether each topic that needs a schema has one.
+    var hasSchemas: Bool { self.record.change { $0.schemaIDs.count } == self.schemas?.workload.topics.count ?? 0 }
+
+    /// Whether the consumer group and the share group have read all acknowledged records, or do not exist.
+    var haveGroupsReadAll: Bool {
         self.record.change { contents in
-            contents.group.map { $0.unread(below: contents.acknowledgedEnds) == 0 } ?? true
+            contents.unsharedCount == 0 && contents.group?.unread(below: contents.acknowledgedEnds) ?? 0 == 0
         }
     }
 
@@ -182,14 +189,24 @@ final class WorkloadClients {
         }
     }
 
+    /// The clusters that producers write to, with the places of the partitions there.
+    private var destinations: [(configuration: ClientConfiguration, places: [Int])] {
+        let mirrored = Self.partitions(self.scenario.topics.filter(\.isMirrored)).compactMap { self.record.places[$0] }
+        let own = self.record.written.indices.filter { !mirrored.contains($0) }
+        return (own.isEmpty ? [] : [(self.configuration, own)]) + (self.source.map { [($0.workload, mirrored)] } ?? [])
+    }
+
     private func makeProducers(_ plan: ProducerPlan) throws(ChaosError) -> [WorkloadProducer] {
         var producers: [WorkloadProducer] = []
         do throws(ClientError) {
-            for _ in 0..<plan.count {
-                producers.append(
-                    try WorkloadProducer(
-                        plan, number: self.nextProducer, cluster: self.makeCluster(), record: self.record))
-                self.nextProducer += 1
+            for (configuration, places) in self.destinations {
+                for _ in 0..<plan.count {
+                    producers.append(
+                        try WorkloadProducer(
+                            plan, number: self.nextProducer, places: places,
+                            cluster: ClusterClient(configuration, runtime: self.runtime), record: self.record))
+                    self.nextProducer += 1
+                }
             }
         } catch {
             throw ChaosError(.client, error.message)
@@ -240,6 +257,19 @@ final class WorkloadClients {
         self.copiers = []
     }
 
+    /// Stops registering schemas. The countdown ends when all brokers have shown those that were acknowledged.
+    func confirmSchemas() -> Countdown {
+        guard let (schemas, registration) = self.schemas else { return Countdown(0) }
+        let countdown = Countdown(1)
+        registration.cancel()
+        self.schemas?.task = Task.detached {
+            _ = await registration.result
+            try await schemas.confirm()
+            countdown.one()
+        }
+        return countdown
+    }
+
     /// Reads all partitions with a new client. The countdown ends when it has read everything.
     func readEverything() -> (reader: ProcessID, done: Countdown) {
         for consumer in self.consumers { consumer.close() }
@@ -258,6 +288,8 @@ final class WorkloadClients {
         self.closeProducers()
         self.closeCopiers()
         for member in self.members { member.close() }
+        for member in self.shareMembers { member.close() }
+        self.schemas?.task.cancel()
         for consumer in self.consumers { consumer.close() }
         self.sampler.stop()
         self.runtime.stop()

@@ -112,12 +112,7 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
         }
     }
 
-    private func fail(_ text: String) {
-        self.record.change { contents in
-            contents.totals.clientErrors += 1
-            contents.failures["reading \(text)", default: 0] += 1
-        }
-    }
+    private func fail(_ text: String) { self.record.fail("reading \(text)") }
 
     private func done(_ error: ClientError?) {
         guard let whenDone = self.whenDone else { return }

@@ -203,12 +203,7 @@ final class WorkloadCopier: ConsumerHandler, @unchecked Sendable {
         whenDone()
     }
 
-    private func fail(_ text: String) {
-        self.record.change { contents in
-            contents.totals.clientErrors += 1
-            contents.failures["\(self.name): \(text)", default: 0] += 1
-        }
-    }
+    private func fail(_ text: String) { self.record.fail("\(self.name): \(text)") }
 
     // MARK: Reading
 

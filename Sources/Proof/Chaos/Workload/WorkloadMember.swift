@@ -21,7 +21,7 @@ final class WorkloadMember: GroupConsumerHandler, @unchecked Sendable {
         self.clusters = [coordination, fetching]
         self.loop = fetching.loop
         var configuration = GroupConsumerConfiguration(
-            group: Self.group, topics: Set(record.partitions.map(\.topic)).sorted())
+            group: Self.group, topics: Set(record.written.map(\.topic)).sorted())
         configuration.commitInterval = .milliseconds(500)
         configuration.heartbeatInterval = .milliseconds(500)
         self.consumer = GroupConsumer(configuration, coordination: coordination, fetching: fetching, handler: self)
@@ -50,7 +50,7 @@ final class WorkloadMember: GroupConsumerHandler, @unchecked Sendable {
     func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
         switch event {
         case .began, .reachedEnd: break
-        case .reset, .outOfRange, .truncated, .failed: self.fail("reading \(topic)-\(partition): \(event)")
+        case .reset, .outOfRange, .truncated, .failed: self.record.fail("reading \(topic)-\(partition): \(event)")
         }
     }
 
@@ -67,14 +67,7 @@ final class WorkloadMember: GroupConsumerHandler, @unchecked Sendable {
                     if let place = places[partition] { contents.group?.committed(offset.rawValue, of: place) }
                 }
             }
-        case .ended(let error): if let error { self.fail("a member of the group ended: \(error)") }
-        }
-    }
-
-    private func fail(_ text: String) {
-        self.record.change { contents in
-            contents.totals.clientErrors += 1
-            contents.failures[text, default: 0] += 1
+        case .ended(let error): if let error { self.record.fail("a member of the group ended: \(error)") }
         }
     }
 }

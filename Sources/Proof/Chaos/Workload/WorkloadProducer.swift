@@ -1,16 +1,17 @@
 import ApusCore
 import EventLoop
-import Glibc
 import History
 import KafkaClient
 
-/// Writes unique values at a constant rate to all partitions in turn, and records the result of each batch.
+/// Writes unique values at a constant rate to its partitions in turn, and records the result of each batch.
 ///
 /// In the history, each partition of a producer is a separate process, because it has at most one batch in flight.
 final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
     // Unchecked: what changes is touched on the loop only.
     private struct Lane {
         var partition: ProducerPartition
+        var place: Int
+        var topic: String
         var process: ProcessID
         /// Appended values that have not finished, oldest first, and when the first one was appended.
         var pending: [WrittenValue] = []
@@ -20,11 +21,13 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
     private let plan: ProducerPlan
     private let rate: Double
     private let number: Int
+    private let places: [Int]
     private let record: RunRecord
     private let cluster: ClusterClient
     private let loop: EventLoop
     private var producer: Producer?
     private var lanes: [Lane] = []
+    private var turns: [TopicPartition: Int] = [:]
     private var value: [UInt8]
     private var appended = 0
     private var count: Int64 = 0
@@ -38,10 +41,15 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
     /// scenario.
     private static let lagMax = 0.25
 
-    /// - Parameter number: unlike that of all other producers of the run.
-    init(_ plan: ProducerPlan, number: Int, cluster: ClusterClient, record: RunRecord) throws(ClientError) {
+    /// - Parameters:
+    ///   - number: unlike that of all other producers of the run.
+    ///   - places: those of its partitions, which get their share of the plan's rate.
+    init(
+        _ plan: ProducerPlan, number: Int, places: [Int], cluster: ClusterClient, record: RunRecord
+    ) throws(ClientError) {
         self.plan = plan
-        self.rate = Double(plan.rate) / Double(plan.count)
+        self.rate = Double(plan.rate * places.count) / Double(plan.count * record.written.count)
+        self.places = places
         self.number = number
         self.record = record
         self.cluster = cluster
@@ -59,10 +67,13 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
         self.loop.execute {
             guard let producer = self.producer else { return }
             producer.start()
-            self.lanes = self.record.written.map { partition in
-                Lane(
-                    partition: producer.partition(partition.topic, partition.partition),
-                    process: self.record.newProcess())
+            for place in self.places {
+                let key = self.record.partitions[place]
+                self.turns[key] = self.lanes.count
+                self.lanes.append(
+                    Lane(
+                        partition: producer.partition(key.topic, key.partition), place: place, topic: key.topic,
+                        process: self.record.newProcess()))
             }
             self.began = self.loop.now
             self.pump()
@@ -83,7 +94,9 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
         self.loop.execute {
             self.isStopping = true
             let unfinished = self.lanes.indices.reduce(into: [Int: Instant]()) { found, lane in
-                if !self.lanes[lane].pending.isEmpty { found[lane] = self.oldest[lane] ?? self.loop.now }
+                if !self.lanes[lane].pending.isEmpty {
+                    found[self.lanes[lane].place] = self.oldest[lane] ?? self.loop.now
+                }
             }
             self.record.change { $0.pauses.end(unfinished: unfinished) }
             self.producer?.close()
@@ -97,19 +110,25 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
         let elapsed = (self.loop.now - self.began).seconds
         let due = Int(elapsed * self.rate)
         self.appended = max(self.appended, due - Int(Self.lagMax * self.rate) - 1)
-        let timestamp = Self.now()
-        while self.appended < due, self.append(to: producer, timestamp) {}
+        let timestamp = WallClock.now()
+        let keys = self.record.change { $0.schemaIDs }.mapValues(WorkloadSchemas.key)
+        while self.appended < due, self.append(to: producer, timestamp, keys) {}
         _ = self.loop.schedule(after: Self.pace) { [weak self] in self?.pump() }
     }
 
-    private func append(to producer: Producer, _ timestamp: Timestamp) -> Bool {
+    /// - Parameter keys: by topic. The records of other topics have none.
+    private func append(to producer: Producer, _ timestamp: Timestamp, _ keys: [String: [UInt8]]) -> Bool {
         let turn = Int(self.count) % self.lanes.count
         let value = WrittenValue(Int64(self.number) * 1_000_000_000_000 + self.count)
         let partition = self.lanes[turn].partition
+        let key = keys[self.lanes[turn].topic] ?? []
         let isTaken = self.value.withUnsafeMutableBytes { buffer in
             UniqueValue.fill(buffer, value)
-            return producer.append(
-                to: partition, timestamp: timestamp, key: nil, value: UnsafeRawBufferPointer(buffer))
+            return key.withUnsafeBytes { key in
+                producer.append(
+                    to: partition, timestamp: timestamp, key: key.isEmpty ? nil : key,
+                    value: UnsafeRawBufferPointer(buffer))
+            }
         }
         guard isTaken else { return false }
         if self.lanes[turn].pending.isEmpty { self.oldest[turn] = self.loop.now }
@@ -120,12 +139,6 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
         return true
     }
 
-    private static func now() -> Timestamp {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Timestamp(Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000)
-    }
-
     // MARK: What became of batches
 
     func producerHasRoom() {
@@ -134,15 +147,16 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
 
     func delivered(_ delivery: Delivery) {
         let key = TopicPartition(topic: delivery.topic, partition: delivery.partition)
-        guard let place = self.record.places[key] else { return }
-        let values = Array(self.lanes[place].pending.prefix(delivery.recordCount))
-        self.lanes[place].pending.removeFirst(values.count)
-        self.oldest[place] = self.lanes[place].pending.isEmpty ? nil : delivery.ended
+        guard let turn = self.turns[key] else { return }
+        let place = self.lanes[turn].place
+        let values = Array(self.lanes[turn].pending.prefix(delivery.recordCount))
+        self.lanes[turn].pending.removeFirst(values.count)
+        self.oldest[turn] = self.lanes[turn].pending.isEmpty ? nil : delivery.ended
         // A batch is sent when the one before has ended.
-        let began = min(max(delivery.began, self.lanes[place].lastEnded), delivery.ended)
-        self.lanes[place].lastEnded = delivery.ended
+        let began = min(max(delivery.began, self.lanes[turn].lastEnded), delivery.ended)
+        self.lanes[turn].lastEnded = delivery.ended
         let operation = ClientOperation(
-            process: self.lanes[place].process, began: began, ended: delivery.ended,
+            process: self.lanes[turn].process, began: began, ended: delivery.ended,
             outcome: self.outcome(of: delivery), action: .steps(Self.steps(values, key, delivery.outcome)))
         let recordSize = self.value.count
         self.record.change { contents in
