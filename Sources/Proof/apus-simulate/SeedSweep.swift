@@ -80,7 +80,10 @@ final class SeedSweep: Sendable {
         guard parsed.value("--seeds") != nil, seeds.upperBound - seeds.lowerBound < Self.candidatesMax else {
             throw parsed.invalid("--each", "used with --seeds and at most \(Self.candidatesMax) of them")
         }
-        let choice = SeedChoice(from: seeds, each: count, workloads: Simulator.workloads)
+        // Seeds with all features together take too long for a quick choice.
+        let choice = SeedChoice(from: seeds, each: count) {
+            Simulator.workloads(seed: $0).subtracting([SeedPlan.togetherName])
+        }
         for (workload, seeds) in choice.seedsByWorkload.sorted(by: { $0.key < $1.key }) {
             guard seeds.count >= count else {
                 throw parsed.invalid("--each", "at most \(seeds.count), because no more of the seeds have \(workload)")

@@ -12,6 +12,8 @@ final class StoreCheck: Check {
     private var current: [TopicIDPartition: Manifest] = [:]
     /// The end of the first manifest of each leader epoch. A takeover stores records that were never acknowledged.
     private var takenOver: [TopicIDPartition: [LeaderEpoch: Offset]] = [:]
+    /// The highest log start offset of each replica. After a crash, its log starts at that of the last checkpoint.
+    private var logStarts: [NodeID: [TopicIDPartition: Offset]] = [:]
 
     init(_ store: ObservedStore) {
         self.store = store
@@ -21,7 +23,8 @@ final class StoreCheck: Check {
         switch observation {
         case .committed(let id, let from, _): try self.checkDurable(id, since: from, memory)
         case .replica(let node, let was, let now):
-            if now.localStartOffset != was?.localStartOffset { try self.checkDropped(by: node, now, memory) }
+            self.logStarts[node, default: [:]][now.id] = self.logStart(of: now, on: node)
+            if now.localStartOffset != was?.localStartOffset { try self.checkDropped(by: node, now) }
         case .started, .ended, .emptied, .quorum, .partition, .deleted, .removed, .served, .located, .acknowledged:
             break
         }
@@ -87,13 +90,18 @@ final class StoreCheck: Check {
     }
 
     /// The store has the records between the log start and the local start of a replica.
-    private func checkDropped(by node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
+    private func checkDropped(by node: NodeID, _ now: PartitionFigures) throws(Violation) {
+        let start = self.logStart(of: now, on: node)
         let end = self.current[now.id]?.endOffset ?? 0
-        guard now.localStartOffset > max(now.logStartOffset, end), !self.store.isOutdated(now.id) else { return }
+        guard now.localStartOffset > max(start, end), !self.store.isOutdated(now.id) else { return }
         throw Violation(
             .justifiedDeletion,
             "\(now.name) on node \(node) has deleted its segments below \(now.localStartOffset), but the log starts at "
-                + "\(now.logStartOffset) and the store ends at \(end)")
+                + "\(start) and the store ends at \(end)")
+    }
+
+    private func logStart(of replica: PartitionFigures, on node: NodeID) -> Offset {
+        max(replica.logStartOffset, self.logStarts[node]?[replica.id] ?? 0)
     }
 
     // MARK: - Records
@@ -126,7 +134,7 @@ final class StoreCheck: Check {
         guard let committed = memory.committed[id] else { return }
         for (node, replicas) in memory.replicas.sorted(by: { $0.key < $1.key })
         where !memory.isCloud(id) && memory.metadata.partition(id)?.replicas.contains(node) == true {
-            if let replica = replicas[id] { try self.checkDropped(by: node, replica, memory) }
+            if let replica = replicas[id] { try self.checkDropped(by: node, replica) }
         }
         var end = max(committed.endOffset, memory.claimed[id] ?? 0)
         if memory.isCloud(id) {

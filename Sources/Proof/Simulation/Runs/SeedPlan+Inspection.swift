@@ -5,15 +5,15 @@ extension SeedPlan {
     /// Half of them have ceilings.
     mutating func drawInspection(_ tree: RandomTree) {
         var random = tree.generator
-        guard Int.random(in: 0..<12, using: &random) == 0, !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil
+        guard self.has(oneIn: 12, &random), !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil
         else { return }
         self.inspects = true
         self.turnOnInspection()
-        self.hasCeilings = Bool.random(using: &random)
+        self.hasCeilings = Bool.random(using: &random) || self.isTogether
         guard self.hasCeilings else { return }
         self.shape = self.shape.withCeilings
-        // These ceilings hold a connection back for longer than the workload's locks last, so no acknowledgement would count.
-        self.shareMembers = 0
+        // These ceilings hold a connection back for longer than the workload's locks last, so few acknowledgements would count.
+        if !self.isTogether { self.shareMembers = 0 }
     }
 
     /// One in twelve of the other seeds that could inspect themselves has a greedy tenant.

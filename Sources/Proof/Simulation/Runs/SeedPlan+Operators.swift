@@ -5,7 +5,9 @@ extension SeedPlan {
     /// replicas.
     mutating func drawBalancer(_ tree: RandomTree) {
         var random = tree.generator
-        guard self.shape.brokers.count > 3, self.reassignmentPause == nil, Bool.random(using: &random) else { return }
+        guard self.shape.brokers.count > 3, self.reassignmentPause == nil,
+            Bool.random(using: &random) || self.isTogether
+        else { return }
         self.balancerPause = .milliseconds(Int64.random(in: 100...2000, using: &random))
         let settings = [
             ("mode", BalancingWorkload.modes), ("bytes.per.second", ["20000", "52428800"]),
@@ -42,7 +44,7 @@ extension SeedPlan {
     mutating func drawVoters(_ tree: RandomTree) {
         var random = tree.generator
         let controllers = self.shape.controllers.map(\.id)
-        guard controllers.count > 1, Int.random(in: 0..<4, using: &random) == 0 else { return }
+        guard !self.isTogether, controllers.count > 1, Int.random(in: 0..<4, using: &random) == 0 else { return }
         let initial = controllers.shuffled(using: &random).prefix(Int.random(in: 1...controllers.count, using: &random))
         self.shape.voterPlan = VoterPlan(
             initialVoters: Int.random(in: 0..<4, using: &random) == 0 ? nil : initial.sorted(),

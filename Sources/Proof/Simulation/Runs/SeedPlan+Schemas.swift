@@ -4,7 +4,7 @@ extension SeedPlan {
     /// One seed of eight with local topics has a schema registry. All its nodes come back.
     mutating func drawSchemas(_ tree: RandomTree) {
         var random = tree.generator
-        guard Int.random(in: 0..<8, using: &random) == 0, !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil,
+        guard self.has(oneIn: 8, &random), !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil,
             self.obstaclePause == nil
         else { return }
         self.takeTime()

@@ -4,7 +4,7 @@ extension SeedPlan {
     /// One seed of five has a share group that reads all topics.
     mutating func drawShares(_ tree: RandomTree) {
         var random = tree.generator
-        guard Int.random(in: 0..<5, using: &random) == 0 else { return }
+        guard self.has(oneIn: 5, &random) else { return }
         self.takeTime()
         self.shareMembers = Int.random(in: 1...4, using: &random)
         let replication = min(3, self.shape.brokers.count)

@@ -9,6 +9,7 @@ extension SeedPlan {
         guard Int.random(in: 0..<3, using: &random) == 0 || self.storageOperator != nil else { return }
         var kinds = [[TopicKind.tiered], [.cloud], [.local, .tiered, .cloud]][Int.random(in: 0..<3, using: &random)]
         if self.storageOperator == .switches, kinds == [.cloud] { kinds = [.tiered] }
+        if self.isTogether { kinds = [.local, .tiered, .cloud] }
         // Tiered topics could need an election by the operator.
         if self.storageOperator == .olderSharedStore { kinds = [.cloud] }
         // A collector that was down during the deletion of a topic keeps its objects for this time.
@@ -27,7 +28,13 @@ extension SeedPlan {
         func place(_ settings: inout [String: String]) {
             kinds[Int.random(in: kinds.indices, using: &random)].configure(&settings, &random)
         }
-        for index in self.topics.indices { place(&self.topics[index].settings) }
+        for index in self.topics.indices {
+            if self.isTogether {
+                kinds[index].configure(&self.topics[index].settings, &random)
+            } else {
+                place(&self.topics[index].settings)
+            }
+        }
         if !self.compactedTopics.isEmpty { place(&self.compactedTopics[0].settings) }
         if var topic = self.expiringTopic {
             place(&topic.settings)

@@ -5,10 +5,12 @@ import KafkaClient
 /// The plan of a seed: cluster, topics, clients and faults. It is data, so parts of it can be removed to shrink a
 /// failure.
 ///
-/// Each seed uses another selection of features (swarm testing), because a simulation with all features would test none
-/// of them thoroughly.
+/// Most seeds use a selection of features (swarm testing), because a simulation with all features tests none of them
+/// thoroughly. A few have them together.
 package struct SeedPlan: Sendable {
     package let seed: UInt64
+    /// Whether it has all features that can meet in one cluster, and the operators that do not work against each other.
+    package let isTogether: Bool
     package var shape: ClusterShape
     package var conditions: WorldConditions
     package var topics: [WorkloadTopic]
@@ -76,9 +78,12 @@ package struct SeedPlan: Sendable {
         self.seed = seed
         self.events = events
         var random = RandomTree(seed: seed).branch("scenario").generator
-        let storageOperator = StorageOperator.draw(RandomTree(seed: seed).branch("storage operator"))
+        let isTogether = Self.isTogether(seed)
+        self.isTogether = isTogether
+        let storageOperator =
+            isTogether ? .switches : StorageOperator.draw(RandomTree(seed: seed).branch("storage operator"))
         self.storageOperator = storageOperator
-        self.shape = Self.shape(&random, hasOneBroker: storageOperator == .olderStore)
+        self.shape = Self.shape(&random, hasOneBroker: storageOperator == .olderStore, isTogether: isTogether)
         self.conditions = WorldConditions(RandomTree(seed: seed).branch("habits"))
         self.topics = []
         self.dead = []
@@ -100,18 +105,18 @@ package struct SeedPlan: Sendable {
         self.writerRestartPause = Int.random(in: 0..<3, using: &random) == 0 ? .milliseconds(2000) : nil
         self.readers = Int.random(in: 0...3, using: &random)
         self.adminPause =
-            Bool.random(using: &random) ? .milliseconds(Int64.random(in: 20...1000, using: &random)) : nil
+            Bool.random(using: &random) || isTogether ? .milliseconds(Int64.random(in: 20...1000, using: &random)) : nil
         self.topics = self.topics(&random)
         self.dead = self.dead(&random)
         self.drawZones(RandomTree(seed: seed).branch("zones"))
         var authorizer = RandomTree(seed: seed).branch("authorizer").generator
-        self.shape.isSecured = Bool.random(using: &authorizer)
+        self.shape.isSecured = Bool.random(using: &authorizer) || isTogether
         if self.shape.isSecured { self.accessPause = .milliseconds(Int64.random(in: 100...1000, using: &authorizer)) }
         self.drawCoordinators(RandomTree(seed: seed).branch("coordinators"))
         self.drawVoters(RandomTree(seed: seed).branch("voters"))
         self.drawGroupProtocol(RandomTree(seed: seed).branch("group protocol"))
         var reassignments = RandomTree(seed: seed).branch("reassignments").generator
-        if self.shape.brokers.count > 1, Int.random(in: 0..<4, using: &reassignments) == 0 {
+        if !isTogether, self.shape.brokers.count > 1, Int.random(in: 0..<4, using: &reassignments) == 0 {
             self.reassignmentPause = .milliseconds(Int64.random(in: 20...500, using: &reassignments))
         }
         self.drawBalancer(RandomTree(seed: seed).branch("balancer"))
@@ -133,15 +138,19 @@ package struct SeedPlan: Sendable {
         self.drawSchemas(RandomTree(seed: seed).branch("schemas"))
         self.drawFailover(RandomTree(seed: seed).branch("failover"))
         self.drawMirror(RandomTree(seed: seed).branch("mirror"))
+        self.drawTogether(RandomTree(seed: seed).branch("together"))
     }
 
     // MARK: - The cluster
 
-    private static func shape(_ random: inout SeededRandom, hasOneBroker: Bool) -> ClusterShape {
+    private static func shape(_ random: inout SeededRandom, hasOneBroker: Bool, isTogether: Bool) -> ClusterShape {
         let zones = Int.random(in: 1...3, using: &random)
         var shape: ClusterShape
         switch Int.random(in: 0..<20, using: &random) {
         case _ where hasOneBroker: shape = Self.split(controllers: 1, brokers: 1, zones: 1)
+        // The balancer needs a broker to spare.
+        case ..<10 where isTogether: shape = .combined(4, zones: zones)
+        case _ where isTogether: shape = Self.split(controllers: 1, brokers: 4, zones: zones)
         case 0: shape = .combined(1, zones: 1)
         case 1: shape = .combined(2, zones: zones)
         case 2..<10: shape = .combined(3, zones: zones)
@@ -240,12 +249,12 @@ package struct SeedPlan: Sendable {
     /// One seed of three has consumer groups, and one of three has transactions.
     private mutating func drawCoordinators(_ tree: RandomTree) {
         var random = tree.generator
-        if Int.random(in: 0..<3, using: &random) == 0 {
+        if self.has(oneIn: 3, &random) {
             self.groupMembers = (0..<Int.random(in: 1...2, using: &random)).map { _ in
                 Int.random(in: 1...4, using: &random)
             }
         }
-        if Int.random(in: 0..<3, using: &random) == 0 {
+        if self.has(oneIn: 3, &random) {
             self.transactionalClients = Int.random(in: 1...3, using: &random)
         }
         guard !self.groupMembers.isEmpty || self.transactionalClients > 0 else { return }
@@ -337,7 +346,7 @@ package struct SeedPlan: Sendable {
         let disciplines: [WorkloadTopic.Discipline] = [
             .idempotent, .idempotent, .idempotent, .plain(.all), .plain(.leader), .plain(.none),
         ]
-        return (0..<Int.random(in: 1...3, using: &random)).map { index in
+        return (0..<max(Int.random(in: 1...3, using: &random), self.isTogether ? 3 : 1)).map { index in
             var settings: [String: String] = [:]
             if Int.random(in: 0..<4, using: &random) == 0 { settings["flush.messages"] = "1" }
             if Int.random(in: 0..<4, using: &random) == 0 { settings["internal.segment.bytes"] = "3000" }

@@ -128,8 +128,10 @@ package final class SimulationRun {
         self.workloads += [disks, moves]
     }
 
-    /// The names of the workloads.
-    package var workloadNames: Set<String> { Set(self.workloads.map(\.name) + self.storageKinds) }
+    /// The names by which the seed is selected. One with the features together does not stand for a seed of any of them.
+    package var workloadNames: Set<String> {
+        self.scenario.isTogether ? [SeedPlan.togetherName] : Set(self.workloads.map(\.name) + self.storageKinds)
+    }
 
     /// Runs the simulation to its end.
     package func run() -> Outcome {
@@ -217,7 +219,12 @@ package final class SimulationRun {
                 next = self.world.eventCount + 50
             }
             guard self.world.now < end else {
-                self.watch.report(Violation(.convergence, "\(complaint()) after \(limit.milliseconds) ms"))
+                if let node = self.missingNode {
+                    let reason = node.startFailure.map { "\($0)" } ?? "it has ended by itself"
+                    self.watch.report(Violation(.startsAgain, "node \(node.id) does not run: \(reason)"))
+                } else {
+                    self.watch.report(Violation(.convergence, "\(complaint()) after \(limit.milliseconds) ms"))
+                }
                 return false
             }
             guard self.step() else { return false }
@@ -243,8 +250,13 @@ package final class SimulationRun {
         // A job keeps the delay of the slow disk that it was submitted to.
         let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
         return self.expect(within: Self.healingMax + backlog, rest.complaint() ?? self.unfinished) {
-            self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil
+            self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }
+    }
+
+    /// A node that must come back, and does not run.
+    private var missingNode: SimulatedNode? {
+        self.cluster.nodes.first { !$0.isRunning && !self.scenario.dead.contains($0.id) }
     }
 
     /// Describes the pending work of the first workload that is not quiet.

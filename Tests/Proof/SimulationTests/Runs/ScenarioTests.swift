@@ -1,9 +1,27 @@
+import ApusCore
 import Configuration
 import Simulation
 import TestSupport
 import Testing
 
 struct ScenarioTests {
+    @Test("No other draw takes a feature from a seed that has them together")
+    func together() {
+        for seed in stride(from: UInt64(250), through: scaled(1000, thorough: 25_000), by: 250) {
+            let plan = SeedPlan(seed: seed)
+            let features = [
+                plan.isTogether, plan.shape.isSecured, plan.isMirrored, plan.hasSchemas, plan.inspects,
+                plan.hasCeilings,
+                plan.shareMembers > 0, plan.transactionalClients > 0, !plan.groupMembers.isEmpty,
+                plan.topics.contains { $0.settings["apus.storage"] == "cloud" },
+                plan.topics.contains { $0.settings["remote.storage.enable"] == "true" },
+            ]
+            #expect(features.allSatisfy(\.self), "seed \(seed)")
+            let operators = [plan.adminPause, plan.accessPause, plan.balancerPause, plan.switchPause]
+            #expect(!operators.contains(nil), "seed \(seed)")
+        }
+    }
+
     @Test("No seed has a configuration that a node warns of")
     func noWarnings() throws {
         for seed in UInt64(1)...scaled(4, thorough: 60) {

@@ -215,6 +215,7 @@ extension SeedPlan {
     /// A plan without clients and faults. Scripts decide when leaders move, so the early failover is off unless they set it.
     fileprivate init(scripted shape: ClusterShape, seed: UInt64) {
         self.seed = seed
+        self.isTogether = false
         self.shape = shape.with(ClusterShape.silenceKey, shape.properties[ClusterShape.silenceKey] ?? "0")
         self.conditions = WorldConditions()
         self.topics = []

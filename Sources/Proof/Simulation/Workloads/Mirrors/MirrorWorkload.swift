@@ -83,7 +83,12 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
 
     private func operate() async throws {
         let failsOver = Int.random(in: 0..<3, using: &self.random) == 0
-        let creation = #"{"name":"old","source":"source.properties","storage":"\#(self.standby.storage.rawValue)"}"#
+        // `ThroughputWorkload` accounts for every byte that is read from its topic.
+        let creation = JSONValue.object([
+            "name": .string("old"), "source": .string("source.properties"),
+            "storage": .string(self.standby.storage.rawValue),
+            "exclude": .array([.string(ThroughputWorkload.topicName)]),
+        ]).text
         while self.link == nil { try await self.call("POST", "/mirrors", creation) }
         while !self.isWinding, self.link?.state != .ended {
             try await self.target.cluster.sleep(for: .milliseconds(Int64.random(in: 1...1000, using: &self.random)))

@@ -25,6 +25,8 @@ package final class ThroughputWorkload: Workload {
     /// The directions that have not been near the ceiling since the end of the faults.
     private var unsteady = Set(Direction.allCases)
 
+    static let topicName = "billed"
+
     package convenience init(_ context: WorkloadContext) {
         self.init(context, replicationFactor: min(3, context.cluster.shape.brokers.count))
     }
@@ -33,7 +35,7 @@ package final class ThroughputWorkload: Workload {
         let client = context.makeClient("busy")
         self.context = context
         self.topic = WorkloadTopic(
-            name: "billed", partitionCount: Int32(min(3, context.cluster.shape.brokers.count)),
+            name: Self.topicName, partitionCount: Int32(min(3, context.cluster.shape.brokers.count)),
             replicationFactor: Int16(replicationFactor), discipline: .idempotent)
         self.making = TopicMaking(client, topics: [self.topic])
         self.clients = self.topic.partitions.flatMap { partition in
