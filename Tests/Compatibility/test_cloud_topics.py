@@ -1,10 +1,8 @@
 """Cloud topics with real clients: brokers die, lose their disks, join and leave, and no record is lost or reordered."""
 
 import contextlib
-import logging
 import shutil
 import subprocess
-import threading
 
 import pytest
 from cluster import PATIENCE, Cluster, create_topic, free_port, paused, wait_until
@@ -13,6 +11,7 @@ from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 from nodes import add_broker
 from records import read_texts
+from writer import Writer
 
 PARTITIONS = 12
 
@@ -60,62 +59,13 @@ def read(cluster):
     return list(read_texts(cluster, "orders", partitions=PARTITIONS, ignores_errors=True).values())
 
 
-class Writer(threading.Thread):
-    """An idempotent producer that writes ascending numbers to all partitions until it is finished."""
-
-    def __init__(self, cluster):
-        super().__init__(daemon=True)
-        self.has_overtaken = False
-        log = logging.getLogger(self.name)
-        log.setLevel(logging.DEBUG)
-        log.addFilter(self.logged)
-        self.producer = Producer({"bootstrap.servers": cluster.plain, "enable.idempotence": True, "debug": "eos",
-                                  "retry.backoff.max.ms": 100, "reconnect.backoff.max.ms": 200}, logger=log)
-        self.acknowledged, self.errors = [[] for _ in range(PARTITIONS)], []
-        self.finishing = threading.Event()
-        self.start()
-
-    def run(self):
-        number = 0
-        while not self.finishing.wait(0.01):
-            for index in range(PARTITIONS if len(self.producer) < 1000 else 0):
-                number += 1
-                self.producer.produce("orders", str(number), partition=index, on_delivery=self.delivered)
-            self.producer.poll(0)
-
-    def delivered(self, error, message):
-        if error:
-            self.errors.append(error)
-        else:
-            self.acknowledged[message.partition()].append(message.value().decode())
-
-    def logged(self, record):
-        """Notes that librdkafka has sent a batch to a new leader before the old one had refused its predecessor."""
-        text = record.getMessage()
-        if "skipped sequence numbers" in text and "NOT_LEADER_FOR_PARTITION" in text:
-            self.has_overtaken = True
-        return False
-
-    def without_own_repeats(self, partitions):
-        """After that, it raises its epoch and sends all unacknowledged records as new ones."""
-        return [list(dict.fromkeys(values)) for values in partitions] if self.has_overtaken else partitions
-
-    def await_progress(self):
-        """Waits until every partition has acknowledged a record that was not sent yet."""
-        wanted = [len(values) + len(self.producer) // PARTITIONS + 3 for values in self.acknowledged]
-        wait_until(lambda: all(len(values) >= count for values, count in zip(self.acknowledged, wanted, strict=True)),
-                   20, "all partitions acknowledge records")
-
-    def finish(self):
-        self.finishing.set()
-        self.join()
-        assert (self.producer.flush(20 * PATIENCE), self.errors) == (0, [])
-        return self.acknowledged
+def start_writer(cluster):
+    return Writer(cluster.settings(), "orders", PARTITIONS)
 
 
 def test_records_survive_kills_and_the_loss_of_all_disks(cloud):
     await_shares(cloud, 0, 1, 2)
-    writer = Writer(cloud)
+    writer = start_writer(cloud)
     writer.await_progress()
     cloud.kill(2)
     writer.await_progress()
@@ -134,14 +84,14 @@ def test_records_survive_kills_and_the_loss_of_all_disks(cloud):
 
 def test_brokers_that_start_with_an_older_store_keep_every_record(cloud, tmp_path):
     await_shares(cloud, 0, 1, 2)
-    first = Writer(cloud)
+    first = start_writer(cloud)
     first.await_progress()
     first.finish()
     with contextlib.ExitStack() as frozen:
         for process in cloud.processes.values():
             frozen.enter_context(paused(process))
         copy = shutil.copytree(cloud.store, tmp_path / "copy")
-    second = Writer(cloud)
+    second = start_writer(cloud)
     second.await_progress()
     expected = [old + new for old, new in zip(first.acknowledged, second.finish(), strict=True)]
     for process in cloud.processes.values():
@@ -180,7 +130,7 @@ def test_a_transaction_continues_at_the_next_owners(cloud):
 def test_a_paused_owner_and_a_decommissioned_one_lose_nothing(cloud):
     add_broker(cloud)
     await_shares(cloud, 0, 1, 2, 3)
-    writer = Writer(cloud)
+    writer = start_writer(cloud)
     writer.await_progress()
     with paused(cloud.processes[3]):
         await_shares(cloud, 0, 1, 2)
@@ -196,7 +146,7 @@ def test_a_paused_owner_and_a_decommissioned_one_lose_nothing(cloud):
 def test_writes_wait_while_the_store_is_gone_and_local_topics_work(cloud):
     settings = {"bootstrap.servers": cloud.plain}
     create_topic(AdminClient(settings), NewTopic("local", 1, 3, config={"apus.storage": "local"}))
-    writer = Writer(cloud)
+    writer = start_writer(cloud)
     writer.await_progress()
     away = cloud.store.rename(cloud.store.with_name("away"))
     producer, outcomes = Producer({**settings, "acks": 1, "retries": 0, "request.timeout.ms": 1000}), {}
