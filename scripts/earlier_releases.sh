@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Builds the program of each earlier release from the history of this repository, as .local/releases/VERSION/apus, and
+# installs the libraries that it needs. A program that is there and starts is not built again. Tests/Upgrades runs them.
+set -euo pipefail
+CDPATH='' cd "$(dirname "$0")/.."
+
+releases=(
+    0.1.0=ed7006d37e3db272e8a43f4bd8cb42c43a99954a
+    0.2.0=370c8d79748fa25c4e1daccc5f7b8cac51933dc7
+)
+# The earlier manifests lack `shortBuild` of Package.swift. A newer compiler may have warnings, which they treat as errors.
+compiler=(-whole-module-optimization -disable-batch-mode -no-emit-module-separately-wmo -num-threads 1
+    -Xfrontend -enable-single-module-llvm-emission -no-warnings-as-errors)
+options=(--product apus --disable-index-store -debug-info-format none)
+for flag in "${compiler[@]}"; do
+    options+=(-Xswiftc "$flag")
+done
+
+fail() {
+    echo "earlier releases: $*" >&2
+    exit 1
+}
+
+require_commit() { # require_commit VERSION COMMIT
+    git cat-file -e "$2^{commit}" 2>/dev/null && return
+    if [ "$(git rev-parse --is-shallow-repository 2>/dev/null)" = true ]; then
+        fail "this clone is shallow and lacks the commit of $1; run \`git fetch --unshallow\`"
+    fi
+    fail "$1 is built from the commit $2; run this in a clone of the repository that has it"
+}
+
+build() { # build VERSION COMMIT
+    local tree=.local/releases/$1/build
+    echo "earlier releases: building $1"
+    trap 'rm -rf .local/releases/*/build' EXIT
+    rm -rf "$tree"
+    mkdir -p "$tree"
+    git archive "$2" | tar -x -C "$tree"
+    # Today's setup installs the libraries of the manifest beside it. That of 0.1.0 would also install the tools of its tests.
+    cp scripts/setup.sh "$tree/scripts/setup.sh"
+    "$tree/scripts/setup.sh" --build
+    "${SWIFT:-swift}" build --package-path "$tree" "${options[@]}"
+    mv "$tree/.build/debug/apus" ".local/releases/$1/apus"
+    rm -rf "$tree"
+}
+
+for release in "${releases[@]}"; do
+    version=${release%=*}
+    commit=${release#*=}
+    if ! ".local/releases/$version/apus" --version &>/dev/null; then
+        require_commit "$version" "$commit"
+        build "$version" "$commit"
+    fi
+done
