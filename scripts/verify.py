@@ -83,6 +83,7 @@ def parts(sources: str) -> dict[str, Part]:
             f"from-{Path(group[0]).stem}": f"{clients} --rest -k '{' or '.join(group)}'" for group in groups},
             needs=("setup-verify", "release")),
         "proxy": Part({"all": f"{clients} --proxy"}, needs=("setup-verify", "release")),
+        "upgrades": Part({"all": f"APUS={PROGRAM} scripts/upgrades.sh"}, needs=("setup", "release")),
         "chaos": chaos(scenarios, ""),
         "chaos-secured": chaos(scenarios, "--secured"),
         "chaos-tiered": chaos(with_store, "--storage tiered"),

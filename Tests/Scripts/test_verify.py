@@ -98,6 +98,12 @@ def test_seeds_run_again_whatever_the_simulator_has_recorded(repository):
     assert [verify(repository, "seeds", *options) for options in ([], [], ["--again"])] == [(0, "ssss"), (0, ""), (0, "ssss")]
 
 
+def test_upgrades_lead_to_the_release_build(repository):
+    repository.write("Makefile", "setup release:\n")
+    repository.stand_in("scripts/upgrades.sh", 'printf "$APUS" >>.build/ran')
+    assert verify(repository, "upgrades") == (0, ".build/release/apus")
+
+
 def test_nothing_passes_after_a_failed_build_or_with_a_wrong_name(repository):
     assert verify(repository, "chaos", "chaoss") == (2, "")
     repository.write(".build/broken", "")
