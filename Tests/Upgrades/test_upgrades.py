@@ -24,6 +24,7 @@ SMALL = ["internal.segment.bytes=2048"]
 COMPACTED = [*SMALL, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01"]
 TIERED = ["remote.storage.enable=true", "local.retention.ms=1000", "file.delete.delay.ms=1000"]
 CLOUD = [*SMALL, "apus.storage=cloud"]
+SWITCH_OFF = "configs set --topic app-switched remote.storage.enable=false remote.log.delete.on.disable=true"
 # The configs of the topics under load. Their names begin with "app-", which the ACLs allow.
 LOCAL_TOPICS = {"app-local": SMALL, "app-compacted": COMPACTED, "app-copy": SMALL}
 STORE_TOPICS = {
@@ -168,6 +169,8 @@ def administer_under(cluster, load, program):
             restart(cluster, load, node, cluster.leave)
             return None
         topic = administer(cluster, program)
+        if has_service(cluster) and program == cluster.new:
+            assert "runs Apus 0.2" in cluster.shell(program).run(SWITCH_OFF, code=1).stderr
         return cluster.controller() == (node, epoch) and topic
 
     return wait_until(attempt, 60, f"a node with {program} stays the active controller")
@@ -281,8 +284,7 @@ def test_clients_lose_nothing_and_the_new_features_work_afterwards(cluster):
         switch_on(cluster, load)
 
         if has_service(cluster):
-            cluster.shell(cluster.new).run(
-                "configs set --topic app-switched remote.storage.enable=false remote.log.delete.on.disable=true")
+            cluster.shell(cluster.new).run(SWITCH_OFF)
         else:
             shown = use_service(cluster, cluster.new)
             use_store(cluster)
