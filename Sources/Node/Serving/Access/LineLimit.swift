@@ -34,12 +34,23 @@ package final class LineLimit: Sendable {
             return second.suppressed
         }
     }
+
+    /// Whether a new limit could take its place. A number of omitted lines waits an hour for a line to carry it.
+    fileprivate func isIdle(now: Instant) -> Bool {
+        self.second.withLock { now >= $0.start + .seconds($0.suppressed == 0 ? 1 : 3600) }
+    }
 }
 
 /// A `LineLimit` for each account, so that no account hides the lines of another.
 package final class AccountLineLimits: Sendable {
-    /// The accounts beyond `accountsMax` share the limit of nil.
-    private let limits = Mutex<[Account?: LineLimit]>([:])
+    private struct State {
+        /// The accounts beyond `accountsMax` share the limit of nil.
+        var limits: [Account?: LineLimit] = [:]
+        /// Idle limits are searched at most once a second.
+        var nextSearch = Instant(nanoseconds: 0)
+    }
+
+    private let state = Mutex(State())
 
     private static let accountsMax = 1000
 
@@ -47,13 +58,16 @@ package final class AccountLineLimits: Sendable {
 
     /// Like `LineLimit.admit`.
     package func admit(_ account: Account, now: Instant) -> Int? {
-        let limit = self.limits.withLock { limits in
-            let key = limits[account] != nil || limits.count < Self.accountsMax ? account : nil
-            let limit = limits[key] ?? LineLimit()
-            limits[key] = limit
-            return limit
+        self.state.withLock { state in
+            if state.limits.count >= Self.accountsMax, now >= state.nextSearch {
+                state.limits = state.limits.filter { !$0.value.isIdle(now: now) }
+                state.nextSearch = now + .seconds(1)
+            }
+            let key = state.limits[account] != nil || state.limits.count < Self.accountsMax ? account : nil
+            let limit = state.limits[key] ?? LineLimit()
+            state.limits[key] = limit
+            return limit.admit(now: now)
         }
-        return limit.admit(now: now)
     }
 }
 
