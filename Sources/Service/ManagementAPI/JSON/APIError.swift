@@ -54,6 +54,7 @@ package struct APIError: Error, Equatable, Sendable {
             case .messageTooLarge, .recordListTooLarge: (413, 413)
             case .throttlingQuotaExceeded: (429, 429)
             case .unknownServerError: (500, 50002)
+            case .brokerNotAvailable: (503, 50301)
             case .corruptMessage: (400, 40002)
             default: error.isRetriable ? (503, 50301) : (400, 40002)
             }

@@ -1,0 +1,12 @@
+import ApusCore
+import ManagementAPI
+import Testing
+
+struct APIErrorTests {
+    @Test(
+        "A state that passes by itself does not blame the request",
+        arguments: [.brokerNotAvailable, .leaderNotAvailable, .notLeaderOrFollower] as [ErrorCode])
+    func passingStates(code: ErrorCode) {
+        #expect(APIError(code, "").status == 503)
+    }
+}
