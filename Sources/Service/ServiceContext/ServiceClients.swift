@@ -26,6 +26,8 @@ package final class ServiceClients: NodeComponent {
     /// An idle client keeps a connection to each broker that it has used.
     private static let idleCountMax = 64
     private static let idleMax = Interval.seconds(30)
+    /// A client never forgets a topic, so one that is always in use would collect all that have ever existed.
+    private static let trackedCountMax = 1000
 
     package init(on loop: ServiceLoop, configuration: BrokerConfiguration, peers: PeerAccess) {
         self.runtime = ClientRuntime(sharing: loop.network)
@@ -64,7 +66,7 @@ package final class ServiceClients: NodeComponent {
 
     private func takeBack(_ client: ClusterClient, of caller: CallerKey) {
         // A request that was given up would delay those of the next borrower.
-        guard client.isAtRest else { return client.close() }
+        guard client.isAtRest, client.trackedCount <= Self.trackedCountMax else { return client.close() }
         let entry = Idle(caller: caller, client: client, since: self.loop.now)
         let oldest = self.idle.withLock { idle in
             idle.append(entry)

@@ -100,6 +100,9 @@ package final class ClusterClient: @unchecked Sendable {
     /// The number of request bytes that were not written to the sockets of brokers yet.
     var unsentBytes: Int { self.channels.values.reduce(0) { $0 + $1.channel.unsentBytes } }
 
+    /// The number of topics that each refresh of the metadata asks for. Only on the loop.
+    package var trackedCount: Int { self.tracked.count }
+
     /// Whether the client is open, no request waits for its response, and it does not try to reach a broker.
     package var isAtRest: Bool {
         !self.isClosed && self.anyBrokerChannel?.isAtRest != false

@@ -81,6 +81,14 @@ final class SourceLine {
             )
             return topic
         }
+        if max(self.names.count, self.ids.count) > 2 * self.copies.count { self.forgetRemovedTopics() }
         return request
+    }
+
+    /// Only after a request, because the one that takes a partition out of the session needs the id of its topic.
+    private func forgetRemovedTopics() {
+        let topics = Set(self.copies.keys.lazy.map(\.topic))
+        self.ids = self.ids.filter { topics.contains($0.key) }
+        self.names = self.names.filter { self.ids[$0.value] == $0.key }
     }
 }
