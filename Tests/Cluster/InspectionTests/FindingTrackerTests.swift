@@ -32,6 +32,22 @@ struct FindingTrackerTests {
         #expect(output == expected)
     }
 
+    @Test("begin after the end of the last one if the same problem returns, and so have their own id")
+    func returning() {
+        var seen = Observation(check: "broker", subject: "s", severity: .critical, value: "", cause: "", remedy: "")
+        seen.since = 5
+        var tracker = FindingTracker()
+        var open: [FindingKey: Finding] = [:]
+        var fired: [Finding] = []
+        for (minute, observations) in [[seen], [], [], [], [seen]].enumerated() {
+            let now = Timestamp(Int64(minute + 1) * 60_000)
+            guard let changed = tracker.take(CheckResults(observations), open: open, at: now).first else { continue }
+            open[changed.key] = changed.resolvedAt == nil ? changed : nil
+            if changed.resolvedAt == nil { fired.append(changed) }
+        }
+        #expect(fired.map(\.since) == [5, 120_001])
+    }
+
     @Test("are pending before they fire, and recovering before they are resolved")
     func between() {
         let seen = Observation(

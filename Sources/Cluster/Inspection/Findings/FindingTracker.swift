@@ -21,13 +21,19 @@ package struct FindingTracker: Sendable {
         var milder = 0
         /// The first inspection that no longer saw the problem.
         var endedAt: Timestamp?
+        /// Whether its check says when the problem began.
+        var isBackdated = false
     }
 
     private var traces: [FindingKey: Trace] = [:]
+    /// When backdated findings were resolved. If one returns, it begins later, because its beginning is part of its id.
+    private var ends: [FindingKey: Timestamp] = [:]
 
     package static let cleanInspections = 3
     /// Pending problems go to other brokers with the state of the inspector.
     private static let pendingMax = 100
+
+    private static let endAgeMax: Int64 = 86_400_000
 
     package init() {}
 
@@ -59,6 +65,7 @@ package struct FindingTracker: Sendable {
         self.traces = self.traces.filter { key, trace in
             observed[key] != nil || open[key] != nil || trace.seen.map(results.isBlind) == true
         }
+        self.ends = self.ends.filter { now - $0.value < Self.endAgeMax }
         var changed: [Finding] = []
         for (key, seen) in observed {
             if let finding = self.observe(seen, key, open[key], in: results, at: now) { changed.append(finding) }
@@ -75,6 +82,7 @@ package struct FindingTracker: Sendable {
             guard trace.milder >= Self.cleanInspections else { continue }
             var resolved = finding
             resolved.resolvedAt = max(finding.since, endedAt)
+            if trace.isBackdated { self.ends[key] = resolved.resolvedAt }
             changed.append(resolved)
         }
         return changed.sorted { $0.key < $1.key }
@@ -86,8 +94,10 @@ package struct FindingTracker: Sendable {
         let earlier = self.traces[key].flatMap { $0.seen == nil ? nil : $0 }
         var trace = earlier ?? Trace(since: now)
         trace.seen = seen
-        trace.since = min(trace.since, seen.since ?? now)
-        trace.criticalSince = seen.severity == .critical ? min(trace.criticalSince ?? now, seen.since ?? now) : nil
+        trace.isBackdated = seen.since != nil
+        let began = seen.since.map { since in self.ends[key].map { max(since, $0 + 1) } ?? since } ?? now
+        trace.since = min(trace.since, began)
+        trace.criticalSince = seen.severity == .critical ? min(trace.criticalSince ?? now, began) : nil
         trace.milder = open.map { seen.severity < $0.severity } == true ? trace.milder + (results.isExtra ? 0 : 1) : 0
         self.traces[key] = trace
         // Inspections are not exactly one interval apart, which must not cost a whole interval.
