@@ -40,9 +40,10 @@ extension GroupCoordinator {
             }
             round.position += 1
         }
-        self.cleanup.stop(
-            round.position < self.groups.positionRange.upperBound ? round : nil, hasTombstones: !turn.records.isEmpty)
-        if self.topics.hasGrown { self.forgetUnusedTopics() }
+        let isComplete = round.position >= self.groups.positionRange.upperBound
+        self.cleanup.stop(isComplete ? nil : round, hasTombstones: !turn.records.isEmpty)
+        // Offsets whose tombstones are not applied yet would keep their topics.
+        if isComplete, turn.records.isEmpty, self.topics.hasGrown { self.forgetUnusedTopics() }
     }
 
     /// The number of topic names and ids in memory.
@@ -51,8 +52,12 @@ extension GroupCoordinator {
     private mutating func forgetUnusedTopics() {
         var names: Set<TopicNames.Number> = []
         var ids: Set<TopicNames.IDNumber> = []
+        var last: (name: TopicNames.Number, id: TopicNames.IDNumber)?
         for position in self.groups.positionRange {
             self.groups[position: position]?.offsets.visit { name, offset in
+                // The offsets of a topic follow each other, and there may be millions.
+                if let last, last == (name, offset.topicID) { return }
+                last = (name, offset.topicID)
                 names.insert(name)
                 ids.insert(offset.topicID)
             }

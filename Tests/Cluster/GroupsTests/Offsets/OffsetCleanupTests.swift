@@ -29,16 +29,8 @@ struct OffsetCleanupTests {
     func unusedTopics() throws {
         let harness = Harness()
         for round in 0..<10 {
-            var request = Harness.commitRequest("passing", [0: 1])
-            request.topics = (0..<300).map { index in
-                var topic = request.topics[0]
-                topic.name = "passing-\(round)-\(index)"
-                return topic
-            }
-            _ = try harness.ask(.commitOffsets(request), version: 9)
             #expect(try harness.commit("lasting", [PartitionIndex(Int32(round)): 7]) == [.noError])
-            #expect(try harness.delete("passing") == .noError)
-            harness.advance(.seconds(600))
+            try harness.commitAndDelete(topicCount: 300, prefix: "round-\(round)")
             // The name of the lasting topic, and its id.
             #expect(harness.coordinator.storedTopicCount == 2)
         }

@@ -180,6 +180,15 @@ struct TransactionalOffsetTests {
         #expect(try harness.fetch("g", [0]) == [isCommit ? 10 : 1])
     }
 
+    @Test("They keep their topic when the coordinator forgets unused ones")
+    func forgottenTopics() throws {
+        let harness = Harness()
+        _ = try harness.ask(Self.request(10))
+        try harness.commitAndDelete(topicCount: 300, prefix: "passing")
+        harness.endTransaction(of: Self.producer, isCommit: true)
+        #expect(try harness.fetch("g", [0]) == [10])
+    }
+
     @Test("If the request contains a member, it must belong to the current generation of the group")
     func members() throws {
         let harness = Harness()
@@ -284,6 +293,21 @@ extension GroupHarness {
         }
         request.topics = [topic]
         return request
+    }
+
+    /// Lets a group commit offsets of new topics, deletes it, and waits for the next check of the offsets.
+    func commitAndDelete(topicCount: Int, prefix: String) throws {
+        var request = Self.commitRequest("passing", [0: 1])
+        let model = request.topics[0]
+        request.topics = (0..<topicCount).map { index in
+            var topic = model
+            topic.name = "\(prefix)-\(index)"
+            return topic
+        }
+        _ = try self.ask(.commitOffsets(request), version: 9)
+        #expect(self.coordinator.storedTopicCount > topicCount)
+        #expect(try self.delete("passing") == .noError)
+        self.advance(.seconds(600))
     }
 
     /// Commits offsets of topic `t`.
