@@ -1,7 +1,7 @@
 package import ApusCore
 
-/// What the random operator of a scenario may do. Every change is one that the manual allows while clients work, and has
-/// a command that undoes it, also if the change has failed.
+/// What the random operator of a scenario may do. Every change is one that the manual allows while clients work. One
+/// that holds clients or the cluster back has a command that undoes it, also if the change has failed.
 package struct OperatorCommands: Sendable {
     /// Arguments of `apus`, separated by spaces.
     package struct Change: Equatable, Sendable {
@@ -17,7 +17,12 @@ package struct OperatorCommands: Sendable {
 
     private let scenario: Scenario
 
+    private static let ownTopic = "passing"
+
     package init(_ scenario: Scenario) { self.scenario = scenario }
+
+    /// Whether a topic or zone of this name would be taken for an option, or for the operator's own topic.
+    static func refuses(_ name: String) -> Bool { name.hasPrefix("-") || name == Self.ownTopic }
 
     /// One change of each kind, with random arguments. A kind always has the same index.
     package func changes(using random: inout SeededRandom) -> [Change] {
@@ -52,8 +57,8 @@ package struct OperatorCommands: Sendable {
         let configs = (storage?.topicSettings ?? []).map { " --config \($0.name)=\($0.value)" }.joined()
         var changes = [
             Change(
-                "topics create --topic passing --partitions 3 --if-not-exists" + configs,
-                undo: "topics delete --topic passing --if-exists")
+                "topics create --topic \(Self.ownTopic) --partitions 3 --if-not-exists" + configs,
+                undo: "topics delete --topic \(Self.ownTopic) --if-exists")
         ]
         let local = self.scenario.topics.filter { $0.storage ?? cluster.storage == .local && !$0.isMirrored }
         if cluster.hasStore, let topic = local.randomElement(using: &random)?.name {
@@ -80,7 +85,7 @@ package struct OperatorCommands: Sendable {
 
     private var accessChanges: [Change] {
         guard self.scenario.cluster.isSecured else { return [] }
-        let entry = "--allow-principal User:guest --producer --topic passing"
+        let entry = "--allow-principal User:guest --producer --topic \(Self.ownTopic)"
         return [
             Change("users set guest --password guest-password", undo: "users delete guest --if-exists"),
             Change("acls add \(entry)", undo: "acls remove \(entry)"),

@@ -3,7 +3,7 @@ import EventLoop
 import Glibc
 import LocalCluster
 
-/// Runs the `apus` commands of `OperatorCommands` one after the other, and undoes all changes before it ends. On the run's
+/// Runs the `apus` commands of `OperatorCommands` one after the other, and undoes its changes before it ends. On the run's
 /// thread. A command may fail, because nodes do; one that undoes a change is then repeated.
 final class RandomOperator {
     private let commands: OperatorCommands
@@ -30,13 +30,21 @@ final class RandomOperator {
         self.run = run
     }
 
+    deinit {
+        if let pid = self.current?.pid {
+            kill(pid, SIGKILL)
+            waitpid(pid, nil, 0)
+        }
+        for undo in self.undos.values.sorted() { self.run.note("the operator has ended before 'apus \(undo)'") }
+    }
+
     /// Whether most commands have succeeded, and none has crashed or refused its arguments.
     var isSuccessful: Bool { !self.hasBrokenCommand && 2 * self.succeededCount > self.count }
 
     /// Returns whether the operator has ended.
     func advance() throws(ChaosError) -> Bool {
         let now = MonotonicClock.now()
-        guard self.hasCommandEnded(now: now), now >= self.nextAt else { return false }
+        guard self.hasCommandEnded(now: now), now >= self.nextAt || now >= self.end else { return false }
         let changes = self.commands.changes(using: &self.random)
         guard let kind = now < self.end ? changes.indices.randomElement(using: &self.random) : self.undos.keys.min()
         else {

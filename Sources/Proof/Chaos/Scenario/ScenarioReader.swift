@@ -54,6 +54,11 @@ package enum ScenarioReader {
         if !topics.contains(where: \.hasSchema), expectations.contains(where: { $0.figure == .schemasLost }) {
             throw root.conflict("it needs a topic with a schema")
         }
+        if faults.contains(where: { $0.kind.word == "operator" }),
+            let name = (topics.map(\.name) + cluster.zones).first(where: OperatorCommands.refuses)
+        {
+            throw root.conflict("the commands of its operator cannot work with the name '\(name)'; choose another")
+        }
         for fault in faults where fault.at > workload.duration {
             throw ScenarioError(
                 .conflict, file: file, line: fault.line, "the fault begins after the workload's duration has passed")

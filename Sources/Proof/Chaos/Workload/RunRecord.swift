@@ -21,8 +21,8 @@ final class RunRecord: Sendable {
         var shared: [Int: RangeSet<Int64>] = [:]
         /// The id of the newest schema of each topic that has one.
         var schemaIDs: [String: Int32] = [:]
-        /// The texts of the acknowledged schemas by id, until all brokers have shown them at the end.
-        var unconfirmedSchemas: [Int32: String] = [:]
+        /// The acknowledged schemas, until all brokers have shown them at the end.
+        var unconfirmedSchemas: Set<WorkloadSchemas.Registered> = []
         /// Batches that were not stored, by partition and reason.
         var failures: [String: Int] = [:]
         var notes: [Note] = []

@@ -140,8 +140,13 @@ final class WorkloadClients {
         for member in self.shareMembers { member.start() }
         let topics = self.scenario.topics.filter(\.hasSchema).map(\.name)
         guard !topics.isEmpty else { return }
+        // A scenario may decommission brokers that are not controllers.
+        let leaving = self.scenario.faults.filter { $0.kind == .decommission }
+            .flatMap { $0.target.nodes(in: NodeSelector.View(nodes: self.scenario.cluster.nodes)) }
+        let brokers = self.scenario.cluster.brokers.filter { !leaving.contains($0.id) }.map { NodeID(Int32($0.id)) }
         let schemas = WorkloadSchemas(
-            topics: topics, cluster: ClusterClient(self.administration, runtime: self.runtime), record: self.record)
+            topics: topics, brokers: brokers, cluster: ClusterClient(self.administration, runtime: self.runtime),
+            record: self.record)
         self.schemas = (schemas, Task.detached { try await schemas.register() })
     }
 

@@ -7,8 +7,16 @@ import Serving
 /// leader must know it at once.
 struct WorkloadSchemas: Sendable {
     let topics: [String]
+    /// Those that must have all schemas in the end.
+    let brokers: [NodeID]
     let cluster: ClusterClient
     let record: RunRecord
+
+    /// A registry that has lost a schema may give its id to another one.
+    struct Registered: Hashable, Sendable {
+        var id: Int32
+        var text: String
+    }
 
     private static let pause = Interval.milliseconds(200)
     private static let timeout = Interval.seconds(2)
@@ -26,7 +34,7 @@ struct WorkloadSchemas: Sendable {
                 guard let id = answer?["id"]?.integer.flatMap({ Int32(exactly: $0) }) else { continue }
                 self.record.change { contents in
                     contents.schemaIDs[topic] = id
-                    contents.unconfirmedSchemas[id] = text
+                    contents.unconfirmedSchemas.insert(Registered(id: id, text: text))
                 }
             }
             try await self.cluster.sleep(for: Self.pause)
@@ -35,15 +43,20 @@ struct WorkloadSchemas: Sendable {
 
     /// Reads each acknowledged schema from each broker, until all have shown it.
     func confirm() async throws(CancellationError) {
-        for (id, text) in self.record.change({ $0.unconfirmedSchemas }) {
-            for broker in self.record.change({ $0.view?.brokers }) ?? [] {
-                let target = RequestTarget.broker(NodeID(Int32(broker)))
-                while await self.call("GET", "/schemas/ids/\(id)", at: target)?["schema"]?.string != text {
-                    try await self.cluster.sleep(for: Self.pause)
-                }
+        while case let left = self.record.change({ $0.unconfirmedSchemas }), !left.isEmpty {
+            for schema in left where await self.isEverywhere(schema) {
+                self.record.change { _ = $0.unconfirmedSchemas.remove(schema) }
             }
-            self.record.change { $0.unconfirmedSchemas[id] = nil }
+            try await self.cluster.sleep(for: Self.pause)
         }
+    }
+
+    private func isEverywhere(_ schema: Registered) async -> Bool {
+        for broker in self.brokers {
+            let answer = await self.call("GET", "/schemas/ids/\(schema.id)", at: .broker(broker))
+            guard answer?["schema"]?.string == schema.text else { return false }
+        }
+        return true
     }
 
     /// Returns nil if there is no response, or the registry is unavailable.

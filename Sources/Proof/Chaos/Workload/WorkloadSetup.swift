@@ -23,8 +23,15 @@ struct WorkloadSetup: Sendable {
         for topic in self.scenario.topics {
             let storage = topic.storage ?? self.scenario.cluster.storage
             if topic.isMirrored, let source = self.source {
-                try await Self.create(topic, replicas: 1, defaults: [], in: source)
+                // A mirror takes the age of its segments from the source, and the local retention from this cluster.
+                let settings = storage.topicSettings
+                let rolling = settings.filter { $0.name == "segment.ms" }
+                try await Self.create(topic, replicas: 1, defaults: rolling, in: source)
                 try await self.mirror(topic, as: storage)
+                try await self.admin.waitForLeaders(of: topic.name, partitionCount: topic.partitionCount)
+                for setting in settings where setting.name.hasPrefix("local.") {
+                    try await self.admin.alter(.topic(topic.name), [SettingChange(.set, setting.name, setting.value)])
+                }
             } else {
                 let validation = ClusterPlan.Setting(name: "confluent.key.schema.validation", value: "true")
                 let defaults = storage.topicSettings + (topic.hasSchema ? [validation] : [])

@@ -22,6 +22,8 @@ struct FeatureScenarioTests {
             "expect: { share-skipped: 0 }", "expect: { schemas-lost: 0 }",
             "topics: [{ name: a, mirrored: true, schema: true }]\nexpect: { lost: 0 }",
             "faults: [{ at: 1 s, operator: 1 s }]\nexpect: { lost: 0 }",
+            "topics: [{ name: passing }]\nfaults: [{ at: 1 s, operator: 1 s, for: 1 s }]\nexpect: { lost: 0 }",
+            "cluster: { zones: [--help] }\nfaults: [{ at: 1 s, operator: 1 s, for: 1 s }]\nexpect: { lost: 0 }",
         ])
     func conflicts(text: String) {
         #expect(#expect(throws: ScenarioError.self) { try Self.read(text) }?.code == .conflict)
