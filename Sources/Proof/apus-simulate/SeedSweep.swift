@@ -43,8 +43,8 @@ final class SeedSweep: Sendable {
     private static let piece: UInt64 = 4
     /// `--each` sets up the cluster of every seed in the range before the first one runs.
     private static let candidatesMax: UInt64 = 10_000
-    /// A simulation without output for this time counts as a hang.
-    private static let patience: TimeInterval = 180
+    /// A simulation without output for this time counts as a hang. One with all features together can take minutes.
+    private static let patience: TimeInterval = 600
 
     init(_ parsed: ParsedCommand, _ terminal: Terminal) throws {
         try SimulationOptions.checkWorkload(parsed)

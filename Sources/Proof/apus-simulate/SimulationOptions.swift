@@ -59,7 +59,7 @@ enum SimulationOptions {
     /// Throws if none of the first seeds has the workload, because all seeds would be skipped.
     static func checkWorkload(_ parsed: ParsedCommand) throws {
         guard let wanted = self.workload(parsed) else { return }
-        var names: Set<String> = []
+        var names: Set = [SeedPlan.togetherName]
         for seed in UInt64(1)...200 where !names.contains(wanted) { names.formUnion(Simulator.workloads(seed: seed)) }
         if !names.contains(wanted) {
             throw parsed.invalid("--with", "one of " + names.sorted().joined(separator: ", "))

@@ -25,8 +25,9 @@ final class StoreCheck: Check {
         case .replica(let node, let was, let now):
             self.logStarts[node, default: [:]][now.id] = self.logStart(of: now, on: node)
             if now.localStartOffset != was?.localStartOffset { try self.checkDropped(by: node, now) }
-        case .started, .ended, .emptied, .quorum, .partition, .deleted, .removed, .served, .located, .acknowledged:
-            break
+        case .emptied(let node): self.logStarts[node] = nil
+        case .removed(let node, let id): self.logStarts[node]?[id] = nil
+        case .started, .ended, .quorum, .partition, .deleted, .served, .located, .acknowledged: break
         }
     }
 

@@ -19,5 +19,6 @@ extension SeedPlan {
                     lasting: .milliseconds(Int64.random(in: 100...5000, using: &random))))
             time += Int64.random(in: 1...(2 * pause), using: &random)
         }
+        self.plan.steps.sort { $0.time < $1.time }
     }
 }

@@ -30,5 +30,6 @@ extension SeedPlan {
                     fault: Bool.random(using: &random) ? .kill(node) : .pause(node),
                     lasting: .milliseconds(Int64.random(in: 100...3000, using: &random))))
         }
+        self.plan.steps.sort { $0.time < $1.time }
     }
 }

@@ -16,7 +16,7 @@ struct ScenarioTests {
                 plan.topics.contains { $0.settings["apus.storage"] == "cloud" },
                 plan.topics.contains { $0.settings["remote.storage.enable"] == "true" },
             ]
-            #expect(features.allSatisfy(\.self), "seed \(seed)")
+            #expect(!features.contains(false), "seed \(seed)")
             let operators = [plan.adminPause, plan.accessPause, plan.balancerPause, plan.switchPause]
             #expect(!operators.contains(nil), "seed \(seed)")
         }
