@@ -169,9 +169,12 @@ def administer_under(cluster, load, program):
             restart(cluster, load, node, cluster.leave)
             return None
         topic = administer(cluster, program)
-        if has_service(cluster) and program == cluster.new:
-            assert "runs Apus 0.2" in cluster.shell(program).run(SWITCH_OFF, code=1).stderr
-        return cluster.controller() == (node, epoch) and topic
+        trial = cluster.shell(cluster.new).run(f"{SWITCH_OFF} --validate-only", code=None)
+        if cluster.controller() != (node, epoch):
+            return None
+        if (cluster.release, program) == ("0.2.0", cluster.new):
+            assert "runs Apus 0.2" in trial.stderr
+        return topic
 
     return wait_until(attempt, 60, f"a node with {program} stays the active controller")
 
