@@ -12,7 +12,7 @@ PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
 .PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-mirror demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
-.PHONY: setup-build setup-verify install uninstall deb image test-packaging verify
+.PHONY: soak setup-build setup-verify install uninstall deb image test-packaging verify
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
@@ -95,6 +95,10 @@ compatibility:
 	$(SWIFT) build --product apus-fault-clock
 	$(SWIFT) build --product apus-fault-disk
 	scripts/compatibility.sh -n 3
+
+## make soak     run a cluster with all features while clients come and go, and check that nothing grows; SOAK_MINUTES=60
+soak: setup release
+	APUS=.build/release/apus PYTHONPATH=Tests/Compatibility .local/venv/bin/python Tests/Soak/soak.py --minutes $${SOAK_MINUTES:-60}
 
 ## make demo     start three nodes on this machine, kill one, and check every record
 demo: release

@@ -89,6 +89,7 @@ def parts(sources: str) -> dict[str, Part]:
         "chaos-cloud": chaos(with_store, "--storage cloud"),
         "requests": Part({
             f"nodes-{nodes}": f"FUZZ_SECONDS=120 FUZZ_NODES={nodes} FUZZ_SEED={first} scripts/fuzz.sh" for nodes in (1, 3)}),
+        "soak": Part({"hour": "MAKEFLAGS= SOAK_MINUTES=60 make soak"}),
         "packaging": Part({"all": f"packaging/check.sh {PROGRAM}"}),
         "repetitions": Part({"all": NEEDS_KAFKA + ' && APUS_THOROUGH=1 "${SWIFT:-swift}" test --disable-xctest'},
                             needs=("setup-build",)),

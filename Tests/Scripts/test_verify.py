@@ -98,6 +98,12 @@ def test_seeds_run_again_whatever_the_simulator_has_recorded(repository):
     assert [verify(repository, "seeds", *options) for options in ([], [], ["--again"])] == [(0, "ssss"), (0, ""), (0, "ssss")]
 
 
+def test_the_soak_takes_an_hour_and_can_fail_whatever_the_environment_says(repository):
+    repository.write("Makefile", "release:\nsoak:\n\t@printf $(SOAK_MINUTES) >.build/ran; false\n")
+    assert repository.run("scripts/verify.py", "soak", SOAK_MINUTES="3", MAKEFLAGS="i -- SOAK_MINUTES=4")[0] == 1
+    assert (repository.path / ".build/ran").read_text() == "60"
+
+
 def test_nothing_passes_after_a_failed_build_or_with_a_wrong_name(repository):
     assert verify(repository, "chaos", "chaoss") == (2, "")
     repository.write(".build/broken", "")

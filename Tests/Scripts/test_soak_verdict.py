@@ -1,0 +1,79 @@
+"""The judge of `make soak` tells a leak from a sawtooth, and a false finding from one of a busy machine."""
+
+import runpy
+import types
+
+import pytest
+from small_repository import ROOT
+
+verdict = types.SimpleNamespace(**runpy.run_path(ROOT / "Tests/Soak/verdict.py"))
+NOISE = verdict.Allowance(10, 0.03)
+
+
+def hour(value):
+    return [(second, value(second)) for second in range(0, 3601, 5)]
+
+
+def sawtooth(second, period=130):
+    return 1000 + 500 * (second % period) / period
+
+
+@pytest.mark.parametrize("value, passes", [
+    (sawtooth, True),
+    (lambda second: sawtooth(second, period=1100), True),
+    (lambda second: min(second, 1500), True),
+    (lambda second: 9000 if 3000 <= second < 3020 else 1000, True),
+    (lambda second: 1000 + second / 30, False),
+    (lambda second: sawtooth(second) + second / 20, False),
+    (lambda second: 9000 if 1500 <= second < 1520 else 1000 + second / 30, False),
+], ids=["sawtooth", "long teeth", "warm-up", "stall", "slow leak", "leak below a sawtooth", "leak after a stall"])
+def test_only_a_series_that_stops_growing_passes(value, passes):
+    assert verdict.compare_peaks(hour(value), NOISE).passes == passes
+
+
+def test_a_pool_may_fill_up_late_but_not_exceed_its_size():
+    assert verdict.compare_with_limit(hour(lambda second: 128 if second > 3000 else 10), 128).passes
+    assert not verdict.compare_with_limit(hour(lambda second: 129 if second > 3590 else 10), 128).passes
+
+
+def test_a_log_may_grow_steadily_but_not_ever_faster():
+    assert verdict.compare_rates(hour(lambda second: 7 * second), NOISE).passes
+    assert not verdict.compare_rates(hour(lambda second: 7 * second + second ** 2 / 1000), NOISE).passes
+
+
+def test_a_log_may_not_exceed_its_budget_even_steadily():
+    assert verdict.compare_with_budget(hour(lambda second: 7 * second), 26_000).passes
+    assert not verdict.compare_with_budget(hour(lambda second: 8 * second), 26_000).passes
+
+
+def test_a_log_that_grows_with_time_may_not_grow_faster_with_the_churn():
+    assert verdict.compare_with_calm(hour(lambda second: 7 * second), NOISE, 360).passes
+    assert not verdict.compare_with_calm(hour(lambda second: 7 * second + max(0, second - 360)), NOISE, 360).passes
+
+
+@pytest.mark.parametrize("check, severity, value, cause, is_accepted", [
+    ("probe", "critical", "3 probes in a row failed", "", True),
+    ("broker", "warning", "the broker does not report", "", True),
+    ("broker", "critical", "the broker is down", "", False),
+    ("disk", "warning", "81 % used", "", True),
+    ("disk", "critical", "the directory has failed", "", False),
+    ("store", "critical", "it cannot be used", "On broker 1, it has not responded for more than 10 seconds.", True),
+    ("store", "critical", "it cannot be used", "On broker 1, cannot put a key.", False),
+    ("transaction", "critical", "no coordinator knows it", "", False),
+])
+def test_a_busy_machine_explains_only_delays_and_a_full_volume(check, severity, value, cause, is_accepted):
+    finding = {"check": check, "severity": severity, "value": value, "cause": cause}
+    assert verdict.is_due_to_busy_machine(finding) == is_accepted
+
+
+@pytest.mark.parametrize("check, rule, subject, cause, is_caused", [
+    ("lag", "behind", "group a", "", True),
+    ("lag", "level", "group b", "", False),
+    ("mirror", None, "mirror m: failed", "In 'gone', the source has deleted the topic.", True),
+    ("mirror", None, "mirror m: failed", "In 'kept', the source has deleted the topic.", False),
+    ("mirror", None, "mirror m: lag", "the source answers with UNKNOWN_TOPIC_OR_PARTITION.", True),
+    ("mirror", None, "mirror m: lag", "the source does not answer.", False),
+])
+def test_the_run_explains_only_the_lags_and_the_deletions_that_it_has_made(check, rule, subject, cause, is_caused):
+    finding = {"check": check, "rule": rule, "subject": subject, "cause": cause}
+    assert verdict.is_caused_by_run(finding, {"behind"}, {"gone"}) == is_caused

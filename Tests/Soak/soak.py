@@ -1,0 +1,164 @@
+"""`make soak`: runs a cluster with all features while clients come and go, and fails if anything keeps growing."""
+
+import argparse
+import csv
+import os
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import verdict
+from cluster import PROGRAM, ROOT
+from crew import Crew
+from mirrored import MirrorChurn
+from mirrors import Mirror
+from receivers import running_receivers
+from samples import Node, Site, sample
+from soaked import running_clusters
+from steady import SteadyLoad
+from tenants import Tenants
+from verdict import Allowance
+
+SAMPLE_SECONDS = 5
+TENANT_SECONDS = 5
+PUSHED_METRICS = "org.apache.kafka.producer.,org.apache.kafka.consumer."
+# The churn begins after this share of the run.
+CALM = 0.1
+# The noise of a series, by the first word of its measure.
+ALLOWANCES = {
+    "resident": Allowance(2 << 20, 0.03), "threads": Allowance(2), "descriptors": Allowance(10, 0.05),
+    "lines": Allowance(20, 0.05), "directories": Allowance(6, 0.05), "files": Allowance(20, 0.05),
+    "objects": Allowance(10, 0.1), "bytes": Allowance(16 << 10, 0.1)}
+# These are kept for longer than the run, and no config shortens that. The README says what bounds them.
+GROWING_WITH_TIME = ["bytes of __apus_probe", "bytes of __apus_history-0"]
+GROWING_WITH_CHURN = ["bytes of __apus_history-1", "bytes of __apus_history-2"]
+RATE_ALLOWANCE = Allowance(64 << 10, 0.25)
+# What three replicas of __apus_schemas keep of an hour's tenants for a day: six tombstones each, but no schema.
+TOMBSTONE_BYTES_PER_HOUR = 3 * 450 * 3600 / TENANT_SECONDS
+# These threads start when a pool is busier than ever before, and stay: 112 for the store, and 16 for probes of disks.
+THREADS_ON_DEMAND_MAX = 128
+
+
+def sites_of(cluster, source):
+    nodes = [Node(f"node {node}", process.pid, cluster.folder / str(node) / "data", cluster.port + 250 + node)
+             for node, process in cluster.processes.items()]
+    single = Node("source", source.process.pid, source.folder / "data", source.port + 250)
+    return [Site("cluster", nodes, cluster.folder / "store"), Site("source", [single], source.store)]
+
+
+def watch(sites, seconds, file, begin_churn):
+    """Returns the points of each series, and writes them to a CSV file as they come."""
+    samples = []
+    start = time.monotonic()
+    is_calm = True
+    with open(file, "w", newline="") as output:
+        rows = csv.writer(output)
+        rows.writerow(["seconds", "owner", "measure", "value"])
+        while (now := time.monotonic() - start) < seconds:
+            if is_calm and now >= CALM * seconds:
+                is_calm = False
+                begin_churn()
+            values = sample(sites)
+            samples.append((now, values))
+            rows.writerows([f"{now:.0f}", *key, value] for key, value in values.items())
+            output.flush()
+            time.sleep(SAMPLE_SECONDS - (time.monotonic() - start) % SAMPLE_SECONDS)
+    keys = {key for _, values in samples for key in values}
+    return {key: [(now, values.get(key, 0)) for now, values in samples] for key in keys}
+
+
+def judge_growth(series, seconds):
+    """Prints the table, and returns the series that fail."""
+    failed = []
+    print(f"\n{'series':46}{'compared':24}{'before':>14}{'last third':>14}{'limit':>14}")
+    for (owner, measure), points in sorted(series.items()):
+        if measure in GROWING_WITH_TIME:
+            what, result = "per hour, without churn", verdict.compare_with_calm(points, RATE_ALLOWANCE, CALM * seconds)
+        elif measure in GROWING_WITH_CHURN:
+            what, result = "per hour, middle third", verdict.compare_rates(points, RATE_ALLOWANCE)
+        elif measure == "bytes of __apus_schemas":
+            what, result = "per hour, middle third", verdict.compare_with_budget(points, TOMBSTONE_BYTES_PER_HOUR)
+        elif measure == "threads on demand":
+            what, result = "peak, middle third", verdict.compare_with_limit(points, THREADS_ON_DEMAND_MAX)
+        else:
+            what, result = "peak, middle third", verdict.compare_peaks(points, ALLOWANCES[measure.split()[0]])
+        figures = "".join(f"{figure:14,.0f}" for figure in (result.before, result.after, result.limit))
+        print(f"{owner + ': ' + measure:46}{what:24}{figures}{'' if result.passes else '   GROWS'}")
+        if not result.passes:
+            failed.append(f"{owner}: {measure} grows")
+    return failed
+
+
+def judge_findings(receivers, breached_rules, deleted_topics):
+    """Prints the findings that a busy machine can cause, and returns the false ones."""
+    fired = [finding for path in ("/ops", "/tenants") for finding in receivers.findings(path, state="firing")
+             if finding["check"] != "test"]
+    others = [finding for finding in fired if not verdict.is_caused_by_run(finding, breached_rules, deleted_topics)]
+    print(f"\nThe run has caused {len(fired) - len(others)} findings.")
+    has_alerts = any(finding["rule"] in breached_rules for finding in fired)
+    failed = [] if has_alerts else ["no rule has fired for the lags that tenants have left"]
+    for finding in others:
+        text = "{since} {severity} {check} of {subject}: {value}. {cause}".format_map(finding)
+        if verdict.is_due_to_busy_machine(finding):
+            print(f"A busy machine can cause this finding: {text}")
+        else:
+            failed.append(f"false finding: {text}")
+    return failed
+
+
+def run(folder, seconds, file):
+    """Returns what has failed."""
+    writers, readers = Crew(), Crew()
+    with running_receivers() as receivers, running_clusters(str(PROGRAM), folder, receivers) as (cluster, source):
+        cluster.shell.run("configs set --client-metrics all interval.ms=2s", f"metrics={PUSHED_METRICS}")
+        lasting = Mirror(source, cluster.as_target)
+        lasting.create()
+        steady = SteadyLoad(cluster, source, lasting, writers, readers)
+        tenants = Tenants(cluster, receivers, writers)
+        mirrors = MirrorChurn(cluster, source, lasting, writers)
+
+        def begin_churn():
+            writers.launch("tenant", TENANT_SECONDS, tenants.live)
+            writers.launch("mirrored topic", 20, mirrors.pass_topic)
+            writers.launch("mirror", 30, mirrors.pass_mirror)
+
+        try:
+            steady.start()
+            series = watch(sites_of(cluster, source.node), seconds, file, begin_churn)
+            writers.stop()
+            steady.end()
+        finally:
+            # After an interruption, the threads are not worth the wait.
+            writers.stopping.set()
+            readers.stopping.set()
+    failed = judge_growth(series, seconds)
+    failed += judge_findings(receivers, tenants.breached_rules, mirrors.deleted_at_source)
+    print("Done: " + ", ".join(f"{count} {what}" for what, count in sorted(writers.done.items())) + ".")
+    return writers.problems + readers.problems + failed
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--minutes", type=int, default=60, help="below 30, series may not have reached their level")
+    options = parser.parse_args()
+    if options.minutes < 3:
+        parser.error("--minutes must be at least 3")
+    file = ROOT / ".local" / "soak" / f"{time.strftime('%Y-%m-%d-%H%M')}-{os.getpid()}.csv"
+    file.parent.mkdir(parents=True, exist_ok=True)
+    folder = Path(tempfile.mkdtemp(prefix="apus-soak-"))
+    print(f"The clusters are in {folder}, and the samples go to {file}.", flush=True)
+    failed = run(folder, 60 * options.minutes, file)
+    if failed:
+        print(f"\nFAILED; the logs of the nodes are in {folder}", *failed, sep="\n")
+        return 1
+    shutil.rmtree(folder)
+    print("\npassed")
+    return 0
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    sys.exit(main())

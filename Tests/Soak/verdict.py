@@ -1,0 +1,89 @@
+"""Judges the samples and the findings of a soak run. All functions are pure."""
+
+import statistics
+from typing import NamedTuple
+
+
+class Allowance(NamedTuple):
+    """The noise of a series: an amount, or a share of its earlier figure if that is more."""
+
+    amount: float
+    share: float = 0
+
+    def above(self, figure):
+        return figure + max(self.amount, self.share * figure)
+
+
+class Comparison(NamedTuple):
+    before: float
+    after: float
+    limit: float
+
+    @property
+    def passes(self):
+        return self.after <= self.limit
+
+
+def third(points, index):
+    """The points in one third of the time. A point is a time and a value, and the first time is 0."""
+    length = points[-1][0] / 3
+    return [point for point in points if index * length <= point[0] <= (index + 1) * length]
+
+
+def peak(points):
+    """The value that only one point in 20 exceeds, so that a single stall of the machine does not count."""
+    return statistics.quantiles([value for _, value in points], n=20, method="inclusive")[-1]
+
+
+def rate(points):
+    """The growth in an hour, by the line that fits the points best."""
+    return 3600 * statistics.linear_regression(*zip(*points, strict=True)).slope
+
+
+def compare_peaks(points, allowance):
+    """For a series that must stop growing: the last third against the middle one."""
+    before = peak(third(points, 1))
+    return Comparison(before, peak(third(points, 2)), allowance.above(before))
+
+
+def compare_with_limit(points, limit):
+    """For a series that may grow at any time up to a fixed limit."""
+    return Comparison(peak(third(points, 1)), max(value for _, value in third(points, 2)), limit)
+
+
+def compare_rates(points, allowance):
+    """For a series that may grow, but not ever faster: the last third against the middle one."""
+    before = rate(third(points, 1))
+    return Comparison(before, rate(third(points, 2)), allowance.above(before))
+
+
+def compare_with_budget(points, budget):
+    """For a series that may grow by `budget` in an hour."""
+    return Comparison(rate(third(points, 1)), rate(third(points, 2)), budget)
+
+
+def compare_with_calm(points, allowance, calm):
+    """For a series that may grow, but not because of the churn: the last third against the first `calm` seconds."""
+    before = rate([point for point in points if point[0] <= calm])
+    return Comparison(before, rate(third(points, 2)), allowance.above(before))
+
+
+def is_caused_by_run(finding, breached_rules, deleted_topics):
+    """Whether a finding is about a lag that a tenant has left, or a topic that was deleted at the source."""
+    if finding["check"] != "mirror":
+        return finding["rule"] in breached_rules
+    if finding["subject"].endswith(": lag"):
+        return bool(deleted_topics) and "UNKNOWN_TOPIC_OR_PARTITION" in finding["cause"]
+    return any(f"'{topic}', the source has deleted the topic" in finding["cause"] for topic in deleted_topics)
+
+
+def is_due_to_busy_machine(finding):
+    """Whether other programs can cause a finding, as chaos/README.md lists them under "Findings"."""
+    check, value = finding["check"], finding["value"]
+    if check in ("broker", "partitions", "isr"):
+        return finding["severity"] == "warning"
+    if check == "disk":
+        return "has failed" not in value and "was full" not in value
+    if check == "store":
+        return finding["severity"] == "warning" or "has not responded" in finding["cause"]
+    return check in ("probe", "failover", "quorum", "inspection", "event-loops")
