@@ -15,6 +15,7 @@ extension GroupCoordinator {
     mutating func cleanUp(_ turn: inout Turn) {
         var round = self.cleanup.resume(
             turn.context.now, interval: self.configuration.offsetRetentionCheckInterval)
+        if round.position == 0, self.topics.hasGrown { self.forgetUnusedTopics() }
         let end = min(round.position + Self.groupsPerTick, self.groups.positionRange.upperBound)
         var visitedCount = 0
         while round.position < end, visitedCount < Self.offsetsPerTick, turn.records.count < Self.tombstonesPerTick {
@@ -40,10 +41,8 @@ extension GroupCoordinator {
             }
             round.position += 1
         }
-        let isComplete = round.position >= self.groups.positionRange.upperBound
-        self.cleanup.stop(isComplete ? nil : round, hasTombstones: !turn.records.isEmpty)
-        // Offsets whose tombstones are not applied yet would keep their topics.
-        if isComplete, turn.records.isEmpty, self.topics.hasGrown { self.forgetUnusedTopics() }
+        self.cleanup.stop(
+            round.position < self.groups.positionRange.upperBound ? round : nil, hasTombstones: !turn.records.isEmpty)
     }
 
     /// The number of topic names and ids in memory.

@@ -37,6 +37,18 @@ struct OffsetCleanupTests {
         #expect(try harness.fetch("lasting", [0, 9]) == [7, 7])
     }
 
+    @Test("Topics also leave the memory if every check finds offsets that have expired")
+    func steadyExpiry() throws {
+        var configuration = GroupConfiguration()
+        configuration.offsetRetention = .seconds(60)
+        let harness = Harness(configuration)
+        for round in 0..<20 {
+            try harness.commit(topicCount: 100, prefix: "round-\(round)")
+            harness.advance(.seconds(600))
+        }
+        #expect(harness.coordinator.storedTopicCount < 600)
+    }
+
     @Test("Offsets of a classic group expire seven days after its last member left")
     func classicGroup() throws {
         let harness = Harness()

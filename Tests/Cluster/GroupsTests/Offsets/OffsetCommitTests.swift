@@ -295,8 +295,8 @@ extension GroupHarness {
         return request
     }
 
-    /// Lets a group commit offsets of new topics, deletes it, and waits for the next check of the offsets.
-    func commitAndDelete(topicCount: Int, prefix: String) throws {
+    /// Lets the group `passing` commit offsets of new topics.
+    func commit(topicCount: Int, prefix: String) throws {
         var request = Self.commitRequest("passing", [0: 1])
         let model = request.topics[0]
         request.topics = (0..<topicCount).map { index in
@@ -306,6 +306,11 @@ extension GroupHarness {
         }
         _ = try self.ask(.commitOffsets(request), version: 9)
         #expect(self.coordinator.storedTopicCount > topicCount)
+    }
+
+    /// The same, and then deletes the group and waits for the next check of the offsets.
+    func commitAndDelete(topicCount: Int, prefix: String) throws {
+        try self.commit(topicCount: topicCount, prefix: prefix)
         #expect(try self.delete("passing") == .noError)
         self.advance(.seconds(600))
     }
