@@ -33,7 +33,8 @@ package struct FindingTracker: Sendable {
     /// Pending problems go to other brokers with the state of the inspector.
     private static let pendingMax = 100
 
-    private static let endAgeMax: Int64 = 86_400_000
+    /// Tenants choose the subjects of some findings. Beyond this number, the older half of the ends is forgotten.
+    private static let endsMax = 2000
 
     package init() {}
 
@@ -65,7 +66,10 @@ package struct FindingTracker: Sendable {
         self.traces = self.traces.filter { key, trace in
             observed[key] != nil || open[key] != nil || trace.seen.map(results.isBlind) == true
         }
-        self.ends = self.ends.filter { now - $0.value < Self.endAgeMax }
+        if self.ends.count > Self.endsMax {
+            let median = self.ends.values.sorted()[self.ends.count / 2]
+            self.ends = self.ends.filter { $0.value > median }
+        }
         var changed: [Finding] = []
         for (key, seen) in observed {
             if let finding = self.observe(seen, key, open[key], in: results, at: now) { changed.append(finding) }
