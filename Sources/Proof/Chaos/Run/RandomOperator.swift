@@ -20,6 +20,7 @@ final class RandomOperator {
     private var succeededCount = 0
     private var hasBrokenCommand = false
 
+    private static let undoPause = Interval.milliseconds(300)
     /// The exit statuses of a command that has failed wholly or in part. Others mean wrong arguments, or a crash.
     private static let failures: [Int32] = [1 << 8, 3 << 8]
 
@@ -44,7 +45,7 @@ final class RandomOperator {
     /// Returns whether the operator has ended.
     func advance() throws(ChaosError) -> Bool {
         let now = MonotonicClock.now()
-        guard self.hasCommandEnded(now: now), now >= self.nextAt || now >= self.end else { return false }
+        guard self.hasCommandEnded(now: now), now >= self.nextAt else { return false }
         let changes = self.commands.changes(using: &self.random)
         guard let kind = now < self.end ? changes.indices.randomElement(using: &self.random) : self.undos.keys.min()
         else {
@@ -86,7 +87,8 @@ final class RandomOperator {
         var status: Int32 = 0
         guard waitpid(pid, &status, WNOHANG) != 0 else { return false }
         self.current = nil
-        self.nextAt = now + self.pause
+        // The undoing must not take a long pause for each change.
+        self.nextAt = min(now + self.pause, max(self.end, now + Self.undoPause))
         self.count += 1
         if status == 0 {
             self.succeededCount += 1

@@ -29,7 +29,7 @@ struct WorkloadSetup: Sendable {
                 try await Self.create(topic, replicas: 1, defaults: rolling, in: source)
                 try await self.mirror(topic, as: storage)
                 try await self.admin.waitForLeaders(of: topic.name, partitionCount: topic.partitionCount)
-                for setting in settings where setting.name.hasPrefix("local.") {
+                for setting in settings + topic.settings where setting.name.hasPrefix("local.") {
                     try await self.admin.alter(.topic(topic.name), [SettingChange(.set, setting.name, setting.value)])
                 }
             } else {
