@@ -69,11 +69,12 @@ def test_a_busy_machine_explains_only_delays_and_a_full_volume(check, severity, 
 @pytest.mark.parametrize("check, rule, subject, cause, is_caused", [
     ("lag", "behind", "group a", "", True),
     ("lag", "level", "group b", "", False),
-    ("mirror", None, "mirror m: failed", "In 'gone', the source has deleted the topic.", True),
+    ("mirror", None, "mirror m: failed", "In 'm-gone', the source has deleted the topic.", True),
     ("mirror", None, "mirror m: failed", "In 'kept', the source has deleted the topic.", False),
     ("mirror", None, "mirror m: lag", "the source answers with UNKNOWN_TOPIC_OR_PARTITION.", True),
+    ("mirror", None, "mirror other: lag", "the source answers with UNKNOWN_TOPIC_OR_PARTITION.", False),
     ("mirror", None, "mirror m: lag", "the source does not answer.", False),
 ])
 def test_the_run_explains_only_the_lags_and_the_deletions_that_it_has_made(check, rule, subject, cause, is_caused):
     finding = {"check": check, "rule": rule, "subject": subject, "cause": cause}
-    assert verdict.is_caused_by_run(finding, {"behind"}, {"gone"}) == is_caused
+    assert verdict.is_caused_by_run(finding, {"behind"}, {"m-gone"}) == is_caused

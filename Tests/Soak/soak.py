@@ -36,8 +36,8 @@ ALLOWANCES = {
 GROWING_WITH_TIME = ["bytes of __apus_probe", "bytes of __apus_history-0"]
 GROWING_WITH_CHURN = ["bytes of __apus_history-1", "bytes of __apus_history-2"]
 RATE_ALLOWANCE = Allowance(64 << 10, 0.25)
-# What three replicas of __apus_schemas keep of an hour's tenants for a day: six tombstones each, but no schema.
-TOMBSTONE_BYTES_PER_HOUR = 3 * 450 * 3600 / TENANT_SECONDS
+# The three replicas of __apus_schemas keep six tombstones of each tenant for a day, which take about 460 bytes.
+TOMBSTONE_BYTES_PER_HOUR = 3 * 600 * 3600 / TENANT_SECONDS
 # These threads start when a pool is busier than ever before, and stay: 112 for the store, and 16 for probes of disks.
 THREADS_ON_DEMAND_MAX = 128
 
@@ -92,14 +92,19 @@ def judge_growth(series, seconds):
     return failed
 
 
-def judge_findings(receivers, breached_rules, deleted_topics):
+def fired_findings(receivers):
+    return [finding for path in ("/ops", "/tenants") for finding in receivers.findings(path, state="firing")
+            if finding["check"] != "test"]
+
+
+def judge_findings(fired, breached_rules, deleted_topics):
     """Prints the findings that a busy machine can cause, and returns the false ones."""
-    fired = [finding for path in ("/ops", "/tenants") for finding in receivers.findings(path, state="firing")
-             if finding["check"] != "test"]
     others = [finding for finding in fired if not verdict.is_caused_by_run(finding, breached_rules, deleted_topics)]
     print(f"\nThe run has caused {len(fired) - len(others)} findings.")
-    has_alerts = any(finding["rule"] in breached_rules for finding in fired)
-    failed = [] if has_alerts else ["no rule has fired for the lags that tenants have left"]
+    # The names of the rules begin with the numbers of their tenants. An inspection that has stopped fires none of the last.
+    late_rules = sorted(breached_rules)[len(breached_rules) * 2 // 3:]
+    has_alerts = any(finding["rule"] in late_rules for finding in fired)
+    failed = [] if has_alerts else ["no rule has fired for the lags that the last third of the tenants have left"]
     for finding in others:
         text = "{since} {severity} {check} of {subject}: {value}. {cause}".format_map(finding)
         if verdict.is_due_to_busy_machine(finding):
@@ -130,12 +135,14 @@ def run(folder, seconds, file):
             series = watch(sites_of(cluster, source.node), seconds, file, begin_churn)
             writers.stop()
             steady.end()
+            # The shutdown causes findings too.
+            fired = fired_findings(receivers)
         finally:
             # After an interruption, the threads are not worth the wait.
             writers.stopping.set()
             readers.stopping.set()
     failed = judge_growth(series, seconds)
-    failed += judge_findings(receivers, tenants.breached_rules, mirrors.deleted_at_source)
+    failed += judge_findings(fired, tenants.breached_rules, mirrors.deleted_at_source)
     print("Done: " + ", ".join(f"{count} {what}" for what, count in sorted(writers.done.items())) + ".")
     return writers.problems + readers.problems + failed
 
@@ -161,4 +168,6 @@ def main():
 
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, signal.default_int_handler)
     sys.exit(main())

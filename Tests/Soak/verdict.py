@@ -73,7 +73,9 @@ def is_caused_by_run(finding, breached_rules, deleted_topics):
     if finding["check"] != "mirror":
         return finding["rule"] in breached_rules
     if finding["subject"].endswith(": lag"):
-        return bool(deleted_topics) and "UNKNOWN_TOPIC_OR_PARTITION" in finding["cause"]
+        mirror = finding["subject"].removeprefix("mirror ").removesuffix(": lag")
+        has_lost_topics = any(topic.startswith(f"{mirror}-") for topic in deleted_topics)
+        return has_lost_topics and "UNKNOWN_TOPIC_OR_PARTITION" in finding["cause"]
     return any(f"'{topic}', the source has deleted the topic" in finding["cause"] for topic in deleted_topics)
 
 
