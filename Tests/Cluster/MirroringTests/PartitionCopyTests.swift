@@ -185,7 +185,7 @@ struct PartitionCopyTests {
         #expect(copier.copy.endOffset == 9)
     }
 
-    @Test("a stalled partition gets one filler up to the source's end, if it is compacted", arguments: [false, true])
+    @Test("a stalled partition gets one filler at the source's end, if it is compacted", arguments: [false, true])
     func stalled(isCompacted: Bool) throws {
         var copier = Copier()
         copier.rules.tombstoneMilliseconds = isCompacted ? 60_000 : nil
@@ -196,7 +196,7 @@ struct PartitionCopyTests {
         copier.seconds = 10
         copier.sourceIsEmpty()
         copier.sourceIsEmpty()
-        let expected: [String] = isCompacted ? ["0..<1", "1..<9"] : ["0..<1"]
+        let expected: [String] = isCompacted ? ["0..<1", "8..<9"] : ["0..<1"]
         #expect(copier.ranges == expected)
         #expect(copier.copy.isStalled != isCompacted)
     }
