@@ -63,6 +63,24 @@ def test_what_was_acknowledged_survives(program, scenario, tmp_path, name, optio
     assert "<html" in (tmp_path / "report" / f"{name}.html").read_text()
 
 
+@pytest.mark.long
+def test_every_command_of_the_operator_works_in_a_healthy_cluster(program, tmp_path):
+    file = tmp_path / "operator.yaml"
+    file.write_text("""\
+summary: Only the operator disturbs the cluster.
+cluster: { nodes: 4, secured: true, config: { apus.balancer.disk.percent.max: 100 } }
+topics:
+  - { name: local, partitions: 1 }
+  - { name: mirrored, partitions: 1, storage: tiered, mirrored: true }
+workload: { rate: 20, duration: 40 s }
+faults:
+  - { at: 0 ms, operator: 10 ms, for: 40 s }
+expect: { lost: 0, client-errors: 0 }
+""")
+    done = subprocess.run([program, "chaos", "run", file], capture_output=True, text=True, timeout=300)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def children(pid):
     found = pathlib.Path(f"/proc/{pid}/task/{pid}/children")
     return [int(child) for child in found.read_text().split()] if found.exists() else []

@@ -95,6 +95,7 @@ final class RandomOperator {
             if let undone { self.undos[undone] = nil }
         } else if !Self.failures.contains(status) {
             self.hasBrokenCommand = true
+            if let undone { self.undos[undone] = nil }
             self.run.note("'apus \(command)' has crashed or refused its arguments; --dir keeps operator.log")
         }
         return true

@@ -79,7 +79,7 @@ package struct OperatorCommands: Sendable {
                 "throughput set --produce-ceiling \(max(1, rate / 2))", undo: "throughput set --unset produce-ceiling"),
             Change(
                 "quotas set --client chaos consumer_byte_rate=\(4 * rate)",
-                undo: "quotas delete --client chaos consumer_byte_rate"),
+                undo: "quotas remove --client chaos consumer_byte_rate"),
         ]
     }
 
