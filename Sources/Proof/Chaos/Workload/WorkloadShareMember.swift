@@ -6,7 +6,8 @@ import Shares
 
 /// A member of the share group, which accepts every record that it receives.
 final class WorkloadShareMember: ShareConsumerHandler, @unchecked Sendable {
-    // Unchecked: the state is accessed on the loop.
+    // Unchecked: only `consumer` changes. After `init`, only blocks on `loop` and the consumer's callbacks use it, and those
+    // run on `loop` too. `record` has its own lock.
     private let record: RunRecord
     private let clusters: [ClusterClient]
     private let loop: EventLoop
@@ -38,7 +39,7 @@ final class WorkloadShareMember: ShareConsumerHandler, @unchecked Sendable {
         for delivery in deliveries {
             guard let place = self.record.places[delivery.partition] else { continue }
             let stored = RangeSet(
-                delivery.batches.map { $0.header.baseOffset.rawValue..<$0.header.lastOffset.rawValue + 1 })
+                delivery.batches.map { $0.header.baseOffset.rawValue..<$0.header.nextOffset.rawValue })
             let acquired = RangeSet(delivery.acquired.map { $0.firstOffset.rawValue..<$0.lastOffset.rawValue + 1 })
             self.record.change { $0.shared[place]?.formUnion(acquired.intersection(stored)) }
             self.consumer?.acknowledge(
