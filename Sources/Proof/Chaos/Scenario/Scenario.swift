@@ -137,6 +137,11 @@ package struct TopicPlan: Equatable, Sendable {
         self.replicationFactor = replicationFactor
         self.settings = settings
     }
+
+    /// Its own settings, and those of `defaults` that it does not name.
+    func settings(over defaults: [ClusterPlan.Setting]) -> [ClusterPlan.Setting] {
+        defaults.filter { setting in !self.settings.contains { $0.name == setting.name } } + self.settings
+    }
 }
 
 /// The workload of the clients.

@@ -29,7 +29,7 @@ struct WorkloadSetup: Sendable {
                 try await Self.create(topic, replicas: 1, defaults: rolling, in: source)
                 try await self.mirror(topic, as: storage)
                 try await self.admin.waitForLeaders(of: topic.name, partitionCount: topic.partitionCount)
-                for setting in settings + topic.settings where setting.name.hasPrefix("local.") {
+                for setting in topic.settings(over: settings) where setting.name.hasPrefix("local.") {
                     try await self.admin.alter(.topic(topic.name), [SettingChange(.set, setting.name, setting.value)])
                 }
             } else {
@@ -45,8 +45,7 @@ struct WorkloadSetup: Sendable {
     ) async throws(ClientError) {
         var draft = TopicDraft(
             topic.name, partitionCount: Int32(topic.partitionCount), replicationFactor: Int16(replicas))
-        let kept = defaults.filter { setting in !topic.settings.contains { $0.name == setting.name } }
-        draft.settings = (kept + topic.settings).map { .init(name: $0.name, value: $0.value) }
+        draft.settings = topic.settings(over: defaults).map { .init(name: $0.name, value: $0.value) }
         try await admin.createTopic(draft)
         try await admin.waitForLeaders(of: topic.name, partitionCount: topic.partitionCount)
     }
