@@ -68,9 +68,9 @@ struct ObservedLog {
         do throws(RecordError) {
             while let entry = try scanner.next() {
                 guard case .batch(let batch) = entry else { break }
-                // DeleteRecords can put the log start offset within a batch, which is then not compared.
+                // DeleteRecords can put the log start within a batch. It counts whole: a restart can set that back.
                 if self.batches.batches.isEmpty, batch.header.baseOffset < before, batch.header.nextOffset > before {
-                    self.batches.reset(to: batch.header.nextOffset)
+                    self.batches.reset(to: batch.header.baseOffset)
                 }
                 guard batch.header.baseOffset >= self.batches.endOffset else { continue }
                 self.batches.append(BatchDigest(batch))
