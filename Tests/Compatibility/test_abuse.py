@@ -13,6 +13,7 @@ import tempfile
 import pytest
 
 from cluster import free_port, wait_until
+from proc_files import memory_bytes
 from raw_connections import Raw
 from secured import SecuredCluster, plain
 
@@ -54,8 +55,7 @@ def assert_serves(cluster):
 
 
 def resident_bytes(cluster):
-    status = pathlib.Path(f"/proc/{cluster.processes[0].pid}/status").read_text()
-    return int(status.split("VmRSS:")[1].split()[0]) * 1024
+    return memory_bytes(cluster.processes[0].pid)
 
 
 def is_any_readable(connections, seconds=0):

@@ -1,7 +1,6 @@
 """Small requests that ask for much memory or work. Each test has its own node, and watches what the node uses."""
 
 import os
-import pathlib
 import socket
 import struct
 
@@ -11,6 +10,7 @@ from kafka.protocol.admin import ListTransactionsRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from cluster import create_topic, free_port, wait_until
+from proc_files import memory_bytes
 from raw_connections import Raw
 from single_node import Node
 from wire import FetchRequest, MetadataRequest, ProduceRequest, Wire, batch, lead_or_none, messages, produce_fields
@@ -22,7 +22,7 @@ INVALID_CONFIG, INVALID_REQUEST, INVALID_PRODUCER_ID_MAPPING, INVALID_REGULAR_EX
 
 def megabytes(node):
     """The most memory that the node has had so far."""
-    return int(pathlib.Path(f"/proc/{node.process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
+    return memory_bytes(node.process.pid, "VmHWM") / (1 << 20)
 
 
 @pytest.fixture

@@ -1,12 +1,12 @@
 """The numbers of replica fetchers and of recovery threads are those of the configuration."""
 
-import contextlib
 import pathlib
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
+from proc_files import thread_names
 from single_node import Node
 from wire import lead_or_none
 
@@ -36,11 +36,7 @@ def test_a_follower_has_a_connection_for_each_fetcher(apus, tmp_path):
 
 def recovery_threads(process):
     """The number of running threads that the storage thread has started to share its work."""
-    count = 0
-    for name in pathlib.Path(f"/proc/{process.pid}/task").glob("*/comm"):
-        with contextlib.suppress(OSError):  # The thread may have ended.
-            count += name.read_text().startswith("at-once-")
-    return count
+    return sum(name.startswith("at-once-") for name in thread_names(process.pid))
 
 
 def test_logs_are_recovered_by_several_threads(apus, tmp_path):

@@ -1,8 +1,6 @@
 """Settings whose effect needs a real process: threads, sockets, directories, certificates and signed tokens."""
 
-import contextlib
 import os
-import pathlib
 import re
 import shutil
 import ssl
@@ -13,6 +11,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
 from oauth import HANDLER, Issuer
+from proc_files import thread_names
 from raw_connections import Raw
 from single_node import Node, secured_node, serving
 from tools import SS, needs
@@ -22,11 +21,7 @@ from wire import ApiVersionsRequest, Wire
 @pytest.mark.parametrize("network, io", [(1, 5), (2, 3)])
 def test_the_numbers_of_threads_are_configured(apus, tmp_path, network, io):
     def count(prefix):
-        found = 0
-        for name in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm"):
-            with contextlib.suppress(OSError):  # The thread may have ended.
-                found += name.read_text().startswith(prefix)
-        return found
+        return sum(name.startswith(prefix) for name in thread_names(node.process.pid))
 
     with serving(Node(apus, tmp_path, free_port(), [f"num.network.threads={network}", f"num.io.threads={io}"])) as node:
         assert count("io-") == io and count("data-") == count("compute-") <= len(os.sched_getaffinity(0))

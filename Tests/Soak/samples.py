@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import NamedTuple
 
+from proc_files import memory_bytes, thread_names
 from stores import call
 
 
@@ -39,19 +40,12 @@ def files(directory):
                 yield entry.name, min(status.st_size, 512 * status.st_blocks)
 
 
-def thread_names(pid):
-    for thread in Path(f"/proc/{pid}/task").iterdir():
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            yield (thread / "comm").read_text()
-
-
 def process_figures(node):
-    names = list(thread_names(node.pid))
+    names = thread_names(node.pid)
     on_demand = sum(name.startswith(("store-", "probe-")) for name in names)
-    status = dict(line.split(":", 1) for line in Path(f"/proc/{node.pid}/status").read_text().splitlines())
     code, metrics = call(f"http://127.0.0.1:{node.metrics_port}/metrics")
     assert code == 200, f"/metrics of {node.name}: {code}"
-    return {"resident bytes": 1024 * int(status["VmRSS"].split()[0]),
+    return {"resident bytes": memory_bytes(node.pid),
             "threads": len(names) - on_demand, "threads on demand": on_demand,
             "descriptors": len(os.listdir(f"/proc/{node.pid}/fd")), "lines of /metrics": metrics.count(b"\n")}
 

@@ -1,0 +1,18 @@
+"""What /proc says about a running process."""
+
+import contextlib
+from pathlib import Path
+
+
+def memory_bytes(pid, field="VmRSS"):
+    """The resident memory, or with `VmHWM` the most so far."""
+    return 1024 * int(Path(f"/proc/{pid}/status").read_text().split(f"{field}:")[1].split()[0])
+
+
+def thread_names(pid):
+    names = []
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        # The thread may have ended.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            names.append((thread / "comm").read_text().rstrip("\n"))
+    return names
