@@ -10,28 +10,42 @@ import urllib.parse
 
 from cluster import PATIENCE, free_port
 from proxy import connection_to, url_of
-from secured import SECRETS, SecuredCluster
+from secured import AUTHORIZER, SECRETS, SecuredCluster
 
 MANAGEMENT = 150
+
+
+class ManagedCluster(SecuredCluster):
+    """Three nodes with ACLs, tokens and a management listener. `extra` maps a node id to further lines."""
+
+    def __init__(self, program, folder, extra):
+        port = free_port()
+        super().__init__(program, folder, port, extra=lambda node: [
+            f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}",
+            AUTHORIZER, "super.users=User:admin", "delegation.token.secret.key=t0ken-s3cret",
+            "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
+            "group.initial.rebalance.delay.ms=0", *extra(node)])
+
+    @contextlib.contextmanager
+    def running(self):
+        """Runs the nodes for the duration of the block. Each must then shut down cleanly."""
+        try:
+            self.start()
+            yield self
+        finally:
+            codes = self.stop()
+        assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {self.folder}"
 
 
 @contextlib.contextmanager
 def managed_cluster(apus, request, extra=()):
     """Three nodes with two log directories each. If a test fails, their directory is kept."""
-    folder, port = pathlib.Path(tempfile.mkdtemp(prefix="apus-api-")), free_port()
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-api-"))
     print(f"cluster in {folder}")
-    cluster = SecuredCluster(apus, folder, port, extra=lambda node: [
-        f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}",
-        f"log.dirs={folder}/{node}/data,{folder}/{node}/more", "delegation.token.secret.key=t0ken-s3cret",
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
-        "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "group.initial.rebalance.delay.ms=0",
-        "leader.imbalance.check.interval.seconds=86400", *extra])
-    try:
-        cluster.start()
+    cluster = ManagedCluster(apus, folder, lambda node: [
+        f"log.dirs={folder}/{node}/data,{folder}/{node}/more", "leader.imbalance.check.interval.seconds=86400", *extra])
+    with cluster.running():
         yield cluster
-    finally:
-        codes = cluster.stop()
-    assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
     if request.session.testsfailed == 0:
         shutil.rmtree(folder)
 

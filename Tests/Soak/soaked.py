@@ -3,13 +3,12 @@
 import contextlib
 import types
 
-from cluster import free_port, wait_until
+from cluster import wait_until
 from command_line import Shell
-from managed import MANAGEMENT, Client
+from managed import Client, ManagedCluster
 from mirrors import Broker, apus_node
 from receivers import SECRET
 from registries import Registry
-from secured import AUTHORIZER, SecuredCluster
 
 KINDS = {"local": {}, "tiered": {"remote.storage.enable": "true"}, "cloud": {"apus.storage": "cloud"}}
 # What a client abandons is gone after about this time.
@@ -34,13 +33,12 @@ SHORT_PERIODS = [
     "apus.inspection.interval.ms=10000", "apus.inspection.probe.interval.ms=2000"]
 
 FEATURES = [
-    AUTHORIZER, "super.users=User:admin", "auto.create.topics.enable=false", "delegation.token.secret.key=soak",
+    "auto.create.topics.enable=false",
     "apus.schema.registry.enable=true", "apus.cloud.linger.ms=100", "apus.edition=standard",
     "apus.throughput.produce.reserved.bytes.per.second=1000000",
     "apus.throughput.fetch.reserved.bytes.per.second=3000000",
     "apus.balancer.mode=continuous", "apus.balancer.interval.ms=10000", "apus.balancer.stable.ms=10000",
-    "apus.balancer.rest.ms=60000", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
-    "share.coordinator.state.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0",
+    "apus.balancer.rest.ms=60000", "share.coordinator.state.topic.num.partitions=3",
     "group.share.heartbeat.interval.ms=1000", "group.share.min.heartbeat.interval.ms=1000",
     # A compiler on the same cores can stop a node for a second. The failover would then fail requests over HTTP.
     "apus.failover.silence.ms=5000"]
@@ -66,13 +64,11 @@ def add_default_receiver(shell, receivers):
     wait_until(lambda: shell.run("alerts test ops", code=None).returncode == 0, 20, "the receiver is tested", 1)
 
 
-class SoakedCluster(SecuredCluster):
+class SoakedCluster(ManagedCluster):
     """Three nodes with all features."""
 
     def __init__(self, program, folder, receivers):
-        port = free_port()
-        super().__init__(program, folder, port, extra=lambda node: [
-            f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}",
+        super().__init__(program, folder, lambda node: [
             f"apus.cloud.store={folder}/store", f"apus.mirror.credentials.dir={folder}/sources",
             *FEATURES, *SHORT_PERIODS, *inspection(receivers)])
         (folder / "store").mkdir()
@@ -109,13 +105,9 @@ def running_clusters(program, folder, receivers):
     lines = ["auto.create.topics.enable=false", *SHORT_PERIODS, *inspection(receivers)]
     with apus_node(program, folder / "source", lambda port: lines) as source:
         source.start()
-        try:
-            cluster.start()
+        with cluster.running():
             cluster.await_services()
             broker = Broker(program, source.port, source)
             add_default_receiver(cluster.shell, receivers)
             add_default_receiver(broker.shell, receivers)
             yield cluster, broker
-        finally:
-            codes = cluster.stop()
-    assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}"
