@@ -29,6 +29,20 @@ def sawtooth(second, period=130):
 ], ids=["sawtooth", "long teeth", "warm-up", "stall", "slow leak", "leak below a sawtooth", "leak after a stall"])
 def test_only_a_series_that_stops_growing_passes(value, passes):
     assert verdict.compare_peaks(hour(value), NOISE).passes == passes
+    assert verdict.compare_quartiles(hour(value), NOISE).passes == passes
+
+
+@pytest.mark.parametrize("start", [1200, 1700, 2040])
+@pytest.mark.parametrize("value, step, passes", [
+    (sawtooth, 0, True),
+    (sawtooth, 300, True),
+    (lambda second: 1000 + second / 20, 0, False),
+    (lambda second: sawtooth(second) + second / 10, 300, False),
+], ids=["sawtooth", "lasting step", "leak", "leak after a lasting step"])
+def test_a_long_stall_hides_a_leak_from_the_peaks_but_not_from_the_quartiles(start, value, step, passes):
+    points = hour(lambda second: 9000 if start <= second < start + 360 else value(second) + step * (second > start))
+    assert verdict.compare_peaks(points, NOISE).passes
+    assert verdict.compare_quartiles(points, NOISE).passes == passes
 
 
 def test_a_pool_may_fill_up_late_but_not_exceed_its_size():

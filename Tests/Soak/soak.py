@@ -84,7 +84,10 @@ def judge_growth(series, seconds):
         elif measure == "threads on demand":
             what, result = "peak, middle third", verdict.compare_with_limit(points, THREADS_ON_DEMAND_MAX)
         else:
-            what, result = "peak, middle third", verdict.compare_peaks(points, ALLOWANCES[measure.split()[0]])
+            allowance = ALLOWANCES[measure.split()[0]]
+            what, result = "peak, middle third", verdict.compare_peaks(points, allowance)
+            if result.passes and not (quartiles := verdict.compare_quartiles(points, allowance)).passes:
+                what, result = "quartile, middle third", quartiles
         figures = "".join(f"{figure:14,.0f}" for figure in (result.before, result.after, result.limit))
         print(f"{owner + ': ' + measure:46}{what:24}{figures}{'' if result.passes else '   GROWS'}")
         if not result.passes:

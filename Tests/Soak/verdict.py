@@ -1,5 +1,6 @@
 """Judges the samples and the findings of a soak run. All functions are pure."""
 
+import math
 import statistics
 from typing import NamedTuple
 
@@ -31,8 +32,13 @@ def third(points, index):
 
 
 def peak(points):
-    """The value that only one point in 20 exceeds, so that a single stall of the machine does not count."""
+    """The value that only one point in 20 exceeds, so that a short stall of the machine does not count."""
     return statistics.quantiles([value for _, value in points], n=20, method="inclusive")[-1]
+
+
+def lower_quartile(points):
+    """The value that three points in four exceed. Even a long stall hardly raises it."""
+    return statistics.quantiles([value for _, value in points], n=4, method="inclusive")[0]
 
 
 def rate(points):
@@ -44,6 +50,19 @@ def compare_peaks(points, allowance):
     """For a series that must stop growing: the last third against the middle one."""
     before = peak(third(points, 1))
     return Comparison(before, peak(third(points, 2)), allowance.above(before))
+
+
+def compare_quartiles(points, allowance):
+    """Finds the growth that `compare_peaks` misses if a long stall has raised the peak of the middle third.
+
+    A stall can also leave a lasting step, as in memory. So there is a limit only if the series still rises by more than
+    its noise within the last third.
+    """
+    last = third(points, 2)
+    before = lower_quartile(third(points, 1))
+    limit = allowance.above(before)
+    rise = rate(last) * (last[-1][0] - last[0][0]) / 3600
+    return Comparison(before, lower_quartile(last), limit if rise > limit - before else math.inf)
 
 
 def compare_with_limit(points, limit):
