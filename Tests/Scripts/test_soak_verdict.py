@@ -60,6 +60,11 @@ def test_a_log_may_not_exceed_its_budget_even_steadily():
     assert not verdict.compare_with_budget(hour(lambda second: 8 * second), 26_000).passes
 
 
+def test_the_old_segments_of_a_compaction_do_not_count_against_the_budget():
+    points = hour(lambda second: 7 * second * (2 if second % 60 < 20 else 1))
+    assert verdict.compare_with_budget(points, 26_000) == pytest.approx((25_200, 25_200, 26_000))
+
+
 def test_a_log_that_grows_with_time_may_not_grow_faster_with_the_churn():
     assert verdict.compare_with_calm(hour(lambda second: 7 * second), NOISE, 360).passes
     assert not verdict.compare_with_calm(hour(lambda second: 7 * second + max(0, second - 360)), NOISE, 360).passes

@@ -36,8 +36,17 @@ ALLOWANCES = {
 GROWING_WITH_TIME = ["bytes of __apus_probe", "bytes of __apus_history-0"]
 GROWING_WITH_CHURN = ["bytes of __apus_history-1", "bytes of __apus_history-2"]
 RATE_ALLOWANCE = Allowance(64 << 10, 0.25)
-# The three replicas of __apus_schemas keep six tombstones of each tenant for a day, which take about 460 bytes.
-TOMBSTONE_BYTES_PER_HOUR = 3 * 600 * 3600 / TENANT_SECONDS
+# A tenant deletes three subjects. For a day, each leaves a batch in __apus_schemas with the tombstones of its version
+# and its schema. These are the bytes, without the name of the subject:
+#   61  the header of the batch
+#   20  two records: 4 for the timestamp, which is a day before the delete horizon, and 1 for each of six other fields
+#    7  the key of the version (see `RegistryRecord`): format, kind, the length of the name, and 4 for the number
+#    8  the key of the schema: format, kind, 2 for the context ".", and 4 for the id
+#   20  at most: the entries in the offset index (8) and the time index (12) that a batch gets beside a gap
+# The names, such as tenant00000-topic-value, tenant00000-json and tenant00000-protobuf, have 23, 16 and 20 bytes.
+TOMBSTONE_BYTES_PER_TENANT = 3 * (61 + 20 + 7 + 8 + 20) + 23 + 16 + 20
+# There are three replicas. A tenth more covers the noise of the uncompacted end, but not one more batch per tenant.
+TOMBSTONE_BYTES_PER_HOUR = 3 * 1.1 * TOMBSTONE_BYTES_PER_TENANT * 3600 / TENANT_SECONDS
 # These threads start when a pool is busier than ever before, and stay: 112 for the store, and 16 for probes of disks.
 THREADS_ON_DEMAND_MAX = 128
 

@@ -41,6 +41,13 @@ def lower_quartile(points):
     return statistics.quantiles([value for _, value in points], n=4, method="inclusive")[0]
 
 
+def troughs(points):
+    """The lowest point in each tenth of the points."""
+    count = max(1, len(points) // 10)
+    parts = (points[start:start + count] for start in range(0, len(points) - count + 1, count))
+    return [min(part, key=lambda point: point[1]) for part in parts]
+
+
 def rate(points):
     """The growth in an hour, by the line that fits the points best."""
     return 3600 * statistics.linear_regression(*zip(*points, strict=True)).slope
@@ -77,8 +84,11 @@ def compare_rates(points, allowance):
 
 
 def compare_with_budget(points, budget):
-    """For a series that may grow by `budget` in an hour."""
-    return Comparison(rate(third(points, 1)), rate(third(points, 2)), budget)
+    """For a compacted log that may grow by `budget` in an hour.
+
+    Only the troughs count, because after each compaction the old segments stay on the disk for some seconds.
+    """
+    return Comparison(rate(troughs(third(points, 1))), rate(troughs(third(points, 2))), budget)
 
 
 def compare_with_calm(points, allowance, calm):
