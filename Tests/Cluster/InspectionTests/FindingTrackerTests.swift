@@ -32,20 +32,26 @@ struct FindingTrackerTests {
         #expect(output == expected)
     }
 
-    @Test("begin after the end of the last one if the same problem returns, and so have their own id")
-    func returning() {
-        var seen = Observation(check: "broker", subject: "s", severity: .critical, value: "", cause: "", remedy: "")
-        seen.since = 5
+    @Test(
+        "begin after the end of the last one if the same problem returns, as far as the ends are remembered",
+        arguments: [(1, 1), (2000, 2000), (2001, 1000)])
+    func returning(count: Int, remembered: Int) {
+        let seen = (0..<count).map { subject in
+            var seen = Observation(
+                check: "broker", subject: "\(subject)", severity: .critical, value: "", cause: "", remedy: "")
+            seen.since = 5
+            return seen
+        }
         var tracker = FindingTracker()
         var open: [FindingKey: Finding] = [:]
-        var fired: [Finding] = []
-        for (minute, observations) in [[seen], [], [], [], [seen]].enumerated() {
+        for (minute, observations) in [seen, [], [], [], seen].enumerated() {
             let now = Timestamp(Int64(minute + 1) * 60_000)
-            guard let changed = tracker.take(CheckResults(observations), open: open, at: now).first else { continue }
-            open[changed.key] = changed.resolvedAt == nil ? changed : nil
-            if changed.resolvedAt == nil { fired.append(changed) }
+            for changed in tracker.take(CheckResults(observations), open: open, at: now) {
+                open[changed.key] = changed.resolvedAt == nil ? changed : nil
+            }
         }
-        #expect(fired.map(\.since) == [5, 120_001])
+        #expect(open.values.count { $0.since == 120_001 } == remembered)
+        #expect(open.values.count { $0.since == 5 } == count - remembered)
     }
 
     @Test("are pending before they fire, and recovering before they are resolved")

@@ -33,7 +33,7 @@ package struct FindingTracker: Sendable {
     /// Pending problems go to other brokers with the state of the inspector.
     private static let pendingMax = 100
 
-    /// Tenants choose the subjects of some findings. Beyond this number, the older half of the ends is forgotten.
+    /// Tenants choose the subjects of some findings. Beyond this number of ends, only half as many are kept.
     private static let endsMax = 2000
 
     package init() {}
@@ -67,8 +67,8 @@ package struct FindingTracker: Sendable {
             observed[key] != nil || open[key] != nil || trace.seen.map(results.isBlind) == true
         }
         if self.ends.count > Self.endsMax {
-            let median = self.ends.values.sorted()[self.ends.count / 2]
-            self.ends = self.ends.filter { $0.value > median }
+            let oldestFirst = self.ends.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
+            for (key, _) in oldestFirst.dropLast(Self.endsMax / 2) { self.ends[key] = nil }
         }
         var changed: [Finding] = []
         for (key, seen) in observed {
