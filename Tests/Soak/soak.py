@@ -25,6 +25,8 @@ from verdict import Allowance
 SAMPLE_SECONDS = 5
 TENANT_SECONDS = 5
 PUSHED_METRICS = "org.apache.kafka.producer.,org.apache.kafka.consumer."
+# The rules of about the last six minutes.
+LATE_RULES = 30
 # The churn begins after this share of the run.
 CALM = 0.1
 # The noise of a series, by the first word of its measure.
@@ -114,9 +116,9 @@ def judge_findings(fired, breached_rules, deleted_topics):
     others = [finding for finding in fired if not verdict.is_caused_by_run(finding, breached_rules, deleted_topics)]
     print(f"\nThe run has caused {len(fired) - len(others)} findings.")
     # The names of the rules begin with the numbers of their tenants. An inspection that has stopped fires none of the last.
-    late_rules = sorted(breached_rules)[len(breached_rules) * 2 // 3:]
+    late_rules = sorted(breached_rules)[-LATE_RULES:]
     has_alerts = any(finding["rule"] in late_rules for finding in fired)
-    failed = [] if has_alerts else ["no rule has fired for the lags that the last third of the tenants have left"]
+    failed = [] if has_alerts else ["no rule has fired for the lags that the last tenants have left"]
     for finding in others:
         text = "{since} {severity} {check} of {subject}: {value}. {cause}".format_map(finding)
         if verdict.is_due_to_busy_machine(finding):

@@ -47,7 +47,7 @@ FEATURES = [
 def errors_to(report):
     """An `error_cb`. It leaves out the login that librdkafka breaks off itself when it learns of a coordinator."""
     def callback(error):
-        is_broken_off = any(text in error.str() for text in ("Local: Broker transport failure", "SSL_HANDSHAKE"))
+        is_broken_off = any(text in error.str() for text in ("Local: Broker transport failure", "invalid servername"))
         if not ("Coordinator: " in error.str() and is_broken_off):
             report(error)
 
