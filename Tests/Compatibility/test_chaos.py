@@ -64,7 +64,7 @@ def test_what_was_acknowledged_survives(program, scenario, tmp_path, name, optio
 
 
 @pytest.mark.long
-def test_every_command_of_the_operator_works_in_a_healthy_cluster(program, tmp_path):
+def test_no_command_of_the_operator_crashes_or_refuses_its_arguments(program, tmp_path):
     file = tmp_path / "operator.yaml"
     file.write_text("""\
 summary: Only the operator disturbs the cluster.

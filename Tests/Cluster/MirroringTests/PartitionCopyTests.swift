@@ -172,9 +172,10 @@ struct PartitionCopyTests {
         #expect(copier.failure.contains("tombstones"))
     }
 
-    @Test("a compacted log that ends in a gap gets the same end, but only after a while")
-    func finalGap() throws {
+    @Test("a compacted log that ends in a gap gets the same end, but only after a while", arguments: [false, true])
+    func finalGap(fillsGaps: Bool) throws {
         var copier = Copier()
+        copier.rules.fillsGaps = fillsGaps
         copier.rules.tombstoneMilliseconds = 60_000
         copier.answer(try batch(0, "a"), end: 9)
         copier.answer([], end: 9)
@@ -183,6 +184,7 @@ struct PartitionCopyTests {
         copier.seconds = 10
         copier.sourceIsEmpty()
         #expect(copier.copy.endOffset == 9)
+        #expect(copier.ranges == ["0..<1", fillsGaps ? "1..<9" : "8..<9"])
     }
 
     @Test("a stalled partition gets one filler at the source's end, if it is compacted", arguments: [false, true])
