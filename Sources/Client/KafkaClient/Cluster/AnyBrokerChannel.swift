@@ -185,6 +185,16 @@ final class AnyBrokerChannel: RequestChannelObserver {
         channel.reset("other requests to this broker are late")
     }
 
+    /// Called when the current broker has named no leader for a partition. Switches to another one if it stands aside.
+    func lacksLeader() {
+        guard let channel = self.channel, let current = self.current,
+            !self.cluster.configuration.prefersBootstrapServers,
+            self.order.lacksLeader(asking: current, among: self.cluster.metadata.brokers, now: self.cluster.loop.now)
+        else { return }
+        self.candidates = []
+        channel.reset("this broker does not list itself")
+    }
+
     private func scheduleRetry() {
         // Pause only after all brokers of this round were tried.
         self.scheduleRetry(after: self.nextCandidate < self.candidates.count ? .zero : Self.roundPause)
@@ -297,10 +307,23 @@ package struct BrokerPreference: Equatable, Sendable {
     ) -> Bool {
         self.doubtful = late
         guard let current, brokers.keys.contains(where: { !late.contains($0) }),
-            self.leftAt.map({ now - $0 >= Self.leaveInterval }) ?? true,
-            // Bootstrap servers have no id, so compare their address.
-            late.contains(where: { brokers[$0].map { $0.host == current.host && $0.port == current.port } ?? false })
+            late.contains(where: { brokers[$0]?.hasAddress(of: current) == true })
         else { return false }
+        return self.leave(now: now)
+    }
+
+    /// Called when `current` has named no leader for a partition. A broker that has lost touch with the cluster does so
+    /// until it recovers, and lists only the others.
+    ///
+    /// - Returns: whether to switch to another broker.
+    package mutating func lacksLeader(
+        asking current: BrokerEndpoint, among brokers: [NodeID: BrokerEndpoint], now: Instant
+    ) -> Bool {
+        !brokers.isEmpty && !brokers.values.contains { $0.hasAddress(of: current) } && self.leave(now: now)
+    }
+
+    private mutating func leave(now: Instant) -> Bool {
+        if let leftAt = self.leftAt, now - leftAt < Self.leaveInterval { return false }
         self.leftAt = now
         return true
     }
@@ -309,6 +332,11 @@ package struct BrokerPreference: Equatable, Sendable {
     package func sorted(_ brokers: [BrokerEndpoint]) -> [BrokerEndpoint] {
         brokers.filter { !self.doubtful.contains($0.node) } + brokers.filter { self.doubtful.contains($0.node) }
     }
+}
+
+extension BrokerEndpoint {
+    /// Bootstrap servers have no id, so only their address tells which broker they are.
+    fileprivate func hasAddress(of other: BrokerEndpoint) -> Bool { self.host == other.host && self.port == other.port }
 }
 
 /// The attempts to connect to all known brokers in turn. No side effects.

@@ -211,6 +211,9 @@ package final class ClusterClient: @unchecked Sendable {
         case .success(let response):
             self.metadata.apply(response)
             self.dropMovedBrokers()
+            if response.topics.contains(where: { $0.partitions.contains { $0.leaderId < 0 } }) {
+                self.anyBroker.lacksLeader()
+            }
         case .failure:
             self.refresh.isWantedAgain = true
         }

@@ -32,6 +32,16 @@ struct BrokerPreferenceTests {
         #expect(!isLeft)
     }
 
+    @Test("a broker that names no leader is left if it lists only other brokers, but not twice in a row")
+    func standingAside() {
+        var order = BrokerPreference()
+        let others = Self.known.filter { $0.key != 0 }
+        let answers = [(Self.known, 0), ([:], 0), (others, 0), (others, 1), (others, 2)].map { listed, second in
+            order.lacksLeader(asking: Self.brokers[0], among: listed, now: Self.at(Int64(second)))
+        }
+        #expect(answers == [false, false, true, false, true])
+    }
+
     @Test("if all brokers are slow, the current one is kept")
     func bound() {
         var order = BrokerPreference()
