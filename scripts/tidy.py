@@ -34,6 +34,8 @@ FORBIDDEN = [
 SIMULATED = ("Sources/Client/", "Sources/Cluster/", "Sources/Node/", "Sources/Service/")
 REAL_TIME = re.compile(r"\bContinuousClock\b|\bTask\.sleep\b")
 SINGLE_THREADED = ("Sources/Formats/generate-messages/", "Sources/Proof/apus-simulate/")
+FUNCTION_ALIAS = re.compile(r"\btypealias (\w+) =\s+(?:@\w+ )*\((?:[^=]*?)\)(?: async)?(?: throws\S*)?\s+->")
+MUTEX = re.compile(r"\blet (\w+)(?::| =) Mutex<(?!ArraySlice)(.*)>(?:\(.*\))?$", re.M)
 EXIT = re.compile(r"(?<![\w.])exit\(")
 VAGUE = re.compile(r"\b(?:nobody|somebody|whoever)\b|(?<!there) is no (?!longer\b|more\b)", re.I)
 CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
@@ -112,6 +114,22 @@ def check_swift(path: str, allowed: set[str]) -> list[str]:
 def check_allow_list(swift: list[str], allowed: set[str]) -> list[str]:
     used = {path for path in swift if path.startswith("Sources/") and UNCHECKED.search((ROOT / path).read_text())}
     return [f"{ALLOW_LIST.name}: {path} needs no entry any more" for path in sorted(allowed - used)]
+
+
+def check_locked_functions(swift: list[str]) -> list[str]:
+    """Each `withLock` wraps a function that is the whole value of its mutex once more, until a call overflows the stack."""
+    texts = {path: (ROOT / path).read_text(encoding="utf-8") for path in swift if path.startswith("Sources/")}
+    aliases = {name for text in texts.values() for name in FUNCTION_ALIAS.findall(text)}
+    found = []
+    for path, text in texts.items():
+        for mutex in MUTEX.finditer(text):
+            name, value = mutex.groups()
+            is_function = not value.startswith("[") and ("->" in value or value.rstrip("?").split(".")[-1] in aliases)
+            is_only_taken = set(re.findall(rf"\b{name}\.withLock\b( {{ \$0\.take\(\) }})?", text)) == {" { $0.take() }"}
+            if is_function and not is_only_taken:
+                number = text.count("\n", 0, mutex.start()) + 1
+                found.append(f"{path}:{number}: a function in a Mutex grows with each access; put it in a struct")
+    return found
 
 
 def check_targets() -> list[str]:
@@ -202,7 +220,7 @@ def main() -> int:
     swift = [path for path in tracked("*.swift") if "/Generated/" not in path]
     found = [violation for path in swift for violation in check_swift(path, allowed)]
     found += check_allow_list(swift, allowed) + check_targets() + check_wording() + check_python_tests() + check_merges()
-    found += check_links() + check_paths()
+    found += check_links() + check_paths() + check_locked_functions(swift)
     print("\n".join(found) if found else f"{len(swift)} files comply with the rules")
     return 1 if found else 0
 

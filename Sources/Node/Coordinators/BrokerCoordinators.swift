@@ -70,7 +70,7 @@ package final class BrokerCoordinators: NodeComponent {
     }
 
     /// Lets the metrics of lag leave out deleted and aborted records, and transaction markers.
-    package func measureLag(with query: @escaping LagQuery) { self.census.lagQuery.withLock { $0 = query } }
+    package func measureLag(with query: @escaping LagQuery) { self.census.measureLag(with: query) }
 
     /// The observers of the internal topics' leadership, by topic.
     package var observers: [String: any LeadershipObserver] {

@@ -5,13 +5,17 @@ import Synchronization
 package final class LogFailures: Sendable {
     package typealias Handler = @Sendable (Partition?) -> Void
 
-    private let handler = Mutex<Handler?>(nil)
+    private struct State {
+        var handler: Handler?
+    }
+
+    private let state = Mutex(State())
 
     package init() {}
 
     /// Sets the handler of reports. It is called on the reporting thread and must not block.
     package func setHandler(_ handler: @escaping Handler) {
-        self.handler.withLock { $0 = handler }
+        self.state.withLock { $0.handler = handler }
     }
 
     /// Reports an I/O error in a log file of the partition, or nil if the log store already knows the failed log
@@ -19,7 +23,7 @@ package final class LogFailures: Sendable {
     package func report(_ partition: Partition?) {
         // Errors of late reads and flushes of a deleted log mean nothing.
         guard partition?.isRetired != true else { return }
-        let handler = self.handler.withLock { $0 }
+        let handler = self.state.withLock { $0.handler }
         handler?(partition)
     }
 }

@@ -13,23 +13,27 @@ package final class WriteAheadInbox: Sendable {
     package let isFull = Atomic(false)
     private let isHurried = Atomic(false)
     private let partitions = Mutex<[TopicIDPartition]>([])
-    private let wake = Mutex<@Sendable () -> Void>({})
+    private let observer = Mutex(Observer())
+
+    private struct Observer {
+        var wake: @Sendable () -> Void = {}
+    }
 
     package init() {}
 
     /// - Parameter wake: called on any thread when the inbox stops being empty.
-    package func observe(_ wake: @escaping @Sendable () -> Void) { self.wake.withLock { $0 = wake } }
+    package func observe(_ wake: @escaping @Sendable () -> Void) { self.observer.withLock { $0.wake = wake } }
 
     func add(_ partition: TopicIDPartition) {
         let wasEmpty = self.partitions.withLock { partitions in
             partitions.append(partition)
             return partitions.count == 1
         }
-        if wasEmpty { self.wake.withLock { $0 }() }
+        if wasEmpty { self.observer.withLock { $0.wake }() }
     }
 
     fileprivate func hurry() {
-        if !self.isHurried.exchange(true, ordering: .acquiringAndReleasing) { self.wake.withLock { $0 }() }
+        if !self.isHurried.exchange(true, ordering: .acquiringAndReleasing) { self.observer.withLock { $0.wake }() }
     }
 
     /// Whether an early object was requested since the last call. The next `take` has the records that need it.
