@@ -40,6 +40,8 @@ FEATURES = [
     "apus.balancer.mode=continuous", "apus.balancer.interval.ms=10000", "apus.balancer.stable.ms=10000",
     "apus.balancer.rest.ms=60000", "share.coordinator.state.topic.num.partitions=3",
     "group.share.heartbeat.interval.ms=1000", "group.share.min.heartbeat.interval.ms=1000",
+    # The cache evicts only when it is full. With blocks as small as these, the default would take hours to fill.
+    "apus.cloud.cache.bytes=65536",
     # A compiler on the same cores can stop a node for a second. The failover would then fail requests over HTTP.
     "apus.failover.silence.ms=5000"]
 
