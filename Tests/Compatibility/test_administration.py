@@ -229,7 +229,7 @@ def test_features_change_and_status_follows_the_nodes(own_cluster):
 def test_a_local_cluster_grows(apus, tmp_path):
     local = Shell(apus, "--dir", tmp_path / "local")
     try:
-        configs = "-c log.retention.ms=3d -c apus.inspection.enable=false"
+        configs = "-c log.retention.ms=3d -c apus.inspection.enable=false -c apus.schema.registry.enable=false"
         servers = local.json(f"cluster up --port {free_port()} {configs}")["bootstrapServers"]
         shell = Shell(apus, "-b", servers.split(",")[0])
         shell.run("topics create -t orders -p 4")
@@ -397,7 +397,8 @@ def test_a_syntax_error_has_its_line(shell, line):
 
 
 def test_perf_names_what_has_failed(shell, topic):
-    assert "MESSAGE_TOO_LARGE; lower --record-size" in shell.error(f"perf produce --topic {topic} -n 1 -s 2MB")
+    error = shell.error(f"perf produce --topic {topic} -n 1 -s 2MB")
+    assert "got MESSAGE_TOO_LARGE (" in error and "); lower --record-size" in error
     assert "running processes" in shell.error(f"perf consume --topic {topic} --broker-pids 2000000000", code=2)
 
 

@@ -233,7 +233,7 @@ def test_a_topic_from_its_creation_to_its_deletion(site, console):
     console.complete("Deleted", confirm="life")
     console.open("topic", name="life")
     console.sees("Not found")
-    expect(console.main.locator(".state > .icon")).to_have_css("position", "static")
+    expect(console.main.locator(".state > .icon").first).to_have_css("position", "static")
     console.forgive("404")
 
 

@@ -328,9 +328,10 @@ def test_a_disk_fails_during_a_move_and_is_replaced(own_disks, failing):
     pathlib.Path(disks.path(failing)).rename(disks.path("gone"))
     # The next checkpoint finds the failure.
     disks.create("other", records=1)
+    wait_until(lambda: disks.alter("failing", disks.path("three")) == STORAGE_ERROR, 20, "the failure is found")
     left = {} if failing == "two" else {"two": False}
     wait_until(lambda: disks.places("failing") == left, 20, "the move is given up")
-    assert disks.alter("failing", disks.path("three")) == STORAGE_ERROR and "offline" in disks.command("describe")
+    assert "offline" in disks.command("describe")
     assert disks.read("failing") == list(range(300))
     disks.throttle(None)
     disks.leave(0)

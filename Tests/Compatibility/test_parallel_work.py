@@ -19,7 +19,8 @@ def connections_between_brokers(cluster):
 
 
 def test_a_follower_has_a_connection_for_each_fetcher(apus, tmp_path):
-    cluster = Cluster(apus, tmp_path / "cluster", free_port(), extra=["num.replica.fetchers=2"])
+    """Without early failover, whose witnesses have connections of their own."""
+    cluster = Cluster(apus, tmp_path / "cluster", free_port(), extra=["num.replica.fetchers=2", "apus.failover.silence.ms=0"])
     cluster.start()
     try:
         # Each broker leads four partitions in a row, which are spread over up to four fetchers of both others.
