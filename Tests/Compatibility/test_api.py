@@ -446,9 +446,14 @@ def test_responses_to_generated_queries_match_the_description(api, tmp_path):
 @pytest.mark.timeout(3600)
 @pytest.mark.direct("nginx answers odd methods and malformed requests itself")
 def test_no_generated_request_fails_the_server(apus, request, tmp_path):
-    with managed_cluster(apus, request) as cluster:
+    with managed_cluster(apus, request, ["apus.schema.registry.enable=true"]) as cluster:
+        api = Client(cluster)
+        # The topic of share groups cannot be created once a request has decommissioned or cordoned a broker.
+        api("POST", "topics", {"name": "queue", "partitions": 1})
+        first = {"share": True, "offsets": [{"topic": "queue", "partition": 0, "offset": "0"}]}
+        wait_until(lambda: api.request("POST", "group/offsets?id=queue", first)[0] == 204, 20, "share groups work", 0.2)
         # The excluded operations could lock the fuzzer out, or give the cluster an address to connect to.
-        fuzz(Client(cluster), tmp_path, "--phases", "coverage,fuzzing", "--max-examples", os.environ.get("EXAMPLES", "50"),
+        fuzz(api, tmp_path, "--phases", "coverage,fuzzing", "--max-examples", os.environ.get("EXAMPLES", "50"),
              "--exclude-path-regex", "address-lists|quorum/voters|alerts/(receivers|test)")
 
 
