@@ -108,7 +108,7 @@ def used_cluster(program, folder):
             consumer.subscribe(["used"])
             wait_until(lambda: (message := consumer.poll(0.1)) is not None and not message.error(), 20, "it is read")
             consumer.commit(asynchronous=False)
-            wait_until(lambda: "metric apus_group_lag_records gauge" in metrics(cluster), 20, "lag is shown", 0.2)
+            wait_until(lambda: "metric apus_group_lag_records label group" in metrics(cluster), 20, "lag is shown", 0.2)
             producer.produce("used", b"unread")
             assert producer.flush(20 * PATIENCE) == 0
             printed(program, "alerts", "add", "used", "--group", "used", "--records", "0", "-b", cluster.plain)
