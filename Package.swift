@@ -778,7 +778,8 @@ let targets: [Target] =
                 name: "StoreScenarioTests",
                 dependencies: [
                     "ApusCore", "KafkaPrimitives", "ObjectStore", "Replicas", "SimulatedStorage", "Simulation",
-                    "StoredObjects", "NodeAssembly", "KafkaRecords", "Telemetry",
+                    "StoredObjects", "NodeAssembly", "KafkaRecords", "Telemetry", "Broker", "ClusterMetadata",
+                    "RemoteTier",
                 ], swiftSettings: settings),
             tests(
                 "Simulation",

@@ -55,6 +55,14 @@ extension RemoteTier {
     /// Brings the manifest of a replica up to date, and calls `completion` after one attempt. From any thread.
     package func refresh(_ partition: Partition, completion: @escaping @Sendable () -> Void) {
         self.loop.execute {
+            // The fetchers learn of a replica before the tier does.
+            if self.replicas[partition.id] == nil, partition.storage != .local,
+                self.services.replicas[partition.id] === partition
+            {
+                return self.objects.after(Self.refreshPause, for: self.lifetime) {
+                    self.refresh(partition, completion: completion)
+                }
+            }
             // A leader has the latest manifest, or is about to write it.
             guard self.replicas[partition.id] === partition, self.leaders[partition.id] == nil else {
                 return self.objects.after(Self.refreshPause, for: self.lifetime, completion)

@@ -1,13 +1,18 @@
 import ApusCore
+import Broker
+import ClusterMetadata
 import KafkaPrimitives
 import KafkaRecords
-import NodeAssembly
 import ObjectStore
+import RemoteTier
 import Replicas
 import SimulatedStorage
 import Simulation
 import StoredObjects
+import Synchronization
 import Testing
+
+@testable import NodeAssembly
 
 /// Situations in which a tiered partition could delete the only copy of its records. A segment has about 15 records.
 struct TieredScenarios {
@@ -295,6 +300,28 @@ struct TieredScenarios {
                 s.node(1).node?.replicas.first { $0.topicPartition == topic }?.validator.rules.messageBytesMax
             }
             #expect(limits == [1_000_000_000, ObjectLimits.partBytesMax])
+        }
+    }
+
+    @Test("A fetcher that learns of a replica before the tier does is not told that there is no manifest")
+    func earlyRefresh() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1, 2], self.tiered())
+            try s.wait(until: "there is a manifest") { s.manifest(of: events) != nil }
+            let services = try #require(s.node(2).node?.parts.broker?.services)
+            let (own, replica) = (try #require(services.tier), try #require(services.replicas[s.id(of: events)]))
+            // A simulated loop is never interrupted, so the node's own tier cannot be late.
+            let late = RemoteTier(
+                store: own.store, loop: own.loop, clusterID: services.clusterID, services: services.replication)
+            defer { late.abandon() }
+            let isAnswered = Mutex(false)
+            late.refresh(replica) { isAnswered.withLock { $0 = true } }
+            try s.pass(.seconds(1))
+            #expect(!isAnswered.withLock { $0 })
+            let image = own.image
+            late.replicasUpdated(
+                MetadataPublication(image: image, delta: MetadataDelta(from: MetadataImage(), to: image)))
+            try s.wait(until: "the fetcher is answered") { isAnswered.withLock { $0 } }
         }
     }
 
