@@ -109,7 +109,10 @@ package final class FakeBroker: FrameHandler {
     }
 
     private func usualAnswer(to key: APIKey) -> any KafkaResponse {
-        guard key == .metadata else { return Self.versions(without: self.unsupported) }
+        key == .metadata ? self.metadata : Self.versions(without: self.unsupported)
+    }
+
+    package var metadata: MetadataResponse {
         var response = MetadataResponse()
         var broker = MetadataResponse.MetadataResponseBroker()
         (broker.nodeId, broker.host, broker.port) = (1, "127.0.0.1", Int32(self.port.withLock { $0 }))

@@ -186,8 +186,11 @@ final class AnyBrokerChannel: RequestChannelObserver {
     }
 
     /// Called when the current broker has named no leader for a partition. Switches to another one if it stands aside.
+    ///
+    /// A healthy broker behind a load balancer looks the same, so requests in flight are not interrupted; the next refresh
+    /// tries again. A client that prefers its bootstrap servers would only return to them.
     func lacksLeader() {
-        guard let channel = self.channel, let current = self.current,
+        guard let channel = self.channel, channel.pendingCount == 0, let current = self.current,
             !self.cluster.configuration.prefersBootstrapServers,
             self.order.lacksLeader(asking: current, among: self.cluster.metadata.brokers, now: self.cluster.loop.now)
         else { return }
@@ -336,7 +339,7 @@ package struct BrokerPreference: Equatable, Sendable {
 
 extension BrokerEndpoint {
     /// Bootstrap servers have no id, so only their address tells which broker they are.
-    fileprivate func hasAddress(of other: BrokerEndpoint) -> Bool { self.host == other.host && self.port == other.port }
+    func hasAddress(of other: BrokerEndpoint) -> Bool { self.host == other.host && self.port == other.port }
 }
 
 /// The attempts to connect to all known brokers in turn. No side effects.

@@ -133,7 +133,7 @@ package final class ClusterClient: @unchecked Sendable {
     private func dropMovedBrokers() {
         for (node, entry) in self.channels.sorted(by: { $0.key < $1.key }) {
             let current = self.metadata.brokers[node]
-            let hasMoved = current.map { $0.host != entry.endpoint.host || $0.port != entry.endpoint.port }
+            let hasMoved = current.map { !$0.hasAddress(of: entry.endpoint) }
             if hasMoved ?? !entry.channel.isOpen {
                 self.channels[node] = nil
                 entry.channel.close()

@@ -1,9 +1,12 @@
 import ApusCore
+import EventLoop
 import KafkaClient
 import KafkaClientTestSupport
+import KafkaPrimitives
 import KafkaProtocol
 import SASL
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Connecting to a broker")
@@ -66,6 +69,39 @@ struct ConnectingTests {
         #expect(error?.code == .unauthenticated)
         #expect(error?.message.hasSuffix("wrong password") == true)
         #expect(logins.withLock { $0 } == 1)
+    }
+
+    @Test("leaves a broker that stands aside, but repeats no request that it has begun", .timeLimit(.minutes(1)))
+    func standingAside() async throws {
+        let deletions = Mutex(0)
+        let isReached = Mutex(false)
+        let delete: @Sendable () -> FakeBroker.Answer = {
+            deletions.withLock { $0 += 1 }
+            return .message(DeleteTopicsResponse(), after: .milliseconds(100))
+        }
+        let healthy = try FakeBroker { request in
+            isReached.withLock { $0 = true }
+            return request.key == .deleteTopics ? delete() : .usual
+        }
+        defer { healthy.stop() }
+        var leaderless = healthy.metadata
+        leaderless.topics[0].partitions[0].leaderId = .none
+        let aside = try FakeBroker { [leaderless] request in
+            request.key == .metadata ? .message(leaderless) : request.key == .deleteTopics ? delete() : .usual
+        }
+        defer { aside.stop() }
+        let runtime = try ClientRuntime()
+        defer { runtime.stop() }
+        let cluster = ClusterClient(aside.configuration, runtime: runtime)
+        defer { cluster.close() }
+        cluster.loop.execute { cluster.requestRefresh() }
+        _ = try await cluster.request(DeleteTopicsRequest())
+        #expect(deletions.withLock { $0 } == 1)
+        let hasLeft = eventually {
+            cluster.loop.execute { cluster.requestRefresh() }
+            return isReached.withLock { $0 }
+        }
+        #expect(hasLeft)
     }
 
     @Test("An API that the broker does not know is unsupported, not malformed", .timeLimit(.minutes(1)))
