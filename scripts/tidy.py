@@ -34,8 +34,8 @@ FORBIDDEN = [
 SIMULATED = ("Sources/Client/", "Sources/Cluster/", "Sources/Node/", "Sources/Service/")
 REAL_TIME = re.compile(r"\bContinuousClock\b|\bTask\.sleep\b")
 SINGLE_THREADED = ("Sources/Formats/generate-messages/", "Sources/Proof/apus-simulate/")
-FUNCTION_ALIAS = re.compile(r"\btypealias (\w+) =\s+(?:@\w+ )*\((?:[^=]*?)\)(?: async)?(?: throws\S*)?\s+->")
-MUTEX = re.compile(r"\blet (\w+)(?::| =) Mutex<(?!ArraySlice)(.*)>(?:\(.*\))?$", re.M)
+FUNCTION_ALIAS = re.compile(r"\btypealias (\w+)(?:<[^=]*>)? =\s+(?:@\w+ )*\((?:[^()]|\([^()]*\))*\)(?: async)?(?: throws\S*)?\s+->")
+MUTEX = re.compile(r"\blet (\w+)(?::| =) Mutex<(?!ArraySlice)(.*)>(?:\(.*\))?(?: +//.*)?$", re.M)
 EXIT = re.compile(r"(?<![\w.])exit\(")
 VAGUE = re.compile(r"\b(?:nobody|somebody|whoever)\b|(?<!there) is no (?!longer\b|more\b)", re.I)
 CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
@@ -117,14 +117,18 @@ def check_allow_list(swift: list[str], allowed: set[str]) -> list[str]:
 
 
 def check_locked_functions(swift: list[str]) -> list[str]:
-    """Each `withLock` wraps a function that is the whole value of its mutex once more, until a call overflows the stack."""
+    """Each `withLock` wraps a function that is the whole value of its mutex once more, until a call overflows the stack.
+
+    Only a mutex whose type is written out is checked.
+    """
     texts = {path: (ROOT / path).read_text(encoding="utf-8") for path in swift if path.startswith("Sources/")}
     aliases = {name for text in texts.values() for name in FUNCTION_ALIAS.findall(text)}
     found = []
     for path, text in texts.items():
         for mutex in MUTEX.finditer(text):
             name, value = mutex.groups()
-            is_function = not value.startswith("[") and ("->" in value or value.rstrip("?").split(".")[-1] in aliases)
+            type_name = value.partition("<")[0].rstrip("?").split(".")[-1]
+            is_function = not value.startswith("[") and ("->" in value or type_name in aliases)
             is_only_taken = set(re.findall(rf"\b{name}\.withLock\b( {{ \$0\.take\(\) }})?", text)) == {" { $0.take() }"}
             if is_function and not is_only_taken:
                 number = text.count("\n", 0, mutex.start()) + 1

@@ -63,12 +63,13 @@ def test_a_swift_file_that_the_manual_names_must_exist(tmp_path):
 @pytest.mark.parametrize("declaration, body, is_allowed", [
     (" = Mutex<@Sendable () -> Void>({})", "$0", False), (" = Mutex<Log.Handler?>(nil)", "$0", False),
     (": Mutex<Handler?>", "$0.take()", True), (" = Mutex<[@Sendable () -> Void]>([])", "$0", True),
-    (" = Mutex<Pair?>(nil)", "$0", True)])
+    (" = Mutex<Pair?>(nil)", "$0", True), (" = Mutex<Done<Int>?>(nil)  // Set once.", "$0", False)])
 def test_a_function_that_is_the_value_of_a_mutex_may_only_be_taken(tmp_path, declaration, body, is_allowed):
     found = violations("tidy.py", tmp_path, {
         "Sources/Node/README.md": "",
         "Sources/Node/Log.swift": f"let slot{declaration}\nself.slot.withLock {{ {body} }}\n"
-                                  "typealias Handler =\n    @Sendable (Int) async -> Void\ntypealias Pair = (Int, Int)\n"})
+                                  "typealias Handler =\n    @Sendable (Int) async -> Void\ntypealias Pair = (Int, Int)\n"
+                                  "func first() -> Int { 1 }\ntypealias Done<Value> = (Value) -> Void\n"})
     remedy = "Sources/Node/Log.swift:1: a function in a Mutex grows with each access; put it in a struct"
     assert found == ([] if is_allowed else [remedy])
 
