@@ -291,6 +291,16 @@ class Cluster:
         self.processes = {}
         return codes
 
+    @contextlib.contextmanager
+    def running(self):
+        """Runs the nodes for the duration of the block. Each that is left must then shut down cleanly."""
+        try:
+            self.start()
+            yield self
+        finally:
+            codes = self.stop()
+        assert set(codes.values()) <= {0}, f"exit codes after SIGTERM: {codes}; see {self.folder}"
+
 
 class JavaMachine:
     """One JVM for all of Kafka's tools and older clients that this process runs."""

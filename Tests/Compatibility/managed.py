@@ -26,16 +26,6 @@ class ManagedCluster(SecuredCluster):
             "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
             "group.initial.rebalance.delay.ms=0", *extra(node)])
 
-    @contextlib.contextmanager
-    def running(self):
-        """Runs the nodes for the duration of the block. Each must then shut down cleanly."""
-        try:
-            self.start()
-            yield self
-        finally:
-            codes = self.stop()
-        assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {self.folder}"
-
 
 @contextlib.contextmanager
 def managed_cluster(apus, request, extra=()):

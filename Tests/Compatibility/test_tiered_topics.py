@@ -25,12 +25,8 @@ def started(apus, folder):
         f"apus.cloud.store={store}", "remote.log.manager.task.interval.ms=100", "auto.leader.rebalance.enable=false",
         "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1"])
     cluster.store = store
-    try:
-        cluster.start()
+    with cluster.running():
         yield cluster
-    finally:
-        codes = cluster.stop()
-    assert set(codes.values()) <= {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
 
 
 @pytest.fixture(scope="module")
