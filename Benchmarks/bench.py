@@ -12,6 +12,7 @@ import datetime
 import os
 import platform
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -25,7 +26,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
-from harness import caches, mirror, schemas, shares, silence, storage  # noqa: E402
+from harness import caches, mirror, schemas, shares, silence, slow_store, storage  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 
@@ -54,22 +55,32 @@ STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loa
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
                                  *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *schemas.MEASUREMENTS,
                                  *mirror.MEASUREMENTS, *SLOW])]
+#: A step that takes longer has hung.
+STEP_SECONDS_MAX = {"quick": 600, "short": 1800, "full": 3600}
 
 
 def say(text):
     print(f"[{datetime.datetime.now():%H:%M:%S}] {text}", file=sys.stderr, flush=True)
 
 
-def measure_all(kind, make, plan, wanted, failures):
-    """All results for one cluster by name. A step that fails is added to `failures`, and the others still run."""
-    found = {}
-    for step in STEPS:
+def give_up(*_):
+    raise TimeoutError("the step hangs")
+
+
+def measure_all(kind, make, plan, wanted, found, failures):
+    """Adds the results of one cluster to `found`. A step that fails is added to `failures`, and the others still run."""
+    signal.signal(signal.SIGALRM, give_up)
+    for step in filter(None, (wanted & step for step in STEPS)):
+        # The disk may still be busy with the files of the step before.
+        os.sync()
+        signal.alarm(STEP_SECONDS_MAX[plan.size])
         try:
-            measure(kind, make, plan, wanted & step, found)
+            measure(kind, make, plan, step, found)
         except Exception:
             traceback.print_exc()
-            failures.append(f"{kind}: {', '.join(sorted(wanted & step))}")
-    return found
+            failures.append(f"{kind}: {', '.join(sorted(step))}")
+        finally:
+            signal.alarm(0)
 
 
 def measure(kind, make, plan, wanted, found):
@@ -269,16 +280,20 @@ def main():
     if not apus.exists():
         sys.exit(f"{apus} does not exist; run 'make release' first")
     silence.TOOL[0] = apus
+    # The nodes have their own sessions, and would outlive this process.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     release = None if options.no_kafka else kafka_version(parser)
     if not release and not options.no_kafka:
         say("KAFKA_HOME is not set, so only Apus is measured")
     java = {"KAFKA_HEAP_OPTS": os.environ.get("KAFKA_HEAP_OPTS", "-Xmx512m"), "KAFKA_LOG_LEVEL": "WARN"}
-    folder, kafka, failures = Path(tempfile.mkdtemp(prefix="apus-bench-")), {}, []
+    folder, ours, kafka, failures = Path(tempfile.mkdtemp(prefix="apus-bench-")), {}, {}, []
     try:
-        ours = measure_all("apus", lambda **options: Cluster("apus", [apus], folder / "apus", **options), plan, wanted, failures)
+        measure_all("apus", lambda **options: Cluster("apus", [apus], folder / "apus", **options), plan, wanted, ours, failures)
         if release:
-            kafka = measure_all("kafka", lambda **options: Cluster(
-                "kafka", [KAFKA], folder / "kafka", java, **options), plan, wanted - alone, failures)
+            measure_all("kafka", lambda **options: Cluster("kafka", [KAFKA], folder / "kafka", java, **options),
+                        plan, wanted - alone, kafka, failures)
+    except KeyboardInterrupt:
+        failures.append("all that follow the interruption")
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     setting = f"{os.cpu_count()} cores ({processor()}, Linux {platform.release().split('-')[0]}) with {version(apus, '--version')}"
@@ -287,7 +302,7 @@ def main():
     setting += f" and librdkafka {confluent_kafka.libversion()[0]}"
     print(f"{setting}\n\n{figures.table(plan, ours, kafka, with_targets=True)}")
     if options.output:
-        Path(options.output).write_text(page.text(command(parser, options), setting, plan, ours, kafka))
+        Path(options.output).write_text(page.text(command(parser, options), setting, slow_store.name(), plan, ours, kafka))
     if failures:
         sys.exit(f"These measurements failed, so their figures are missing: {'; '.join(failures)}")
 
