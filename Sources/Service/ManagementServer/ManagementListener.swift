@@ -83,7 +83,8 @@ final class ManagementListener: Sendable {
         if let refusal = SitePolicy.refusal(ofBodyOf: exchange.head) { return self.refuse(exchange, refusal) }
         if exchange.head.path == "/apus/v1/session" { return self.serveSession(exchange, of: user) }
         guard self.requests.add(exchange, of: user) else {
-            let text = "An account can have at most \(ActiveRequests.accountCountMax) requests in progress on a port."
+            let limit = ActiveRequests.accountCountMax
+            let text = "An account can have at most \(limit) requests in progress on a listener."
             return self.refuse(exchange, Refusal(429, text), headers: ["Retry-After": "1"])
         }
         let identity = CallerIdentity(exchange.connection, access: self.access)

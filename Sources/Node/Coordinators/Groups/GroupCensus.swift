@@ -34,11 +34,11 @@ final class GroupCensus: Sendable {
     /// A committed offset, or the start offset of a share group with the number of finished offsets from there on.
     private typealias Place = (position: GroupPosition, finishedCount: Int32?)
 
-    private struct Leaders {
+    private struct LagSource {
         var query: LagQuery?
     }
 
-    private let leaders = Mutex(Leaders())
+    private let lagSource = Mutex(LagSource())
     private let clock: NodeClock
     private let metadata: PublishedMetadata
     private let shards: CoordinatorShards<GroupCoordinator>
@@ -62,7 +62,7 @@ final class GroupCensus: Sendable {
         self.ends = ends
     }
 
-    func measureLag(with query: @escaping LagQuery) { self.leaders.withLock { $0.query = query } }
+    func measureLag(with query: @escaping LagQuery) { self.lagSource.withLock { $0.query = query } }
 
     /// The state of at most five seconds ago, so that a scrape waits only once. Waits for event loops and other brokers,
     /// so it must not be called on an event loop.
@@ -132,7 +132,7 @@ final class GroupCensus: Sendable {
             }
         }
         let behind = distances.filter { $0.records > 0 }.map(\.position)
-        guard !behind.isEmpty, let query = self.leaders.withLock({ $0.query }) else { return distances }
+        guard !behind.isEmpty, let query = self.lagSource.withLock({ $0.query }) else { return distances }
         let byLeader = Dictionary(grouping: behind) { image.partition($0.partition)?.leader }
         let awaited = AwaitedValues<[GroupPosition: Int64]>(count: byLeader.count)
         for positions in byLeader.values { Task { awaited.add(await query(positions)) } }
