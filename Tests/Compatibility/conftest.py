@@ -39,12 +39,8 @@ def running(kind, apus, request, extra=()):
     print(f"cluster in {folder}")
     # Leaders must not move back by themselves during a test.
     cluster = kind(apus, folder, free_port(), extra=["leader.imbalance.check.interval.seconds=86400", *extra])
-    try:
-        cluster.start()
+    with cluster.running():
         yield cluster
-    finally:
-        codes = cluster.stop()
-    assert set(codes.values()) <= {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
     if request.session.testsfailed == 0:
         shutil.rmtree(folder)
 

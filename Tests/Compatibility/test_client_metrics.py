@@ -28,12 +28,8 @@ def site(apus):
         f"apus.http.listener=127.0.0.1:{port + 250 + node}", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
         f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 150 + node}"])
     cluster.url = f"http://127.0.0.1:{port + 150}"
-    try:
-        cluster.start()
+    with cluster.running():
         yield cluster
-    finally:
-        codes = cluster.stop()
-    assert set(codes.values()) == {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
     shutil.rmtree(folder)
 
 

@@ -26,13 +26,9 @@ def cloud(apus, tmp_path):
         "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1", "broker.session.timeout.ms=4000",
         "broker.heartbeat.interval.ms=500"])
     cluster.store = store
-    try:
-        cluster.start()
+    with cluster.running():
         create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic("orders", PARTITIONS, 3))
         yield cluster
-    finally:
-        codes = cluster.stop()
-    assert set(codes.values()) <= {0}, f"exit codes after SIGTERM: {codes}; see {folder}"
 
 
 def replicas(cluster, topic="orders"):
