@@ -73,14 +73,15 @@ def measure_all(kind, make, plan, wanted, found, failures):
     for step in filter(None, (wanted & step for step in STEPS)):
         # The disk may still be busy with the files of the step before.
         os.sync()
-        signal.alarm(STEP_SECONDS_MAX[plan.size])
+        # It repeats, because the step may catch the error or hang again while it cleans up.
+        signal.setitimer(signal.ITIMER_REAL, STEP_SECONDS_MAX[plan.size], 60)
         try:
             measure(kind, make, plan, step, found)
         except Exception:
             traceback.print_exc()
             failures.append(f"{kind}: {', '.join(sorted(step))}")
         finally:
-            signal.alarm(0)
+            signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def measure(kind, make, plan, wanted, found):
@@ -294,6 +295,7 @@ def main():
                         plan, wanted - alone, kafka, failures)
     except KeyboardInterrupt:
         failures.append("all that follow the interruption")
+        options.output = None
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     setting = f"{os.cpu_count()} cores ({processor()}, Linux {platform.release().split('-')[0]}) with {version(apus, '--version')}"
