@@ -2,13 +2,13 @@
 # Runs the unit tests under a sanitizer: `address` with all tests, `thread` with those of targets that use threads. Further
 # arguments are passed to `swift test`: scripts/sanitize.sh thread --filter BrokerTests
 #
-# It has its own build directory, so that the normal build stays incremental. Building takes about ten minutes.
+# It has its own build directory, so that the normal build stays incremental.
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 sanitizer=${1:?address or thread}
 shift
 if [ "$sanitizer" = thread ] && [ $# -eq 0 ]; then
-    for room in Node Storage System; do
+    for room in Client Node Storage System; do
         for target in Tests/$room/*/; do set -- "$@" --filter "$(basename "$target")"; done
     done
 fi
@@ -19,4 +19,8 @@ export SWIFT_BACKTRACE=enable=no APUS_SANITIZER=$sanitizer APUS_DEBUG=1
 mkdir -p .build
 log=.build/$sanitizer.log
 "${SWIFT:-swift}" test --disable-xctest "--sanitize=$sanitizer" --scratch-path ".build/$sanitizer" "$@" 2>&1 | tee "$log"
-if [ "$sanitizer" = thread ]; then scripts/races.py <"$log"; fi
+if [ "$sanitizer" = thread ]; then
+    scripts/races.py <"$log"
+    # With exitcode=0, the sanitizer also hides a crash.
+    grep -qE 'Test run with [1-9][0-9]* tests? .*passed' "$log" || { echo "sanitize: the tests have crashed; see $log" >&2; exit 1; }
+fi

@@ -1,11 +1,14 @@
 import ApusCore
+import Glibc
 import Synchronization
 import Testing
 
 @testable import Replicas
 
 struct WriteAheadInboxTests {
-    @Test("The thousandth wake-up of the writer needs no more stack than the first")
+    @Test(
+        "The thousandth wake-up of the writer needs no more stack than the first",
+        .disabled(if: getenv("APUS_SANITIZER") != nil, "The address sanitizer keeps local variables off the stack"))
     func stackDepth() {
         let places = Mutex<Set<Int>>([])
         let inbox = WriteAheadInbox()
