@@ -162,7 +162,7 @@ bench-setup:
 	test -x $(BENCH_PYTHON) || python3 -m venv .local/bench
 	.local/bench/bin/pip install --quiet confluent-kafka
 
-## make bench    compare a cluster with Apache Kafka; takes an hour
+## make bench    compare a cluster with Apache Kafka; takes hours
 bench: bench-setup release
 	SWIFT=$(SWIFT) scripts/release.sh transaction-load planning-benchmark
 	$(BENCH_PYTHON) Benchmarks/bench.py
