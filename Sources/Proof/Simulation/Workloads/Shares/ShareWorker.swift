@@ -21,6 +21,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     /// The acknowledgements without an answer, in the order in which they were queued.
     private var sent: [TopicPartition: [Sent]] = [:]
     private var life = 0
+    private var isHurried = false
     var isWinding = false
 
     init(_ client: SimulatedClient, of group: SharingGroup, random: SeededRandom) {
@@ -41,11 +42,18 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     /// Leaves the group in good order, and joins it again.
     func rejoin() { self.client.run { self.consumer?.leave() } }
 
+    /// Joins again, and from then on takes whole batches.
+    func hurry() {
+        self.isHurried = true
+        self.rejoin()
+    }
+
     private func join() {
         for cluster in self.clusters { cluster.close() }
         self.sent = [:]
         var configuration = ShareConsumerConfiguration(group: self.group.id, topics: self.group.topics.map(\.name))
         configuration.recordCountMax = [1, 5, 500][Int.random(in: 0..<3, using: &self.random)]
+        if self.isHurried { configuration.recordCountMax = 500 }
         configuration.isExact = Bool.random(using: &self.random)
         configuration.waitMax = .milliseconds(Bool.random(using: &self.random) ? 200 : 1000)
         configuration.bytesMax = Bool.random(using: &self.random) ? 300 : 1 << 20

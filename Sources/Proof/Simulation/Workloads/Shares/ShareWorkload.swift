@@ -32,21 +32,24 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
     }
 
     package func begin() {
-        self.admin.run { self.configure(AdminClient(cluster: self.admin.makeCluster())) }
-        self.beginWhenConfigured()
-    }
-
-    private func configure(_ client: AdminClient) {
-        let changes = [
+        self.configure([
             SettingChange(.set, Self.resetKey, "earliest"),
             SettingChange(
                 .set, "share.isolation.level", self.group.readsCommitted ? "read_committed" : "read_uncommitted"),
             SettingChange(.set, "share.delivery.count.limit", "\(ShareLedger.deliveryCountMax)"),
-        ]
+        ])
+        self.beginWhenConfigured()
+    }
+
+    private func configure(_ changes: [SettingChange]) {
+        self.admin.run { self.send(changes, with: AdminClient(cluster: self.admin.makeCluster())) }
+    }
+
+    private func send(_ changes: [SettingChange], with client: AdminClient) {
         client.change(changes, of: .group(self.group.id)) { error in
             guard error != .noError else { return client.cluster.close() }
             precondition(error != .invalidConfig, "the configs of the share group are valid")
-            _ = self.admin.loop.schedule(after: .milliseconds(50)) { self.configure(client) }
+            _ = self.admin.loop.schedule(after: .milliseconds(50)) { self.send(changes, with: client) }
         }
     }
 
@@ -89,6 +92,11 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
     package func windDown() {
         self.isWinding = true
         for worker in self.workers { worker.isWinding = true }
+        // A ceiling may hold acknowledgements back until their locks have ended, and charges a whole batch for each fetch.
+        if self.context.cluster.shape == self.context.cluster.shape.withCeilings {
+            self.configure([SettingChange(.set, "share.record.lock.duration.ms", "15000")])
+            for worker in self.workers { worker.hurry() }
+        }
     }
 
     package var isQuiet: Bool { !self.hasBegun || self.group.unhandled == nil }
