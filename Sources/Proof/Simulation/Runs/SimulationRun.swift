@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import History
 import KafkaClient
+import LogStorage
 
 /// Runs a simulation from start to end.
 ///
@@ -249,7 +250,9 @@ package final class SimulationRun {
         let rest = Convergence(self.cluster, watch: self.watch)
         // A job keeps the delay of the slow disk that it was submitted to.
         let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
-        return self.expect(within: Self.healingMax + backlog, rest.complaint() ?? self.unfinished) {
+        // Even the last change of a leader leaves garbage in the store.
+        let deletion = self.watch.store == nil ? .zero : LogConfiguration().fileDeleteDelay
+        return self.expect(within: Self.healingMax + backlog + deletion, rest.complaint() ?? self.unfinished) {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }
     }

@@ -44,7 +44,7 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
 
     /// A cluster with ceilings gets no group, because its traffic is measured.
     package convenience init(_ context: WorkloadContext) {
-        self.init(context, hasGroup: context.cluster.shape != context.cluster.shape.withCeilings, isStrict: false)
+        self.init(context, hasGroup: !context.cluster.shape.hasCeilings, isStrict: false)
     }
 
     /// - Parameters:

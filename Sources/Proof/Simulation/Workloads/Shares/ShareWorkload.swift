@@ -93,7 +93,7 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
         self.isWinding = true
         for worker in self.workers { worker.isWinding = true }
         // A ceiling may hold acknowledgements back until their locks have ended, and charges a whole batch for each fetch.
-        if self.context.cluster.shape == self.context.cluster.shape.withCeilings {
+        if self.context.cluster.shape.hasCeilings {
             self.configure([SettingChange(.set, "share.record.lock.duration.ms", "15000")])
             for worker in self.workers { worker.hurry() }
         }

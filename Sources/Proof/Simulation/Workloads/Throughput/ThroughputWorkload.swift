@@ -154,4 +154,6 @@ extension ClusterShape {
             .with(ThroughputConfiguration.fetchCeilingKey, "\(CeilingCheck.ceiling)")
             .with(Self.inspectionKey, "\(self.inspects)")
     }
+
+    var hasCeilings: Bool { self == self.withCeilings }
 }
