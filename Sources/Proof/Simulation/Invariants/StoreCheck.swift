@@ -243,12 +243,14 @@ final class StoreCheck: Check {
             let lastOffset = entry?.batches.last?.lastOffset
             let isLastRight =
                 state.last.map { lastOffset == $0.endOffset - 1 } ?? (lastOffset ?? 0 < manifest.endOffset)
-            // A compaction before the upload keeps only the last batch of a producer, which may come after the manifest.
-            // A leader that uploads the batch still has it, and must know its producer.
+            // A compaction before the upload keeps only the last batch of a producer, which may come after the manifest,
+            // and need not be committed. A leader that uploads the batch still has it, and must know its producer.
             let lastStart: Offset = state.last?.baseOffset ?? 0
             let isSuperseded =
                 memory.mayCompact(manifest.partition) && lastOffset ?? 0 < lastStart && !uploaded.contains(lastStart)
-                && log.batches[batches.endIndex...].contains { $0.producer == producer }
+                && ([log] + memory.logs.values.compactMap { $0[manifest.partition]?.batches }).contains {
+                    $0.batches[$0.index(after: manifest.endOffset)...].contains { $0.producer == producer }
+                }
             guard !(isLastRight || isSuperseded) || entry?.transactionFirstOffset != state.transactionStart else {
                 continue
             }
