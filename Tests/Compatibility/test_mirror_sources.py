@@ -263,6 +263,27 @@ def test_records_that_the_source_deletes_during_a_pause_are_counted(source, targ
     wait_until(lambda: mirror.status(topic)["skipped_records"] == "10", 10, "the loss is counted", pause=0.3)
 
 
+def test_a_deletion_that_the_source_has_forgotten_stops_a_full_comparison_until_it_is_repeated(apus, tmp_path, target):
+    with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
+        topic = mirror.topic()
+        mirror.source.write(topic, numbered("copied", 5))
+        mirror.create()
+        mirror.await_ends(topic)
+        mirror.source.delete_records(topic, 0, 3)
+        wait_until(lambda: target.offsets(topic, EARLIEST) == [3], 10, "the start follows")
+        node.stop()
+        [checkpoint] = tmp_path.rglob("log-start-offset-checkpoint")
+        checkpoint.unlink()
+        node.start()
+        wait_until(lambda: mirror.source.offsets(topic, EARLIEST) == [0], 10, "the source has the records again")
+
+        [difference] = mirror.json("promote", "--verify", "all", code=1)["differences"]
+
+        assert "delete the records before 3 at the source" in difference["reason"]
+        mirror.source.delete_records(topic, 0, 3)
+        assert mirror.json("promote", "--verify", "all")["step"] == "promoted"
+
+
 def test_a_source_that_is_gone_stops_a_promotion_but_not_a_failover(apus, tmp_path, target):
     with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
         topic = mirror.topic()

@@ -28,6 +28,8 @@ package final class ClusterMemory {
     /// The highest high watermark of all leaders of a partition. Records below it may be unreadable because of a failed
     /// disk.
     package internal(set) var claimed: [TopicIDPartition: Offset] = [:]
+    /// The highest log start offset of all leaders of a partition. The next leader may begin below it.
+    private var claimedStarts: [TopicIDPartition: Offset] = [:]
     /// The latest state of each replica.
     package internal(set) var replicas: [NodeID: [TopicIDPartition: PartitionFigures]] = [:]
     package internal(set) var quorum: [NodeID: QuorumFigures] = [:]
@@ -85,10 +87,18 @@ package final class ClusterMemory {
         if state.hasLeader { self.leaders[id, default: [:]][state.leaderEpoch] = state.leader }
     }
 
-    /// Records the high watermark if the replica is leader or was leader during the event.
+    /// Records the high watermark and the start if the replica is leader or was leader during the event.
     package func claim(_ now: PartitionFigures, of node: NodeID, after was: PartitionFigures?) {
         guard self.hasLed(now, of: node, since: was) else { return }
         self.claimed[now.id] = max(self.claimed[now.id] ?? 0, now.highWatermark)
+        self.claimedStarts[now.id] = max(self.claimedStarts[now.id] ?? 0, now.logStartOffset)
+    }
+
+    /// Whether a leader has records that an earlier one has deleted.
+    var hasMissedDeletion: Bool {
+        self.replicas.values.joined().contains { id, replica in
+            replica.role == .leader && replica.logStartOffset < self.claimedStarts[id] ?? 0
+        }
     }
 
     /// Whether the replica is leader or was leader during the event. Several metadata changes can be applied in one

@@ -29,7 +29,15 @@ struct LogComparison: Sendable {
     func difference() async -> String? {
         for _ in 0..<Self.attemptsMax {
             do {
-                let start = try await self.sourceStart()
+                // Ours first: it follows that of the source, which may advance meanwhile.
+                let ourStart = try await self.start(self.clients.ours, "its leader here")
+                let start = try await self.start(self.clients.source, "the source")
+                guard ourStart <= start else {
+                    return
+                        "the source begins at offset \(start), and the copy at \(ourStart), as after a deletion that "
+                        + "a new leader there has missed; delete the records before \(ourStart) at the source, or "
+                        + "promote without --verify all"
+                }
                 async let source = self.digest(self.clients.source, from: start, producer: self.link.producerID)
                 async let ours = self.digest(self.clients.ours, from: start) { $0 }
                 return try await ours.difference(from: source)
@@ -39,16 +47,15 @@ struct LogComparison: Sendable {
                 return "its records cannot be compared: \(error)"
             }
         }
-        return "its first records are missing on one side, or are deleted faster than they can be compared"
+        return "its records are deleted faster than they can be compared"
     }
 
-    private func sourceStart() async throws -> Offset {
-        let admin = self.clients.source
+    private func start(_ admin: Admin, _ side: String) async throws -> Offset {
         let request = ListOffsetsRequest(.start, of: [(self.partition, .unknown)])
         guard let leader = try await admin.leaders(of: [self.partition])[self.partition], leader != .none,
             let start = try await admin.cluster.request(request, to: .broker(leader), timeout: admin.timeout).offsets[
                 self.partition]
-        else { throw MirrorProblem("the source does not tell its start") }
+        else { throw MirrorProblem("\(side) does not tell its start") }
         return start
     }
 

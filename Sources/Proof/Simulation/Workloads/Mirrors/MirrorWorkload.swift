@@ -169,11 +169,13 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             return try await self.target.cluster.sleep(for: .seconds(1))
         }
         let ends = self.context.watch.memory.committed.mapValues(\.endOffset)
+        let followsAdvice =
+            self.lastAnswer.contains("promote without --verify all") && self.context.watch.memory.hasMissedDeletion
+        let body = #"{"verify":"\#(followsAdvice ? "last" : "all")","wait_seconds":\#(seconds)}"#
         let offsets = await self.groupOffsets(self.source)
         var answer: JSONValue
         repeat {
-            answer = try await self.call(
-                "POST", Self.path + "/promote", #"{"verify":"all","wait_seconds":\#(seconds)}"#)
+            answer = try await self.call("POST", Self.path + "/promote", body)
         } while [.string("waiting"), .string("verifying")].contains(answer["step"])
             || answer["step"] == nil && self.topics.contains { $0.mirror.state == .promoting }
         guard answer["step"] == .string("promoted") else { return }
