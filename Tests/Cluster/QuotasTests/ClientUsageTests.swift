@@ -54,13 +54,14 @@ extension ClientQuotaEntity {
         #expect(usage.produced(10_000, by: Self.bob, now: Self.start + .seconds(22)) == .zero)
     }
 
-    @Test("A throttled fetch does not count")
+    @Test("A throttled fetch does not count, but the earlier ones still do")
     func aThrottledFetchDoesNotCount() {
         var usage = Self.usage(.consumerByteRate, 1000)
         #expect(usage.fetchBytesMax(of: Self.bob) == 10_000)
         #expect(usage.fetched(9_000, by: Self.bob, now: Self.start) == .zero)
         #expect(usage.fetched(3_000, by: Self.bob, now: Self.start) == .milliseconds(2_000))
         #expect(usage.fetched(1_000, by: Self.bob, now: Self.start) == .zero)
+        #expect(usage.fetched(1, by: Self.bob, now: Self.start) == .milliseconds(1))
     }
 
     @Test("A batch larger than the quota allows passes after a pause")

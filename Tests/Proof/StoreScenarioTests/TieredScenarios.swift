@@ -243,7 +243,9 @@ struct TieredScenarios {
     func wrongStore(isForeign: Bool) throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1, 2, 3], self.tiered())
-            try s.wait(until: "there is a manifest") { s.manifest(of: events) != nil }
+            // The next leader has then accepted the store once.
+            try s.write(20, to: events)
+            try s.waitForLocalDeletion(of: events, on: 2)
             let own = s.store.keys(prefix: ObjectKeys.identities).map { ($0, s.store.object($0)) }
             let foreign = StoreIdentity(id: KafkaUUID(high: 1, low: 1), clusterID: "other")
             for (key, _) in own { s.store.set(key, to: nil) }
@@ -259,7 +261,7 @@ struct TieredScenarios {
             #expect(s.store.keys(prefix: ObjectKeys.topics) == before)
             s.store.set(foreign.key, to: nil)
             for (key, bytes) in own { s.store.set(key, to: bytes) }
-            try s.waitForLocalDeletion(of: events, on: 2)
+            try s.waitForLocalDeletion(of: events, on: 2, beyond: 20)
             #expect(s.node(2).node?.storeProblem == nil)
         }
     }
