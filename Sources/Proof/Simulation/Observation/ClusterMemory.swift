@@ -94,11 +94,10 @@ package final class ClusterMemory {
         self.claimedStarts[now.id] = max(self.claimedStarts[now.id] ?? 0, now.logStartOffset)
     }
 
-    /// Whether a leader has records that an earlier one has deleted.
-    var hasMissedDeletion: Bool {
-        self.replicas.values.joined().contains { id, replica in
-            replica.role == .leader && replica.logStartOffset < self.claimedStarts[id] ?? 0
-        }
+    /// The partitions whose leader has records that an earlier one has deleted, in any order.
+    var missedDeletions: [TopicPartition] {
+        let leaders: [PartitionFigures] = self.replicas.values.flatMap(\.values).filter { $0.role == .leader }
+        return leaders.filter { $0.logStartOffset < self.claimedStarts[$0.id, default: 0] }.map(\.name)
     }
 
     /// Whether the replica is leader or was leader during the event. Several metadata changes can be applied in one

@@ -250,8 +250,8 @@ package final class SimulationRun {
         let rest = Convergence(self.cluster, watch: self.watch)
         // A job keeps the delay of the slow disk that it was submitted to.
         let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
-        // Even the last change of a leader leaves garbage in the store.
-        let deletion = self.watch.store == nil ? .zero : LogConfiguration().fileDeleteDelay
+        // Even the last change of a leader leaves garbage, which stays for the default time in topics that were local.
+        let deletion = self.scenario.switchPause == nil ? .zero : LogConfiguration().fileDeleteDelay
         return self.expect(within: Self.healingMax + backlog + deletion, rest.complaint() ?? self.unfinished) {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }

@@ -27,10 +27,10 @@ struct LogComparison: Sendable {
 
     /// Nil if they are equal.
     func difference() async -> String? {
-        for _ in 0..<Self.attemptsMax {
+        for attempt in 0..<Self.attemptsMax {
             do {
-                // Ours first: it follows that of the source, which may advance meanwhile.
-                let ourStart = try await self.start(self.clients.ours, "its leader here")
+                // Ours first, because it follows that of the source. It matters only once a side has lacked an offset.
+                let ourStart = attempt == 0 ? 0 : try await self.start(self.clients.ours, "its leader here")
                 let start = try await self.start(self.clients.source, "the source")
                 guard ourStart <= start else {
                     return

@@ -169,8 +169,10 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             return try await self.target.cluster.sleep(for: .seconds(1))
         }
         let ends = self.context.watch.memory.committed.mapValues(\.endOffset)
-        let followsAdvice =
-            self.lastAnswer.contains("promote without --verify all") && self.context.watch.memory.hasMissedDeletion
+        let followsAdvice = self.context.watch.memory.missedDeletions.contains {
+            self.lastAnswer.contains(
+                #""topic":"\#($0.topic)","partition":\#($0.partition),"reason":"the source begins"#)
+        }
         let body = #"{"verify":"\#(followsAdvice ? "last" : "all")","wait_seconds":\#(seconds)}"#
         let offsets = await self.groupOffsets(self.source)
         var answer: JSONValue
