@@ -21,7 +21,7 @@ package enum ConfigurationPage {
 
         A node reads a `server.properties` file with the configs of Apache Kafka 4.3. Configs that Kafka does not have
         begin with `apus.`; they are in the sections [Apus](#apus), [Dynamic broker configs](#dynamic-broker-configs) and
-        [Topics](#topics).
+        [Topics](#topics). Only the topic configs of schema validation begin with `confluent.` instead.
         `apus server --check FILE` checks a file without starting a node.
 
         The last column shows how each config is handled:
