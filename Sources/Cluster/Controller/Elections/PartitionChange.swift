@@ -80,6 +80,8 @@ struct PartitionChange {
         self.completeReassignment()
         self.collectELR()
         self.elect(into: &record)
+        // An election can change the ISR, and the leader proposes no change while no other replica joins it.
+        self.completeReassignment()
         self.bumpLeaderEpochForRemovedReplicas(in: &record)
         self.writeELR(to: &record)
         if record.isr == nil, !self.targetISR.isEmpty || self.isELREnabled, self.targetISR != self.before.isr {
@@ -99,6 +101,7 @@ struct PartitionChange {
         guard let completed = reassignment.completed(isr: self.targetISR) else { return }
         self.targetISR = completed.isr
         self.targetReplicas = completed.replicas
+        self.targetELR.removeAll { !completed.replicas.contains($0) }
         self.targetRemoving = []
         self.targetAdding = []
     }
@@ -124,7 +127,8 @@ struct PartitionChange {
         record.leader = elected.leader
         if elected.isUnclean {
             // No other replica can be in sync with a leader that was not in sync itself.
-            record.isr = [elected.leader]
+            self.targetISR = [elected.leader]
+            record.isr = self.targetISR
             if self.before.leaderRecoveryState != .recovering {
                 record.leaderRecoveryState = LeaderRecoveryState.recovering.rawValue
             }

@@ -3,6 +3,7 @@ import ClusterMetadata
 import Controller
 import KafkaProtocol
 import KafkaStoredMessages
+import LossReports
 import StateMachine
 import Testing
 
@@ -49,6 +50,38 @@ struct ReassignmentTests {
             ])
         #expect(result.response.topics[0].partitions.map(\.errorCode) == [.newLeaderElected])
         #expect(try test.replay() == test.image)
+    }
+
+    @Test("The election of an eligible leader ends a reassignment that waits only for it")
+    func endsWithEligibleLeader() throws {
+        var test = try TestController(minInsyncReplicas: 2)
+        try test.start([0, 1])
+        let topic = try test.createTopic("t", replicas: [[0, 1]])
+        for broker: NodeID in [0, 1] { try test.heartbeat(broker, wantFence: true) }
+        let asked = self.request("t", to: [0])
+        try test.run { $0.alterPartitionReassignments(asked, context: $1) }
+        #expect(try test.partition(topic).eligibleLeaders == [0, 1])
+        try test.heartbeat(0)
+        let state = try test.partition(topic)
+        #expect(state.leader == 0 && state.leaderRecoveryState == .recovered)
+        #expect(state.replicas == [0] && !state.isReassigning && state.eligibleLeaders.isEmpty)
+    }
+
+    @Test("An unclean election ends a reassignment only if that waits for no other replica", arguments: [1, 2])
+    func endsWithUncleanLeader(factor: Int) throws {
+        var test = try TestController(minInsyncReplicas: 1)
+        try test.start([0, 1, 2])
+        let topic = try test.createTopic("t", replicas: [[0]])
+        try test.heartbeat(0, wantFence: true)
+        let asked = self.request("t", to: Array([1, 2].prefix(factor)))
+        try test.run { $0.alterPartitionReassignments(asked, context: $1) }
+        let name = TopicPartition(topic: "t", partition: 0)
+        let recovery = RecoveryRequest(partitions: [name], leader: 1, isDryRun: false, principal: "User:a")
+        try test.run { $0.recover(recovery, context: $1) }
+        let state = try test.partition(topic)
+        #expect(state.leader == 1 && state.isr == [1] && state.leaderRecoveryState == .recovering)
+        #expect(state.replicas == (factor == 1 ? [1] : [1, 2, 0]))
+        #expect(state.isReassigning == (factor == 2))
     }
 
     @Test("Partitions that are added during a reassignment get the replication factor without it")

@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import Controller
 import KafkaStoredMessages
 
 /// Invariants of every image and of consecutive images.
@@ -36,6 +37,9 @@ enum PartitionInvariants {
         }
         if !replicas.isSuperset(of: state.addingReplicas) { return "an adding replica is not a replica" }
         if !replicas.isSuperset(of: state.removingReplicas) { return "a removing replica is not a replica" }
+        let move = ReassignmentReplicas(
+            removing: state.removingReplicas, adding: state.addingReplicas, replicas: state.replicas)
+        if move.completed(isr: state.isr) != nil { return "the reassignment waits for nothing" }
         return nil
     }
 
