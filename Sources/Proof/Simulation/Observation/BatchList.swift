@@ -62,6 +62,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
     var timestamp = Timestamp(0)
     /// A hash of the bytes after the header.
     var records: UInt64 = 0
+    var isEmpty = false
     var producer = ProducerID.none
     var isTransactional = false
     var isMarker = false
@@ -80,6 +81,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
             bytes: batch.bytes.withUnsafeBytes { UInt64.digest($0) })
         (self.size, self.timestamp) = (batch.header.sizeInBytes, batch.header.maxTimestamp)
         self.records = batch.records.withUnsafeBytes { UInt64.digest($0) }
+        self.isEmpty = batch.header.recordCount == 0
         self.producer = batch.header.producerID
         (self.isTransactional, self.isMarker) = (batch.header.isTransactional, batch.header.isControl)
         let end = Result { () throws(RecordError) in try TransactionEnd(header: batch.header, records: batch.records) }

@@ -90,7 +90,7 @@ struct BatchConflict {
 
 extension ObservedLog {
     /// The first difference between this log and `other` below `end`. Compares only records that both logs have and
-    /// that were not compared before.
+    /// that were not compared before. Either may lack an empty batch, because reads leave out those that are spare.
     ///
     /// - Parameter isCompacted: records, and whole batches, may be missing in this log.
     func firstDifference(
@@ -106,8 +106,12 @@ extension ObservedLog {
             let ownIsBelow = own.map { $0.baseOffset < end } ?? false
             let otherIsBelow = theirs.map { $0.baseOffset < end } ?? false
             if !ownIsBelow && !otherIsBelow { return nil }
-            if isCompacted, let theirs, own.map({ $0.baseOffset > theirs.baseOffset }) ?? true {
+            if let theirs, isCompacted || theirs.isEmpty, own.map({ $0.baseOffset > theirs.baseOffset }) ?? true {
                 two += 1
+                continue
+            }
+            if let own, own.isEmpty, theirs.map({ $0.baseOffset > own.baseOffset }) ?? true {
+                one += 1
                 continue
             }
             let isSame = isCompacted ? own?.range == theirs?.range : own == theirs
