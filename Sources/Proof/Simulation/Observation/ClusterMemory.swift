@@ -29,7 +29,7 @@ package final class ClusterMemory {
     /// disk.
     package internal(set) var claimed: [TopicIDPartition: Offset] = [:]
     /// The highest log start offset of all leaders of a partition. The next leader may begin below it.
-    private var claimedStarts: [TopicIDPartition: Offset] = [:]
+    private(set) var claimedStarts: [TopicIDPartition: Offset] = [:]
     /// The latest state of each replica.
     package internal(set) var replicas: [NodeID: [TopicIDPartition: PartitionFigures]] = [:]
     package internal(set) var quorum: [NodeID: QuorumFigures] = [:]

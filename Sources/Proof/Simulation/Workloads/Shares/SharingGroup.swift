@@ -135,10 +135,9 @@ final class SharingGroup {
     }
 
     private func firstUnhandled(of partition: TopicPartition) -> Offset? {
-        guard let id = self.id(of: partition), let log = self.memory.committed[id],
-            let leader = self.memory.metadata.partition(id)?.leader
-        else { return nil }
-        var from = max(self.handledEnds[partition] ?? 0, self.memory.replicas[leader]?[id]?.logStartOffset ?? 0)
+        guard let id = self.id(of: partition), let log = self.memory.committed[id] else { return nil }
+        // A restart can set the log start back, but not a group that has passed the deleted records.
+        var from = max(self.handledEnds[partition] ?? 0, self.memory.claimedStarts[id] ?? 0)
         if self.memory.mayCompact(id) {
             // Only the last record is sure to be there.
             guard !self.memory.mayDeleteTombstones(of: id) else { return nil }
