@@ -22,9 +22,9 @@ struct ObservedLogTests {
         #expect(observed(from: 8) == observed(from: 7))
     }
 
-    @Test("Of two logs, only a batch without records may be missing in one", arguments: [false, true], [false, true])
-    func missingBatch(isEmpty: Bool, isMissingHere: Bool) throws {
-        func observed(_ offsets: [Offset]) throws -> ObservedLog {
+    @Test("Of two logs, only a batch without records may be missing in one")
+    func missingBatch() throws {
+        func observed(_ offsets: [Offset], empty: Offset? = nil) throws -> ObservedLog {
             var log = ObservedLog(startingAt: 0)
             for offset in offsets {
                 var options = RecordBatchBuilder.Options()
@@ -32,13 +32,17 @@ struct ObservedLogTests {
                 var builder = RecordBatchBuilder(options)
                 builder.append(timestamp: 1, key: nil, value: nil)
                 let batch = try RecordBatchView(at: #require(try builder.finish(scratch: CompressionScratch())))
-                let stored = isEmpty && offset == 1 ? batch.header.withoutRecords : batch.bytes
+                let stored = offset == empty ? batch.header.withoutRecords : batch.bytes
                 log.follow(start: 0, end: offset + 1, epochs: []) { _, _, _ in stored }
             }
             return log
         }
-        let (whole, lacking) = (try observed([0, 1, 2]), try observed([0, 2]))
-        let (own, other) = isMissingHere ? (lacking, whole) : (whole, lacking)
-        #expect((own.firstDifference(from: other.batches, upTo: 3) == nil) == isEmpty)
+        func conflicts(_ one: ObservedLog, _ other: ObservedLog) -> Int {
+            [(one, other), (other, one)].count { $0.firstDifference(from: $1.batches, upTo: 3) != nil }
+        }
+        let (whole, emptied, lacking) = try (observed([0, 1, 2]), observed([0, 1, 2], empty: 1), observed([0, 2]))
+        #expect(conflicts(emptied, lacking) == 0)
+        #expect(conflicts(whole, lacking) == 2)
+        #expect(conflicts(whole, emptied) == 2)
     }
 }
