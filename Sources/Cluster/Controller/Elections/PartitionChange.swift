@@ -80,8 +80,6 @@ struct PartitionChange {
         self.completeReassignment()
         self.collectELR()
         self.elect(into: &record)
-        // An election can change the ISR, and the leader proposes no change while no other replica joins it.
-        self.completeReassignment()
         self.bumpLeaderEpochForRemovedReplicas(in: &record)
         self.writeELR(to: &record)
         if record.isr == nil, !self.targetISR.isEmpty || self.isELREnabled, self.targetISR != self.before.isr {
@@ -127,14 +125,16 @@ struct PartitionChange {
         record.leader = elected.leader
         if elected.isUnclean {
             // No other replica can be in sync with a leader that was not in sync itself.
-            self.targetISR = [elected.leader]
-            record.isr = self.targetISR
+            record.isr = [elected.leader]
             if self.before.leaderRecoveryState != .recovering {
                 record.leaderRecoveryState = LeaderRecoveryState.recovering.rawValue
             }
         } else if self.targetELR.contains(elected.leader) {
             self.targetISR = [elected.leader]
             self.targetELR.removeAll { $0 == elected.leader }
+            // The leader proposes no change until another replica joins it. Since an unclean election, though, a
+            // replica that is to be removed may have the only copy of records.
+            if self.targetRecoveryState == .recovered { self.completeReassignment() }
         }
     }
 

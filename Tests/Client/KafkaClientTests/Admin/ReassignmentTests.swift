@@ -129,4 +129,20 @@ struct ReassignmentTests {
         #expect(obstacle(down: 2) == nil)
         #expect(obstacle(down: 0) == .brokerDown(0))
     }
+
+    @Test("an added replica that leads alone is an obstacle until another one can follow it, or the move has ended")
+    func loneLeader() {
+        let partition = TopicPartition(topic: "t", partition: 0)
+        let move = RunningMove(partition, replicas: [3, 5], adding: [3], removing: [5])
+        var holding = BrokerDisks()
+        holding.replicas[partition] = .init(directory: "/logs", bytes: 0)
+        func obstacle(old: BrokerDisks?, replicas: [NodeID] = [3, 5]) -> MoveObstacle? {
+            let state = DescribedPartition(leader: 3, leaderEpoch: 1, replicas: replicas, isr: [3])
+            return move.examined(by: [3: holding, 5: old].compactMapValues { $0 }, state: state).obstacle
+        }
+        #expect(obstacle(old: nil) == .loneLeader)
+        #expect(obstacle(old: BrokerDisks()) == .loneLeader)
+        #expect(obstacle(old: holding) == nil)
+        #expect(obstacle(old: BrokerDisks(), replicas: [3]) == nil)
+    }
 }

@@ -39,7 +39,9 @@ enum PartitionInvariants {
         if !replicas.isSuperset(of: state.removingReplicas) { return "a removing replica is not a replica" }
         let move = ReassignmentReplicas(
             removing: state.removingReplicas, adding: state.addingReplicas, replicas: state.replicas)
-        if move.completed(isr: state.isr) != nil { return "the reassignment waits for nothing" }
+        if state.leaderRecoveryState == .recovered, move.completed(isr: state.isr) != nil {
+            return "the reassignment waits for nothing"
+        }
         return nil
     }
 

@@ -9,6 +9,8 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     case offlineDirectory(NodeID)
     /// The broker does not report the replica. This is also true for a moment after a move has begun.
     case missingReplica(NodeID)
+    /// An unclean election has put the awaited replica into the ISR. The move ends with the next change of the ISR.
+    case loneLeader
 
     /// What a running broker reports about the partition.
     package struct Report: Hashable, Sendable {
@@ -34,7 +36,12 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
             !isr.contains($0)
         }
         let lacking = awaited.filter { report($0)?.hasReplica != true }
-        if let broker = lacking.first(where: { report($0) == nil }) {
+        let followers = move.replicas.filter { $0 != leader }
+        if awaited.isEmpty, isr == [leader], move.target.contains(leader), !followers.isEmpty,
+            followers.allSatisfy({ report($0)?.hasReplica != true })
+        {
+            self = .loneLeader
+        } else if let broker = lacking.first(where: { report($0) == nil }) {
             self = .brokerDown(broker)
         } else if let broker = lacking.first(where: { report($0)?.hasOfflineDirectory == true }) {
             self = .offlineDirectory(broker)
@@ -45,11 +52,11 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether a move that has just begun may have this obstacle, and loses it by itself.
+    /// Whether a move that has just begun or ended may seem to have this obstacle.
     package var mayBeBrief: Bool {
         switch self {
         case .noLeader, .brokerDown: false
-        case .offlineDirectory, .missingReplica: true
+        case .offlineDirectory, .missingReplica, .loneLeader: true
         }
     }
 
@@ -60,6 +67,9 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
         case .offlineDirectory(let broker):
             "broker \(broker) has an offline log directory and not the replica; replace the disk, or cancel the move"
         case .missingReplica(let broker): "broker \(broker) has not opened the replica; if this lasts, its log says why"
+        case .loneLeader:
+            "no replica has followed the leader since an unclean election; start a broker that has one, or give up "
+                + "their records with 'apus reassign execute --additional' and the same target"
         }
     }
 }

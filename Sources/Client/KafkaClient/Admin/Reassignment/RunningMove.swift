@@ -48,7 +48,8 @@ package struct RunningMove: Hashable, Sendable {
     /// - Parameter disks: of all its brokers that run.
     package func examined(by disks: [NodeID: BrokerDisks], state: DescribedPartition?) -> RunningMove {
         var move = self.measured(by: disks)
-        guard let state else { return move }
+        // With other replicas, the move has ended or was replaced since it was listed.
+        guard let state, state.replicas == self.replicas else { return move }
         move.obstacle = MoveObstacle(of: self, leader: state.leader, isr: state.isr) { broker in
             disks[broker].map {
                 .init(hasReplica: $0.replicas[self.partition] != nil, hasOfflineDirectory: $0.hasOfflineDirectory)

@@ -52,9 +52,14 @@ struct MoveVerdict {
     /// Whether only an operator can let a move end. An offline log directory does not hold up an added replica.
     private func isHeldUp(_ state: PartitionState) -> Bool {
         guard state.hasLeader, state.awaitedReplicas.allSatisfy(self.isRunning) else { return true }
+        let absent = state.replicas.filter { !self.isRunning($0) || $0 == self.offlineBroker }
+        if state.leaderRecoveryState == .recovering, Set(absent + [state.leader]) == Set(state.replicas),
+            state.awaitedReplicas.allSatisfy(state.isr.contains)
+        {
+            return true
+        }
         guard state.awaitedReplicas.count < state.removingReplicas.count else { return false }
-        let kept = state.replicas.filter { !state.removingReplicas.contains($0) && !state.addingReplicas.contains($0) }
-        return kept.contains { !self.isRunning($0) || $0 == self.offlineBroker }
+        return absent.contains { !state.removingReplicas.contains($0) && !state.addingReplicas.contains($0) }
     }
 
     /// A broker that could take the replica of a decommissioned one in place of a dead target, without costing a zone.
