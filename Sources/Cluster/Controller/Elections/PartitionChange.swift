@@ -26,6 +26,7 @@ struct PartitionChange {
     var targetRemoving: [NodeID]
     var targetAdding: [NodeID]
     var targetRecoveryState: LeaderRecoveryState
+    var isReassignmentRequest = false
     /// New log directories by broker.
     var targetDirectories: [NodeID: KafkaUUID] = [:]
     /// Replicas with an unclean shutdown, which leave the ELR.
@@ -93,7 +94,10 @@ struct PartitionChange {
         return record == unchanged ? nil : record
     }
 
+    /// After an unclean election this waits for a follower or a request. If the leader of a tiered partition were its only
+    /// replica, it would take its log for complete and not wait for the store.
     private mutating func completeReassignment() {
+        guard self.targetRecoveryState == .recovered || self.isReassignmentRequest else { return }
         let reassignment = ReassignmentReplicas(
             removing: self.targetRemoving, adding: self.targetAdding, replicas: self.targetReplicas)
         guard let completed = reassignment.completed(isr: self.targetISR) else { return }
@@ -132,9 +136,8 @@ struct PartitionChange {
         } else if self.targetELR.contains(elected.leader) {
             self.targetISR = [elected.leader]
             self.targetELR.removeAll { $0 == elected.leader }
-            // The leader proposes no change until another replica joins it. Since an unclean election, though, a
-            // replica that is to be removed may have the only copy of records.
-            if self.targetRecoveryState == .recovered { self.completeReassignment() }
+            // The leader proposes no change until another replica joins it.
+            self.completeReassignment()
         }
     }
 

@@ -80,6 +80,7 @@ extension Controller {
     private static func move(_ change: inout PartitionChange, to target: [NodeID], keepsFactor: Bool) {
         let before = change.before
         let reassignment = ReassignmentReplicas(from: before.replicas, to: target)
+        change.isReassignmentRequest = true
         change.targetReplicas = reassignment.replicas
         change.targetRemoving = reassignment.removing
         // Replicas that a previous reassignment is adding and that remain must still join the ISR.

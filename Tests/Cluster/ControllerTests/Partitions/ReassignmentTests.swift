@@ -67,23 +67,24 @@ struct ReassignmentTests {
         #expect(state.replicas == [0] && !state.isReassigning && state.eligibleLeaders.isEmpty)
     }
 
-    @Test("After an unclean election the old replica stays, also through a restart, until the request is repeated")
+    @Test("After an unclean election the old replica stays through other changes, until the request is repeated")
     func outlastsUncleanElection() throws {
         var test = try TestController(minInsyncReplicas: 1)
-        try test.start([0, 1])
-        let topic = try test.createTopic("t", replicas: [[0]])
-        try test.heartbeat(0, wantFence: true)
-        let asked = self.request("t", to: [1])
+        try test.start([0, 1, 2])
+        let topic = try test.createTopic("t", replicas: [[2, 0]])
+        for broker: NodeID in [2, 0] { try test.heartbeat(broker, wantFence: true) }
+        let asked = self.request("t", to: [2, 1])
         try test.run { $0.alterPartitionReassignments(asked, context: $1) }
         let name = TopicPartition(topic: "t", partition: 0)
         let recovery = RecoveryRequest(partitions: [name], leader: 1, isDryRun: false, principal: "User:a")
         try test.run { $0.recover(recovery, context: $1) }
         try test.heartbeat(1, wantFence: true)
         try test.heartbeat(1)
+        _ = try test.electPreferred("t", 0)
         let state = try test.partition(topic)
-        #expect(state.leader == 1 && state.replicas == [1, 0] && state.isReassigning)
+        #expect(state.leader == 1 && state.replicas == [2, 1, 0] && state.isReassigning)
         try test.run { $0.alterPartitionReassignments(asked, context: $1) }
-        #expect(try test.partition(topic).replicas == [1])
+        #expect(try test.partition(topic).replicas == [2, 1])
     }
 
     @Test("Partitions that are added during a reassignment get the replication factor without it")

@@ -9,7 +9,7 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     case offlineDirectory(NodeID)
     /// The broker does not report the replica. This is also true for a moment after a move has begun.
     case missingReplica(NodeID)
-    /// An unclean election has put the awaited replica into the ISR. The move ends with the next change of the ISR.
+    /// An unclean election has put the awaited replica into the ISR. The move ends when another one joins it.
     case loneLeader
 
     /// What a running broker reports about the partition.
@@ -37,9 +37,7 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
         }
         let lacking = awaited.filter { report($0)?.hasReplica != true }
         let followers = move.replicas.filter { $0 != leader }
-        if awaited.isEmpty, isr == [leader], move.target.contains(leader), !followers.isEmpty,
-            followers.allSatisfy({ report($0)?.hasReplica != true })
-        {
+        if awaited.isEmpty, isr == [leader], followers.allSatisfy({ report($0)?.hasReplica != true }) {
             self = .loneLeader
         } else if let broker = lacking.first(where: { report($0) == nil }) {
             self = .brokerDown(broker)
@@ -68,8 +66,8 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
             "broker \(broker) has an offline log directory and not the replica; replace the disk, or cancel the move"
         case .missingReplica(let broker): "broker \(broker) has not opened the replica; if this lasts, its log says why"
         case .loneLeader:
-            "no replica has followed the leader since an unclean election; start a broker that has one, or give up "
-                + "their records with 'apus reassign execute --additional' and the same target"
+            "no replica can join the new leader in the ISR; start a broker that has one, or repeat the move: "
+                + "'apus reassign execute --additional' with the target that 'apus reassign list' shows"
         }
     }
 }
