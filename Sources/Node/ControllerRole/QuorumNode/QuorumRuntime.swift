@@ -44,6 +44,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private var stopped: (() -> Void)?
     private var hasFailed = false
     private let publishedStatus = Mutex(QuorumStatus())
+    /// When the timer is due, until it has been handled.
+    private let timerDue = Mutex<Instant?>(nil)
 
     /// The first records of a new cluster, from the `bootstrap.checkpoint` file that `apus storage format` wrote.
     let bootstrapRecords: [MetadataRecord]
@@ -96,6 +98,11 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
 
     /// Thread-safe.
     package var status: QuorumStatus { self.publishedStatus.withLock { $0 } }
+
+    /// Whether the control loop is more than a second late, so that the status and the metadata are outdated. Thread-safe.
+    package var isStalled: Bool {
+        self.timerDue.withLock { $0 }.map { self.loop.clock.monotonic - $0 > .seconds(1) } ?? false
+    }
 
     private static func logConfiguration(_ configuration: BrokerConfiguration) -> LogStorage.LogConfiguration {
         var log = LogStorage.LogConfiguration()
@@ -281,9 +288,12 @@ extension QuorumRuntime {
 
     func setTimer(at instant: Instant) {
         if let timer = self.timer { self.loop.cancel(timer) }
+        self.timerDue.withLock { $0 = instant }
         self.timer = self.loop.schedule(at: instant) { [weak self] in
-            self?.timer = nil
-            self?.driver.timerFired()
+            guard let self else { return }
+            self.timer = nil
+            self.driver.timerFired()
+            if self.timer == nil { self.timerDue.withLock { $0 = nil } }
         }
     }
 

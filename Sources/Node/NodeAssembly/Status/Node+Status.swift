@@ -14,6 +14,7 @@ extension Node {
         let quorum = self.parts.quorum.status
         var status = NodeStatus(nodeID: self.configuration.nodeID, image: image, leader: quorum.leader)
         status.votingProblem = quorum.votingProblem
+        status.isStalled = self.parts.quorum.isStalled
         status.broker = self.parts.broker.map {
             NodeStatus.Broker(epoch: $0.services.brokerEpoch, refusal: $0.runtime.refusal.withLock { $0 })
         }

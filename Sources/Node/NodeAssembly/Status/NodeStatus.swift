@@ -32,6 +32,8 @@ package struct NodeStatus: Sendable {
     /// Whether another process has recently been a controller with the id of this one.
     package var hasTwin = false
     package var isShuttingDown = false
+    /// Whether the node has stopped following the metadata log, so that it would not know that it is fenced.
+    package var isStalled = false
 
     package init(nodeID: NodeID, image: MetadataImage, leader: NodeID) {
         self.nodeID = nodeID
@@ -65,6 +67,10 @@ package struct NodeStatus: Sendable {
     /// Why another node must not be stopped yet; nil if this one is ready. Its cost grows with the partitions of the cluster.
     package var readinessProblem: String? {
         guard !self.isShuttingDown, self.joinProblem == nil else { return self.healthProblem }
+        guard !self.isStalled else {
+            return
+                "the node is late in handling metadata; if this lasts, check whether the disk of its metadata log hangs"
+        }
         if let incarnation = self.controllerIncarnation {
             // The registration of this process follows everything that was committed before its start.
             let hasCaughtUp = self.image.metadataVersion.map {

@@ -164,6 +164,22 @@ struct FailoverScenarios {
         }
     }
 
+    @Test("A node is not ready while it hangs in a write to its metadata log", arguments: ["0", "1000"])
+    func hungMetadataLog(silence: String) throws {
+        var shape = self.combined.with(ClusterShape.silenceKey, silence)
+        for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = false }
+        try Scenario.run(shape) { s in
+            let follower = try #require([1, 2, 3].first { s.node($0).node?.health.controller != $0 } as NodeID?)
+            func problem() -> String? { s.node(follower).node?.status.readinessProblem }
+            try s.wait(until: "it is ready") { problem() == nil }
+            try s.inflict(.hangWrites(follower))
+            let time = try s.wait(until: "it is not ready") { problem() != nil }
+            #expect(time < .seconds(4) && problem()?.contains("disk of its metadata log") == true)
+            try s.heal()
+            try s.wait(until: "it is ready again") { problem() == nil }
+        }
+    }
+
     @Test("A consumer of a healthy broker is told to ask for metadata", arguments: ["all", "none"])
     func nudge(audience: String) throws {
         try Scenario.run(self.split.with("apus.failover.nudge", audience)) { s in

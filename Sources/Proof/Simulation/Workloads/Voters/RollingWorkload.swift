@@ -102,14 +102,15 @@ final class RollingWorkload: Workload {
         }
     }
 
-    /// A broker whose disk hangs hears of its fencing only with the answer to its next beat.
+    /// A broker whose disk hangs hears of its fencing with the answer to its next beat. If its control loop hangs too, it
+    /// only notices a second after its fetch of metadata has timed out.
     private func hasUnheardFencing(now: Instant) -> Bool {
         self.cluster.nodes.count { node in
             guard let broker = self.context.watch.memory.metadata.brokers[node.id],
                 broker.epoch == node.node?.brokerEpoch
             else { return false }
             if !broker.isFenced { self.unfencedAt[broker.epoch] = now }
-            return broker.isFenced && self.unfencedAt[broker.epoch].map { now - $0 < .milliseconds(500) } == true
+            return broker.isFenced && self.unfencedAt[broker.epoch].map { now - $0 < .seconds(3) } == true
         } > 0
     }
 
