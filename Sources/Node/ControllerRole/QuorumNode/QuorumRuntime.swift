@@ -44,8 +44,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private var stopped: (() -> Void)?
     private var hasFailed = false
     private let publishedStatus = Mutex(QuorumStatus())
-    /// When the timer is due, until it has been handled.
-    private let timerDue = Mutex<Instant?>(nil)
+    /// When the timer is due and when the running flush began, until each has been handled.
+    private let awaited = Mutex<(timer: Instant?, flush: Instant?)>((nil, nil))
 
     /// The first records of a new cluster, from the `bootstrap.checkpoint` file that `apus storage format` wrote.
     let bootstrapRecords: [MetadataRecord]
@@ -99,9 +99,10 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     /// Thread-safe.
     package var status: QuorumStatus { self.publishedStatus.withLock { $0 } }
 
-    /// Whether the control loop is more than a second late, so that the status and the metadata are outdated. Thread-safe.
+    /// Whether the control loop or a flush is more than a second late, which the status does not show. Thread-safe.
     package var isStalled: Bool {
-        self.timerDue.withLock { $0 }.map { self.loop.clock.monotonic - $0 > .seconds(1) } ?? false
+        let since = self.awaited.withLock { [$0.timer, $0.flush] }.compactMap { $0 }
+        return since.contains { self.loop.clock.monotonic - $0 > .seconds(1) }
     }
 
     private static func logConfiguration(_ configuration: BrokerConfiguration) -> LogStorage.LogConfiguration {
@@ -288,25 +289,31 @@ extension QuorumRuntime {
 
     func setTimer(at instant: Instant) {
         if let timer = self.timer { self.loop.cancel(timer) }
-        self.timerDue.withLock { $0 = instant }
+        self.awaited.withLock { $0.timer = instant }
         self.timer = self.loop.schedule(at: instant) { [weak self] in
             guard let self else { return }
             self.timer = nil
             self.driver.timerFired()
-            if self.timer == nil { self.timerDue.withLock { $0 = nil } }
+            if self.timer == nil { self.awaited.withLock { $0.timer = nil } }
         }
     }
 
     func perform(_ flush: QuorumFlush) {
+        self.awaited.withLock { $0.flush = self.loop.clock.monotonic }
         let work: @Sendable () -> Void = {
             do throws(LogError) {
                 try flush.perform()
-                self.loop.execute { self.driver.flushed(flush) }
+                self.loop.execute { self.flushed(flush, failure: nil) }
             } catch {
-                self.loop.execute { self.driver.flushed(flush, failure: error) }
+                self.loop.execute { self.flushed(flush, failure: error) }
             }
         }
         if !self.flushes.submit(work) { work() }
+    }
+
+    private func flushed(_ flush: QuorumFlush, failure: LogError?) {
+        self.awaited.withLock { $0.flush = nil }
+        self.driver.flushed(flush, failure: failure)
     }
 
     func remove(_ files: RemovableFiles) {

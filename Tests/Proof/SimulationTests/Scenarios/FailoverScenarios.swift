@@ -180,6 +180,22 @@ struct FailoverScenarios {
         }
     }
 
+    @Test("An active controller is not ready while its followers commit without its flush")
+    func hungMetadataFlush() throws {
+        var shape = self.combined.with(ClusterShape.silenceKey, "0")
+        for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = false }
+        try Scenario.run(shape) { s in
+            let leader = try #require(s.node(1).node?.health.controller)
+            func problem() -> String? { s.node(leader).node?.status.readinessProblem }
+            try s.wait(until: "it is ready") { problem() == nil }
+            try s.inflict(.hangFlushes(leader))
+            let time = try s.wait(until: "it is not ready") { problem() != nil }
+            #expect(time < .seconds(2) && problem()?.contains("disk of its metadata log") == true)
+            try s.heal()
+            try s.wait(until: "it is ready again") { problem() == nil }
+        }
+    }
+
     @Test("A consumer of a healthy broker is told to ask for metadata", arguments: ["all", "none"])
     func nudge(audience: String) throws {
         try Scenario.run(self.split.with("apus.failover.nudge", audience)) { s in
