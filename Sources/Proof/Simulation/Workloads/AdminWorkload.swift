@@ -113,7 +113,13 @@ package final class AdminWorkload: Workload, @unchecked Sendable {
             let setting = Self.settings.randomElement(using: &self.requests.random),
             let value = setting.values.randomElement(using: &self.requests.random)
         else { return self.requests.start("no config to change")(.noError) }
-        if setting.key == "flush.messages" { self.context.cluster.faultModel.askedToFlush(after: value) }
+        if setting.key == "flush.messages" {
+            let cluster = self.context.cluster
+            guard !cluster.faultModel.flushesEachRecord || !cluster.nodes.contains(where: \.isCrashPlanned) else {
+                return self.requests.start("a planned crash relies on flush.messages")(.noError)
+            }
+            cluster.faultModel.askedToFlush(after: value)
+        }
         admin.set(
             setting.key, to: value, of: topic.name,
             self.requests.start("setting \(setting.key)=\(value) of \(topic.name)"))

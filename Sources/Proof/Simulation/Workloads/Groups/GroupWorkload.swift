@@ -66,6 +66,15 @@ package final class GroupWorkload: Workload {
         self.members.allSatisfy(\.isQuiet) || self.groups.contains(where: \.isOutOfService)
     }
 
+    package var unfinished: String {
+        guard let group = self.groups.first(where: { !$0.isFullyAssigned }) else { return "a member has not settled" }
+        let members = group.assignments.sorted { $0.key < $1.key }.map { name, partitions in
+            let streams = group.application?.members[name].map { " in \($0.process) with the standbys \($0.standby)" }
+            return "\(name) has \(partitions)\(streams ?? "")"
+        }
+        return "\(group.id) is not assigned as it should be: \(members.joined(separator: "; "))"
+    }
+
     private func scheduleRestart() {
         let time = Interval(nanoseconds: Int64.random(in: 1...(2 * self.restartPause.nanoseconds), using: &self.random))
         self.context.world.schedule(after: time, .client, label: "a group member crashes") { [weak self] in

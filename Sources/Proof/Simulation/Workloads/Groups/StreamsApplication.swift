@@ -95,9 +95,10 @@ struct StreamsHeartbeats: HeartbeatProtocol {
     func send(as member: String, epoch: Int32, owned: [TopicPartition], _ completion: @escaping (Reply) -> Void) {
         var own = self.application.members[self.link.name] ?? .init(process: self.process)
         var request = self.request(of: member, epoch: epoch)
-        // Like Java's client, it repeats its tasks only if they have changed or a request has failed.
+        // Like Java's client, it repeats its tasks only if they have changed or a request has failed. That may be the
+        // request for the offsets of new tasks, which it then does not have.
         let tasks = [owned, own.standby]
-        if epoch == 0 || own.reported != tasks {
+        if epoch == 0 || own.reported != tasks || Set(owned) != Set(own.active) {
             request.activeTasks = Self.lists(owned)
             request.standbyTasks = Self.lists(own.standby)
             request.warmupTasks = []
