@@ -67,7 +67,8 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
         case .missingReplica(let broker): "broker \(broker) has not opened the replica; if this lasts, its log says why"
         case .loneLeader:
             "no replica can join the new leader in the ISR; start a broker that has one, or repeat the move: "
-                + "'apus reassign execute --additional' with the target that 'apus reassign list' shows"
+                + "'apus reassign execute --additional' with the target that 'apus reassign list' shows. Both delete "
+                + "the replicas that it removes, with any records that the leader lacks"
         }
     }
 }
