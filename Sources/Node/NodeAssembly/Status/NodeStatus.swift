@@ -32,7 +32,7 @@ package struct NodeStatus: Sendable {
     /// Whether another process has recently been a controller with the id of this one.
     package var hasTwin = false
     package var isShuttingDown = false
-    /// Whether the node has stopped following the metadata log, so that it would not know that it is fenced.
+    /// Whether the control loop or a flush of the metadata log is overdue.
     package var isStalled = false
 
     package init(nodeID: NodeID, image: MetadataImage, leader: NodeID) {

@@ -95,8 +95,8 @@ struct StreamsHeartbeats: HeartbeatProtocol {
     func send(as member: String, epoch: Int32, owned: [TopicPartition], _ completion: @escaping (Reply) -> Void) {
         var own = self.application.members[self.link.name] ?? .init(process: self.process)
         var request = self.request(of: member, epoch: epoch)
-        // Like Java's client, it repeats its tasks only if they have changed or a request has failed. That may be the
-        // request for the offsets of new tasks, which it then does not have.
+        // Like Java's client, it repeats its tasks only if they have changed or a request has failed. Unlike that client,
+        // it forgets new tasks if it cannot fetch their offsets, so it repeats them then too.
         let tasks = [owned, own.standby]
         if epoch == 0 || own.reported != tasks || Set(owned) != Set(own.active) {
             request.activeTasks = Self.lists(owned)
