@@ -116,7 +116,9 @@ package struct Ledger: Sendable {
         defer { for index in self.hours.indices { self.hours[index].changed = [] } }
         return self.hours.flatMap { hour in
             let writer = hour.pass == 0 ? self.process : "\(self.process)-\(hour.pass)"
-            let totals = hour.changed.sorted(by: Self.precedes).compactMap { key in
+            // An attempt of an earlier write may have arrived late, and compaction keeps only the last entry of a key.
+            let keys = hour.coverage.isComplete ? Set(hour.counts.entries.keys) : hour.changed
+            let totals = keys.sorted(by: Self.precedes).compactMap { key in
                 hour.counts.entries[key].map {
                     LedgerEntry(
                         hour: hour.start, key: "\(writer)/\(key.topicID)\(key.user.map { "/\($0.text)" } ?? "")",

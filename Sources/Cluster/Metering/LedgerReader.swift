@@ -17,7 +17,14 @@ package struct LedgerReader: Sendable {
         let page = Page(hour: entry.hour, writer: entry.key.prefix { $0 != "/" })
         // A write whose result was unknown is repeated.
         guard !self.complete.contains(page) else { return [] }
-        self.open[page, default: [:]][ExactText(entry.key)] = entry
+        let key = ExactText(entry.key)
+        // Totals only grow, so a smaller one is from an attempt that has arrived after a later write.
+        if case .usage(_, _, let usage) = entry.content, case .usage(_, _, let known)? = self.open[page]?[key]?.content,
+            usage.lacksPart(of: known)
+        {
+            return []
+        }
+        self.open[page, default: [:]][key] = entry
         guard case .coverage(let coverage) = entry.content, coverage.isComplete else { return [] }
         self.complete.insert(page)
         return self.open.removeValue(forKey: page).map { Array($0.values) } ?? []
@@ -25,4 +32,11 @@ package struct LedgerReader: Sendable {
 
     /// The latest entries of the other hours, in any order.
     package var rest: [LedgerEntry] { self.open.values.flatMap(\.values) }
+}
+
+extension Usage {
+    fileprivate func lacksPart(of other: Usage) -> Bool {
+        self.bytesIn < other.bytesIn || self.bytesOut < other.bytesOut || self.bytesAcrossZones < other.bytesAcrossZones
+            || self.storedByteHours < other.storedByteHours
+    }
 }

@@ -66,11 +66,36 @@ struct LedgerTests {
             #expect(history.sheet().total.bytesIn <= truth)
         }
         ledger.writeEnded(isCommitted: false)
+        history.write(&ledger)
+        #expect(crashes || history.sheet().total.bytesIn == truth)
         ledger.add(Ledger.Reading(), at: Self.minute(time), isLast: true)
         history.write(&ledger)
         #expect(
             crashes || (history.sheet().total.bytesIn == truth && history.sheet().clusterHours.allSatisfy(\.isComplete))
         )
+    }
+
+    @Test("an attempt that arrives after a later write lowers no total, also once compaction has kept only the last")
+    func lateAttempt() throws {
+        var (log, ledger) = ([LedgerEntry](), Ledger(broker: 1, process: 1, start: 0))
+        func write(_ reading: Ledger.Reading, at minute: Int64) throws -> [LedgerEntry] {
+            ledger.add(reading, at: Self.minute(minute))
+            defer { ledger.writeEnded(isCommitted: true) }
+            let entries = ledger.beginWrite()
+            return try #require(entries).filter { $0.hour == 0 }
+        }
+        func total(_ entries: [LedgerEntry]) -> Int64 {
+            var history = History()
+            history.append(entries)
+            return history.sheet().total.bytesIn
+        }
+        let first = try write(Self.reading(1), at: 1)
+        log = try first + write(Self.reading(2), at: 2) + first
+        #expect(total(log) == 3)
+        log += try write(Ledger.Reading(), at: 60)
+        let compacted = log.enumerated().filter { index, entry in !log[(index + 1)...].contains { $0.key == entry.key }
+        }
+        #expect(total(compacted.map(\.element)) == 3)
     }
 
     @Test("elastic bytes are those of the cluster above each minute's reservation, and a crash marks its hour")
