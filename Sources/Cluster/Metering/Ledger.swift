@@ -1,7 +1,7 @@
 package import ApusCore
 
 /// The running totals of one broker process. Its driver adds what was counted at the end of each minute, and writes the
-/// totals that have changed.
+/// totals that have changed; at the end of an hour, all of them.
 package struct Ledger: Sendable {
     /// No other process has it.
     private let process: String
@@ -125,8 +125,10 @@ package struct Ledger: Sendable {
                         .usage(user: key.user?.text, topic: $0.topic, $0.usage))
                 }
             }
+            var coverage = hour.coverage
+            coverage.totalCount = Int64(hour.counts.entries.count)
             // An hour is complete only when its totals are written.
-            return totals + [LedgerEntry(hour: hour.start, key: writer, .coverage(hour.coverage))]
+            return totals + [LedgerEntry(hour: hour.start, key: writer, .coverage(coverage))]
         }
     }
 

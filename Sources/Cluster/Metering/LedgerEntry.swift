@@ -1,6 +1,6 @@
 package import ApusCore
 
-/// A running total of one broker process in one hour. A later entry with the same hour and key replaces it.
+/// A running total of one broker process in one hour. `LedgerReader` chooses among those with the same hour and key.
 package struct LedgerEntry: Equatable, Sendable {
     /// The start of the hour in UTC.
     package var hour: Timestamp
@@ -18,6 +18,8 @@ package struct LedgerEntry: Equatable, Sendable {
         package var isComplete = false
         /// From the start of the hour; at most 60.
         package var minutes: [Minute] = []
+        /// The number of totals that the process has written for the hour; 0 if the record does not have it.
+        var totalCount: Int64 = 0
     }
 
     /// Bytes in one minute. A reservation of zero means that there was none.
@@ -36,7 +38,7 @@ package struct LedgerEntry: Equatable, Sendable {
     }
 
     /// `{"version": 0, "user": …, "topic": …, "usage": [in, out, across zones, byte-hours]}` or
-    /// `{"version": 0, "complete": …, "minutes": [[in, out, reserved in, reserved out], …]}`
+    /// `{"version": 0, "complete": …, "totals": …, "minutes": [[in, out, reserved in, reserved out], …]}`
     package var value: JSONValue {
         func numbers(_ values: Int64...) -> JSONValue { .array(values.map { .integer($0) }) }
         switch self.content {
@@ -50,7 +52,7 @@ package struct LedgerEntry: Equatable, Sendable {
             let minutes = coverage.minutes.map { numbers($0.bytesIn, $0.bytesOut, $0.reservedIn, $0.reservedOut) }
             return .object([
                 "version": .integer(Self.version), "complete": .boolean(coverage.isComplete),
-                "minutes": .array(minutes),
+                "totals": .integer(coverage.totalCount), "minutes": .array(minutes),
             ])
         }
     }
@@ -74,8 +76,8 @@ package struct LedgerEntry: Equatable, Sendable {
             Minute(bytesIn: $0[0], bytesOut: $0[1], reservedIn: $0[2], reservedOut: $0[3])
         }
         guard minutes.count == listed.count else { return nil }
-        self.init(
-            hour: hour, key: key, .coverage(Coverage(isComplete: value["complete"] == .boolean(true), minutes: minutes))
-        )
+        var coverage = Coverage(isComplete: value["complete"] == .boolean(true), minutes: minutes)
+        coverage.totalCount = value["totals"]?.integer ?? 0
+        self.init(hour: hour, key: key, .coverage(coverage))
     }
 }

@@ -25,7 +25,10 @@ package struct LedgerReader: Sendable {
             return []
         }
         self.open[page, default: [:]][key] = entry
-        guard case .coverage(let coverage) = entry.content, coverage.isComplete else { return [] }
+        // If a part of the last write was repeated, compaction leaves those totals behind the end of the hour.
+        guard case .coverage(let coverage)? = self.open[page]?[ExactText(String(page.writer))]?.content,
+            coverage.isComplete, Int64(self.open[page]?.count ?? 0) > coverage.totalCount
+        else { return [] }
         self.complete.insert(page)
         return self.open.removeValue(forKey: page).map { Array($0.values) } ?? []
     }

@@ -98,6 +98,18 @@ struct LedgerTests {
         #expect(total(compacted.map(\.element)) == 3)
     }
 
+    @Test("totals that compaction has left behind the end of their hour count, and only once")
+    func totalsBehindTheEnd() throws {
+        var (history, ledger) = (History(), Ledger(broker: 1, process: 1, start: 0))
+        ledger.add(Self.reading(1, topics: 0..<3), at: Self.minute(1), isLast: true)
+        let written = ledger.beginWrite()
+        let entries = try #require(written)
+        history.append(entries.dropFirst(2) + entries.prefix(2))
+        #expect(history.final.count == 4 && history.sheet().clusterHours.map(\.isComplete) == [true])
+        history.append(entries)
+        #expect(history.sheet().total.bytesIn == 3)
+    }
+
     @Test("elastic bytes are those of the cluster above each minute's reservation, and a crash marks its hour")
     func elastic() {
         var history = History()
