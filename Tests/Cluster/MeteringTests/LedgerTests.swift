@@ -110,6 +110,14 @@ struct LedgerTests {
         #expect(history.sheet().total.bytesIn == 3)
     }
 
+    @Test("an entry without the number of totals ends its hour")
+    func endWithoutCount() throws {
+        let value = JSONValue.object(["version": .integer(0), "complete": .boolean(true), "minutes": .array([])])
+        let entry = try #require(LedgerEntry(hour: 0, key: "1-a", value: value))
+        var reader = LedgerReader()
+        #expect(reader.read(entry) == [entry])
+    }
+
     @Test("elastic bytes are those of the cluster above each minute's reservation, and a crash marks its hour")
     func elastic() {
         var history = History()
