@@ -33,8 +33,14 @@ package struct LedgerReader: Sendable {
         return self.open.removeValue(forKey: page).map { Array($0.values) } ?? []
     }
 
-    /// The latest entries of the other hours, in any order.
-    package var rest: [LedgerEntry] { self.open.values.flatMap(\.values) }
+    /// The latest entries of the other hours, in any order. One that has ended but lacks totals is not complete.
+    package var rest: [LedgerEntry] {
+        self.open.values.flatMap(\.values).map { entry in
+            guard case .coverage(var coverage) = entry.content else { return entry }
+            coverage.isComplete = false
+            return LedgerEntry(hour: entry.hour, key: entry.key, .coverage(coverage))
+        }
+    }
 }
 
 extension Usage {

@@ -104,7 +104,9 @@ struct LedgerTests {
         ledger.add(Self.reading(1, topics: 0..<3), at: Self.minute(1), isLast: true)
         let written = ledger.beginWrite()
         let entries = try #require(written)
-        history.append(entries.dropFirst(2) + entries.prefix(2))
+        history.append(entries.dropFirst(2))
+        #expect(history.sheet().clusterHours.map(\.isComplete) == [false])
+        history.append(entries.prefix(2))
         #expect(history.final.count == 4 && history.sheet().clusterHours.map(\.isComplete) == [true])
         history.append(entries)
         #expect(history.sheet().total.bytesIn == 3)
@@ -112,10 +114,14 @@ struct LedgerTests {
 
     @Test("an entry without the number of totals ends its hour")
     func endWithoutCount() throws {
-        let value = JSONValue.object(["version": .integer(0), "complete": .boolean(true), "minutes": .array([])])
-        let entry = try #require(LedgerEntry(hour: 0, key: "1-a", value: value))
+        func entry(_ key: String, _ text: String) throws -> LedgerEntry {
+            try #require(LedgerEntry(hour: 0, key: key, value: JSONValue(parsing: Array(text.utf8))))
+        }
+        let total = try entry("1-a/x", #"{"version": 0, "user": "a", "topic": "t", "usage": [1, 0, 0, 0]}"#)
+        let end = try entry("1-a", #"{"version": 0, "complete": true, "minutes": []}"#)
         var reader = LedgerReader()
-        #expect(reader.read(entry) == [entry])
+        #expect(reader.read(total) == [])
+        #expect(reader.read(end).sorted { $0.key < $1.key } == [end, total])
     }
 
     @Test("elastic bytes are those of the cluster above each minute's reservation, and a crash marks its hour")
