@@ -40,7 +40,9 @@ struct LogComparison: Sendable {
                 }
                 async let source = self.digest(self.clients.source, from: start, producer: self.link.producerID)
                 async let ours = self.digest(self.clients.ours, from: start) { $0 }
-                return try await ours.difference(from: source)
+                return try await ours.difference(from: source).map {
+                    "\($0); delete the topic here, and it is copied anew"
+                }
             } catch is Overtaken {
                 continue
             } catch {

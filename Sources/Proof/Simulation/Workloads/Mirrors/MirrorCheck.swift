@@ -3,6 +3,7 @@ import ClusterMetadata
 import KafkaPrimitives
 import KafkaRecords
 import MirrorMetadata
+import Mirroring
 
 /// Compares what a standby commits with what its source has committed.
 final class MirrorCheck: Check {
@@ -54,6 +55,25 @@ final class MirrorCheck: Check {
         let first = TopicIDPartition(topicID: mirror.sourceID, partition: 0)
         return self.mayHaveLost(mirror.sourceID)
             || mirror.reason?.contains("tombstones") == true && self.source.mayDeleteTombstones(of: first)
+    }
+
+    /// Whether the copy begins after its source because a leader there has missed a deletion.
+    func explainsByMissedDeletion(_ difference: Difference) -> Bool {
+        difference.reason.hasPrefix("the source begins")
+            && self.source.missedDeletions.contains {
+                ($0.topic, $0.partition) == (difference.topic, difference.partition)
+            }
+    }
+
+    /// Whether the copy keeps a key that the source has deleted with a short-lived tombstone.
+    func explainsByTombstone(_ difference: Difference) -> Bool {
+        guard let topic = difference.topic.flatMap({ self.source.metadata.topic(named: $0) }),
+            let partition = difference.partition, difference.reason.hasPrefix("the key at offset"),
+            let offset = difference.reason.split(separator: " ").lazy.compactMap({ Int64($0) }).first
+        else { return false }
+        let id = TopicIDPartition(topicID: topic.id, partition: partition)
+        return self.source.mayDeleteTombstones(of: id)
+            && self.source.keyed[id]?.hasDeletedKey(at: Offset(offset)) == true
     }
 }
 

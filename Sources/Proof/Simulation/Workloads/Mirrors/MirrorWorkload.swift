@@ -6,6 +6,7 @@ import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import MirrorMetadata
+import Mirroring
 import RegistryClient
 import Serving
 
@@ -26,6 +27,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private var isWinding = false
     private var isDone = false
     private var lastAnswer = "no command is answered"
+    /// The differences, if the last answer is a refused promotion.
+    private var refusal: [Difference] = []
 
     private static let path = "/mirrors/old"
 
@@ -99,12 +102,14 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             try await self.call("PATCH", Self.path, #"{"no_throttle":true}"#)
         }
         while self.link?.state != .ended {
-            if self.topics.contains(where: { self.check.mayHaveLost($0.mirror.sourceID) || $0.mirror.state == .failed }
-            ),
-                self.topics.contains(where: { $0.mirror.state == .failed }) || self.lastAnswer.contains(#""refused""#)
-            {
+            if self.topics.contains(where: {
+                $0.mirror.state == .failed || !self.refusal.isEmpty && self.check.mayHaveLost($0.mirror.sourceID)
+            }) {
                 try await self.call("POST", Self.path + "/failover", "{}")
             } else {
+                for topic in self.refusal.filter(self.check.explainsByTombstone).compactMap(\.topic) {
+                    await self.copyAnew(topic)
+                }
                 try await self.promote(waiting: 15)
             }
         }
@@ -132,14 +137,30 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         try await self.target.cluster.sleep(for: .milliseconds(50))
         var request = CommandRequest()
         (request.method, request.path, request.body) = (method, "/apus/v1" + path, ByteSlice(Array(body.utf8)))
+        self.refusal = []
         do {
             let response = try await self.target.send(request, absence: "the broker does not serve yet")
             self.lastAnswer = "\(response.status) \(String(decoding: response.body.array, as: UTF8.self))"
             self.context.world.note(.client, "\(method) \(path): \(self.lastAnswer.prefix(600))")
-            return JSONValue(response.body.array) ?? .null
+            let answer = JSONValue(response.body.array) ?? .null
+            if answer["step"] == .string("refused") {
+                self.refusal = (answer["differences"]?.array ?? []).map {
+                    let partition = $0["partition"]?.integer.map { PartitionIndex(Int32(clamping: $0)) }
+                    return Difference($0["topic"]?.string, partition, $0["reason"]?.string ?? "")
+                }
+            }
+            return answer
         } catch {
             self.lastAnswer = "\(error)"
             return .null
+        }
+    }
+
+    private func copyAnew(_ topic: String) async {
+        do {
+            try await self.target.deleteTopic(topic)
+        } catch {
+            // The next promotion is refused again.
         }
     }
 
@@ -169,10 +190,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             return try await self.target.cluster.sleep(for: .seconds(1))
         }
         let ends = self.context.watch.memory.committed.mapValues(\.endOffset)
-        let followsAdvice = self.context.watch.memory.missedDeletions.contains {
-            self.lastAnswer.contains(
-                #""topic":"\#($0.topic)","partition":\#($0.partition),"reason":"the source begins"#)
-        }
+        let followsAdvice = self.refusal.contains(where: self.check.explainsByMissedDeletion)
         let body = #"{"verify":"\#(followsAdvice ? "last" : "all")","wait_seconds":\#(seconds)}"#
         let offsets = await self.groupOffsets(self.source)
         var answer: JSONValue
