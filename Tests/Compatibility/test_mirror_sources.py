@@ -304,7 +304,7 @@ def test_a_tombstone_that_passed_the_copy_by_stops_a_full_comparison_until_the_t
 
         [difference] = mirror.json("promote", "--verify", "all", code=1)["differences"]
 
-        assert "offset 0" in difference["reason"] and "delete the topic here" in difference["reason"]
+        assert difference["reason"].startswith("the key at offset 0 ") and "delete the topic here" in difference["reason"]
         target.shell.run(f"topics delete -t {topic}")
         assert mirror.json("promote", "--verify", "all")["step"] == "promoted"
         assert set(target.values(topic)) == {b"new"}

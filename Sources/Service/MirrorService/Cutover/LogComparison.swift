@@ -41,7 +41,8 @@ struct LogComparison: Sendable {
                 async let source = self.digest(self.clients.source, from: start, producer: self.link.producerID)
                 async let ours = self.digest(self.clients.ours, from: start) { $0 }
                 return try await ours.difference(from: source).map {
-                    "\($0); delete the topic here, and it is copied anew"
+                    "\($0); if a second promotion finds this too, fail over to keep the copy, or, if the source is "
+                        + "right, delete the topic here to have it copied anew"
                 }
             } catch is Overtaken {
                 continue

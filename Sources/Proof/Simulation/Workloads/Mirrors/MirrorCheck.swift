@@ -65,15 +65,18 @@ final class MirrorCheck: Check {
             }
     }
 
-    /// Whether the copy keeps a key that the source has deleted with a short-lived tombstone.
-    func explainsByTombstone(_ difference: Difference) -> Bool {
-        guard let topic = difference.topic.flatMap({ self.source.metadata.topic(named: $0) }),
-            let partition = difference.partition, difference.reason.hasPrefix("the key at offset"),
+    /// Whether the source has deleted the key with a short-lived tombstone that the standby has never had.
+    func explainsByTombstone(_ difference: Difference, in standby: ClusterMemory) -> Bool {
+        guard let name = difference.topic, let partition = difference.partition,
+            let theirs = self.source.metadata.topic(named: name), let ours = standby.metadata.topic(named: name),
+            difference.reason.hasPrefix("the key at offset"),
             let offset = difference.reason.split(separator: " ").lazy.compactMap({ Int64($0) }).first
         else { return false }
-        let id = TopicIDPartition(topicID: topic.id, partition: partition)
-        return self.source.mayDeleteTombstones(of: id)
-            && self.source.keyed[id]?.hasDeletedKey(at: Offset(offset)) == true
+        let sourceID = TopicIDPartition(topicID: theirs.id, partition: partition)
+        let id = TopicIDPartition(topicID: ours.id, partition: partition)
+        return self.source.mayDeleteTombstones(of: sourceID)
+            && self.source.keyed[sourceID]?.hasDeletedKey(at: Offset(offset)) == true
+            && standby.keyed[id]?.hasDeletedKey(at: Offset(offset)) != true
     }
 }
 

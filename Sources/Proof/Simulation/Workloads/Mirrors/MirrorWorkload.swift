@@ -107,9 +107,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             }) {
                 try await self.call("POST", Self.path + "/failover", "{}")
             } else {
-                for topic in self.refusal.filter(self.check.explainsByTombstone).compactMap(\.topic) {
-                    await self.copyAnew(topic)
-                }
+                await self.deleteCopiesWithoutTombstones()
                 try await self.promote(waiting: 15)
             }
         }
@@ -156,9 +154,12 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         }
     }
 
-    private func copyAnew(_ topic: String) async {
+    /// Follows the advice of a refusal, so that these topics are copied anew.
+    private func deleteCopiesWithoutTombstones() async {
+        let missed = self.refusal.filter { self.check.explainsByTombstone($0, in: self.standby.watch.memory) }
+        self.refusal.removeAll(where: missed.contains)
         do {
-            try await self.target.deleteTopic(topic)
+            for topic in Set(missed.compactMap(\.topic)).sorted() { try await self.target.deleteTopic(topic) }
         } catch {
             // The next promotion is refused again.
         }
