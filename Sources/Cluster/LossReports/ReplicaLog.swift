@@ -47,6 +47,12 @@ package struct ReplicaLog: Hashable, Sendable {
         (self.lastEpoch, self.endOffset) > (other.lastEpoch, other.endOffset)
     }
 
+    /// Whether `other` has deleted all offsets of this log. An emptied log forgets its epoch at a restart, so `isAhead`
+    /// does not see that.
+    package func isOutdated(by other: ReplicaLog) -> Bool {
+        other.epochs.isEmpty && !self.epochs.isEmpty && self.endOffset <= other.endOffset
+    }
+
     /// The first offset of this log whose record `leader` does not have; the end offset if it has all.
     package func divergence(from leader: ReplicaLog) -> Offset {
         var offset = min(self.endOffset, leader.endOffset)
@@ -63,7 +69,8 @@ package struct ReplicaLog: Hashable, Sendable {
     /// Whether electing this log in place of that of the last leader cannot lose more: it continues that log, or it has
     /// acknowledged records that the last leader has lost.
     package func mayReplace(lastLeader other: ReplicaLog) -> Bool {
-        let isComparable = other.epochs.isEmpty || self.has(other.lastEpoch)
+        // An emptied log has no epoch to compare. Only a high watermark shows that this log has not diverged from it.
+        let isComparable = other.epochs.isEmpty ? self.highWatermark >= other.endOffset : self.has(other.lastEpoch)
         return (isComparable && other.divergence(from: self) == other.endOffset)
             || self.divergence(from: other) < self.highWatermark
     }

@@ -8,6 +8,8 @@ import Testing
 /// Partitions whose replicas with all records are gone.
 struct UncleanRecoveryScenarios {
     private static let shape = ClusterShape.brokers(3).with("replica.high.watermark.checkpoint.interval.ms", "100")
+    private static let deleting = Self.shape.with("log.initial.task.delay.ms", "0")
+        .with("log.retention.check.interval.ms", "200")
     private static let lossy = ["unclean.leader.election.enable": "true", "min.insync.replicas": "1"]
 
     /// Leaves broker 2 with 2 records, broker 3 with 5, and the leader 1 with 9. Only the leader runs.
@@ -19,6 +21,15 @@ struct UncleanRecoveryScenarios {
         try s.write(4, to: events)
         // The leader writes the checkpoint of its high watermark.
         try s.pass(.seconds(1))
+    }
+
+    /// Lets all records of a replica expire, and no later ones.
+    private func empty(_ events: TopicPartition, on id: NodeID, _ s: Scenario) throws {
+        try s.configure(events, ["retention.ms": "1"])
+        try s.wait(until: "the records have expired") {
+            s.replica(of: events, on: id).map { $0.logStartOffset == $0.logEndOffset } ?? false
+        }
+        try s.configure(events, ["retention.ms": "-1"])
     }
 
     /// Lets the followers run without a way to the leader, and then kills the leader.
@@ -96,6 +107,42 @@ struct UncleanRecoveryScenarios {
             try s.strike(isReplaced ? .replaceDisk(1) : .kill(1))
             try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
             #expect(s.lossReports(of: events).map(\.isAlarming) == [isReplaced])
+        }
+    }
+
+    @Test("A last leader whose records are all deleted does not give way to uncommitted ones of an earlier leader")
+    func emptiedLastLeader() throws {
+        try Scenario.run(Self.deleting) { s in
+            let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1", "retention.ms": "-1"])
+            try s.write(2, to: events)
+            try s.inflict(.cut(1, 2))
+            try s.append(4, to: events)
+            try s.inflict(.kill(1))
+            try s.wait(forISR: [2], of: events)
+            try s.write(3, to: events)
+            try self.empty(events, on: 2, s)
+            try s.inflict(.kill(2))
+            try s.undo(.kill(1))
+            try s.wait(until: "broker 1 serves") { s.node(1).node?.health.isServing == true }
+            try s.undo(.kill(2))
+            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
+            #expect(s.lossReports(of: events).map(\.leader) == [2])
+        }
+    }
+
+    @Test("A replica whose records are all deleted wins over one that ends earlier")
+    func emptiedReplica() throws {
+        try Scenario.run(Self.deleting) { s in
+            let events = try s.topic("events", on: [1, 2, 3], Self.lossy.merging(["retention.ms": "-1"]) { $1 })
+            try s.write(2, to: events)
+            try s.inflict(.kill(2))
+            try s.write(3, to: events)
+            try self.empty(events, on: 3, s)
+            try s.inflict(.kill(3))
+            try s.wait(forISR: [1], of: events)
+            try self.failLeader(s)
+            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
+            #expect(s.lossReports(of: events).map(\.leader) == [3])
         }
     }
 
