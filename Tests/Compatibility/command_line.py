@@ -12,9 +12,9 @@ class Shell:
     def __init__(self, program, *options):
         self.program, self.options = program, options
 
-    def run(self, line, *more, code=0, input=""):
+    def run(self, line, *more, code=0, input="", seconds=30):
         words = [self.program, *line.split(), *map(str, more), *self.options]
-        result = subprocess.run(words, input=input, capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
+        result = subprocess.run(words, input=input, capture_output=True, text=True, timeout=seconds * PATIENCE, check=False)
         assert code in (None, result.returncode), f"{words}: {result.returncode}: {result.stdout}{result.stderr}"
         return result
 

@@ -310,6 +310,17 @@ def test_a_tombstone_that_passed_the_copy_by_stops_a_full_comparison_until_the_t
         assert set(target.values(topic)) == {b"new"}
 
 
+def test_a_full_comparison_waits_for_a_source_that_throttles_it(apus, tmp_path, target):
+    with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
+        topic = mirror.topic(partitions=4)
+        mirror.source.write(topic, [{"partition": index % 4, "value": os.urandom(9000)} for index in range(40)], batch_size=10_000)
+        mirror.create()
+        mirror.await_ends(topic)
+        mirror.source.shell.run("quotas set --user ANONYMOUS consumer_byte_rate=10000")
+
+        assert mirror.json("promote", "--verify", "all", seconds=180)["step"] == "promoted"
+
+
 def test_a_source_that_is_gone_stops_a_promotion_but_not_a_failover(apus, tmp_path, target):
     with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
         topic = mirror.topic()

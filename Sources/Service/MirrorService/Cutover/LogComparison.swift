@@ -9,6 +9,7 @@ import Mirroring
 /// Reads all committed records of a partition on both sides, and compares them.
 struct LogComparison: Sendable {
     let link: MirrorLink
+    /// Nothing else uses them meanwhile: a broker that throttles a connection reads no request from it.
     let clients: LinkClients
     let partition: TopicPartition
     let endOffset: Offset
@@ -17,7 +18,7 @@ struct LogComparison: Sendable {
     let isWanted: @Sendable () -> Bool
 
     private static let bytesMax = 4 << 20
-    /// How long a side may return nothing.
+    /// How long a side may return nothing, unless it throttles.
     private static let patience = Interval.seconds(30)
 
     /// Retention has deleted records while they were compared.
@@ -77,10 +78,14 @@ struct LogComparison: Sendable {
             if leader == .none { leader = try await admin.leaders(of: [self.partition])[self.partition] ?? .none }
             var request = FetchRequest(self.partition, from: position, bytesMax: bytesMax)
             (request.isolationLevel, request.maxWaitMs, request.minBytes) = (1, 500, 1)
-            let data = try await admin.cluster.request(
+            let response = try await admin.cluster.request(
                 request, newest: FetchRequest.newestByName, to: leader == .none ? .anyBroker : .broker(leader),
-                timeout: admin.timeout
-            ).responses.first?.partitions.first
+                timeout: Self.patience)
+            if response.throttleTimeMs > 0 {
+                try await self.wait(.milliseconds(Int64(response.throttleTimeMs)), admin)
+                deadline = admin.cluster.now + Self.patience
+            }
+            let data = response.responses.first?.partitions.first
             let next =
                 try data.map { try self.add($0, from: position, to: &digest, producer: producer, scratch) } ?? position
             bytesMax = min(max(Self.bytesMax, data?.bytes.sizeOfFragment ?? 0), MirroredBatches.batchBytesMax)
@@ -99,6 +104,14 @@ struct LogComparison: Sendable {
             try await admin.cluster.pause(for: .milliseconds(100))
         }
         return digest
+    }
+
+    /// Returns early if the command ends.
+    private func wait(_ time: Interval, _ admin: Admin) async throws {
+        let end = admin.cluster.now + time
+        while self.isWanted(), case let rest = end - admin.cluster.now, rest > .zero {
+            try await admin.cluster.pause(for: min(rest, .seconds(1)))
+        }
     }
 
     /// Returns the offset after the last whole batch.

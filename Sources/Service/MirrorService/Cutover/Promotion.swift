@@ -190,15 +190,16 @@ package final class Promotion: Sendable {
 
     private func verify(_ topics: [MirrorStatus.Topic], _ clients: LinkClients) async throws -> [Difference] {
         let policies = try await clients.ours.setting("cleanup.policy", of: topics.map(\.name))
-        let comparisons = topics.flatMap { topic in
-            topic.partitions.compactMap(\.self).map { ours in
-                LogComparison(
-                    link: self.link, clients: clients,
-                    partition: TopicPartition(topic: topic.name, partition: ours.id.partition),
-                    endOffset: ours.highWatermark,
-                    isCompacted: policies[topic.name]?.contains("compact") == true
-                ) { self.isWanted }
-            }
+        let lanes = (0..<Self.partitionsAtOnce).map { _ in LinkClients(clients.file, self.mirrors) }
+        defer { for lane in lanes { lane.close() } }
+        let partitions = topics.flatMap { topic in topic.partitions.compactMap(\.self).map { (topic.name, $0) } }
+        let comparisons = partitions.enumerated().map { index, partition in
+            let (topic, ours) = partition
+            return LogComparison(
+                link: self.link, clients: lanes[index % lanes.count],
+                partition: TopicPartition(topic: topic, partition: ours.id.partition), endOffset: ours.highWatermark,
+                isCompacted: policies[topic]?.contains("compact") == true
+            ) { self.isWanted }
         }
         self.update { ($0.step, $0.verifiedCount, $0.partitionCount) = (.verifying, 0, comparisons.count) }
         // One partition may take longer than the keeper waits.
