@@ -53,6 +53,9 @@ struct FetchSession: Equatable, Sendable {
     mutating func update(adding requests: [FetchPartitionRequest], forgetting forgotten: [FetchPartitionKey]) {
         for request in requests {
             if let slot = self.index[request.key] {
+                if self.beginsAnew(request, after: self.slots[Int(slot)].request) {
+                    self.slots[Int(slot)].highWatermark = -1
+                }
                 self.slots[Int(slot)].request = request
                 self.unsettle(Int(slot))
             } else {
@@ -66,6 +69,12 @@ struct FetchSession: Equatable, Sendable {
             self.slots[Int(slot)].isLive = false
             self.free.append(slot)
         }
+    }
+
+    /// Whether a follower may have dropped the last response, and with it the high watermark and the log start offset: the
+    /// leader epoch has changed, or it repeats its position because it has added the partition again.
+    private func beginsAnew(_ request: FetchPartitionRequest, after last: FetchPartitionRequest) -> Bool {
+        self.isPrivileged && (request.currentLeaderEpoch != last.currentLeaderEpoch || request == last)
     }
 
     /// Adds a partition with the values of the full response.

@@ -85,6 +85,15 @@ import Testing
                 == [2])
     }
 
+    @Test("A follower that begins a partition anew is told its offsets again", arguments: [false, true])
+    mutating func beginsAnew(isFollower: Bool) throws {
+        let id = self.open(3, follower: isFollower)
+        var later = self.asked(0)
+        later.currentLeaderEpoch = 2
+        let turn = try self.started(id, 1, adding: [later, self.asked(1), self.asked(2, at: 5)])
+        #expect(self.told(turn, [self.answer(0), self.answer(1), self.answer(2)]) == (isFollower ? [0, 1] : []))
+    }
+
     @Test("What a client was told of a high watermark is listed")
     mutating func whatAClientWasToldOfAHighWatermarkIsListed() throws {
         func listed(_ turn: FetchSessionTurn) -> [Offset] {
