@@ -18,8 +18,10 @@ struct LogComparison: Sendable {
     let isWanted: @Sendable () -> Bool
 
     private static let bytesMax = 4 << 20
-    /// How long a side may return nothing, unless it throttles.
+    /// How long a side may return nothing, apart from throttle times.
     private static let patience = Interval.seconds(30)
+    /// How long it may throttle without returning records.
+    private static let throttleMax = Interval.seconds(300)
 
     /// Retention has deleted records while they were compared.
     private struct Overtaken: Error {}
@@ -42,8 +44,8 @@ struct LogComparison: Sendable {
                 async let source = self.digest(self.clients.source, from: start, producer: self.link.producerID)
                 async let ours = self.digest(self.clients.ours, from: start) { $0 }
                 return try await ours.difference(from: source).map {
-                    "\($0); if a second promotion finds this too, fail over to keep the copy, or, if the source is "
-                        + "right, delete the topic here to have it copied anew"
+                    "\($0); if a second promotion finds this too, keep the copy with 'apus mirror failover --topics', "
+                        + "or, if the source is right, delete the topic here to have it copied anew"
                 }
             } catch is Overtaken {
                 continue
@@ -69,7 +71,7 @@ struct LogComparison: Sendable {
         var digest = LogDigest(isCompacted: self.isCompacted)
         let scratch = CompressionScratch()
         var (position, bytesMax, leader) = (start, Self.bytesMax, NodeID.none)
-        var deadline = admin.cluster.now + Self.patience
+        var (deadline, throttled) = (admin.cluster.now + Self.patience, Interval.zero)
         while position < self.endOffset {
             guard self.isWanted(), !digest.isFull else {
                 throw MirrorProblem(
@@ -81,20 +83,24 @@ struct LogComparison: Sendable {
             let response = try await admin.cluster.request(
                 request, newest: FetchRequest.newestByName, to: leader == .none ? .anyBroker : .broker(leader),
                 timeout: Self.patience)
-            if response.throttleTimeMs > 0 {
-                try await self.wait(.milliseconds(Int64(response.throttleTimeMs)), admin)
-                deadline = admin.cluster.now + Self.patience
-            }
+            let pause = Interval.milliseconds(Int64(max(response.throttleTimeMs, 0)))
+            try await self.wait(min(pause, Self.throttleMax), admin)
             let data = response.responses.first?.partitions.first
             let next =
                 try data.map { try self.add($0, from: position, to: &digest, producer: producer, scratch) } ?? position
             bytesMax = min(max(Self.bytesMax, data?.bytes.sizeOfFragment ?? 0), MirroredBatches.batchBytesMax)
             if next > position {
-                (position, deadline) = (next, admin.cluster.now + Self.patience)
+                (position, deadline, throttled) = (next, admin.cluster.now + Self.patience, .zero)
                 continue
             }
+            throttled = throttled + pause
+            guard throttled < Self.throttleMax else {
+                throw MirrorProblem(
+                    "its fetches are throttled for 5 minutes without records; raise the consumer_byte_rate of the "
+                        + "mirror's user at the source")
+            }
             guard data?.errorCode != .offsetOutOfRange else { throw Overtaken() }
-            guard admin.cluster.now < deadline else {
+            guard admin.cluster.now < deadline + throttled else {
                 // A log that ends in a gap has nothing more to compare.
                 if data?.errorCode == .noError, self.isCompacted { break }
                 throw MirrorProblem(
