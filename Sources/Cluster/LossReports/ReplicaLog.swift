@@ -47,12 +47,6 @@ package struct ReplicaLog: Hashable, Sendable {
         (self.lastEpoch, self.endOffset) > (other.lastEpoch, other.endOffset)
     }
 
-    /// Whether `other` has deleted all offsets of this log. An emptied log forgets its epoch at a restart, so `isAhead`
-    /// does not see that.
-    package func isOutdated(by other: ReplicaLog) -> Bool {
-        other.epochs.isEmpty && !self.epochs.isEmpty && self.endOffset <= other.endOffset
-    }
-
     /// The first offset of this log whose record `leader` does not have; the end offset if it has all.
     package func divergence(from leader: ReplicaLog) -> Offset {
         var offset = min(self.endOffset, leader.endOffset)

@@ -73,14 +73,6 @@ struct ReplicaLogTests {
         #expect(log([0: 0], end: 12, highWatermark: 10).mayReplace(lastLeader: last))
     }
 
-    @Test("An emptied log without epochs outdates those that end no later")
-    func outdated() {
-        let emptied = log([:], end: 10, highWatermark: 10)
-        let logs = [log([7: 0], end: 10), log([0: 0], end: 11), emptied]
-        #expect(logs.map { $0.isOutdated(by: emptied) } == [true, false, false])
-        #expect(!logs[0].isOutdated(by: logs[1]))
-    }
-
     @Test(
         "A follower keeps what it truncates after an unclean election, or below its high watermark",
         arguments: [

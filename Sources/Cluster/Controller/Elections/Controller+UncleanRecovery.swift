@@ -192,8 +192,8 @@ extension Controller {
         return after.leader
     }
 
-    /// The replica with the highest epoch and then the longest log. Outdated ones and those without an answer come last,
-    /// and the order of preference decides between equals.
+    /// The replica with the highest epoch and then the longest log. Those without an answer come last, and the order of
+    /// preference decides between equals.
     ///
     /// The last leader needs no permission to lead again, so it only gives way if that cannot lose more.
     private func bestReplica(of choice: PartitionChange.UncleanChoice, _ change: PartitionChange) -> NodeID? {
@@ -204,7 +204,6 @@ extension Controller {
             guard let lastLog = self.answers.log(of: last, change.id, self.image) else { return last }
             answered = [(last, lastLog)] + answered.filter { $0.log.mayReplace(lastLeader: lastLog) }
         }
-        answered = answered.filter { replica in !answered.contains { replica.log.isOutdated(by: $0.log) } }
         guard var best = answered.first else { return choice.candidates.first }
         for replica in answered where replica.log.isAhead(of: best.log) { best = replica }
         return best.id

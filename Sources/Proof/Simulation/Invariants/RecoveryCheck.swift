@@ -50,14 +50,8 @@ package final class RecoveryCheck: Check {
             throw Violation(.reportedRecovery, "\(name) reports no loss, although a replica did not answer")
         }
         guard report.trigger == .config else { return }
-        let answers = report.replicas.filter { election.live.contains($0.id) }.compactMap(\.answer)
-        // A log without epochs has deleted all records before its end.
-        let deletedEnd = answers.filter { $0.lastEpoch < 0 }.map(\.endOffset).max() ?? 0
         func rank(_ id: NodeID) -> (LeaderEpoch, Offset) {
-            guard let answer = report.replicas.first(where: { $0.id == id })?.answer,
-                answer.lastEpoch < 0 || answer.endOffset > deletedEnd
-            else { return (-1, -1) }
-            return (answer.lastEpoch, answer.endOffset)
+            report.replicas.first { $0.id == id }?.answer.map { ($0.lastEpoch, $0.endOffset) } ?? (-1, -1)
         }
         if let better = election.live.first(where: { rank($0) > rank(report.leader) }) {
             throw Violation(.reportedRecovery, "\(name) chose \(report.leader), although \(better) has a better log")

@@ -130,22 +130,6 @@ struct UncleanRecoveryScenarios {
         }
     }
 
-    @Test("A replica whose records are all deleted wins over one that ends earlier")
-    func emptiedReplica() throws {
-        try Scenario.run(Self.deleting) { s in
-            let events = try s.topic("events", on: [1, 2, 3], Self.lossy.merging(["retention.ms": "-1"]) { $1 })
-            try s.write(2, to: events)
-            try s.inflict(.kill(2))
-            try s.write(3, to: events)
-            try self.empty(events, on: 3, s)
-            try s.inflict(.kill(3))
-            try s.wait(forISR: [1], of: events)
-            try self.failLeader(s)
-            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
-            #expect(s.lossReports(of: events).map(\.leader) == [3])
-        }
-    }
-
     @Test("A last leader that returns with an empty disk gives way to a replica with records")
     func emptyLastLeader() throws {
         try Scenario.run(Self.shape) { s in
