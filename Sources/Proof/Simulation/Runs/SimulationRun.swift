@@ -252,9 +252,17 @@ package final class SimulationRun {
         let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
         // Even the last change of a leader leaves garbage, which stays for the default time in topics that were local.
         let deletion = self.scenario.switchPause == nil ? .zero : LogConfiguration().fileDeleteDelay
-        return self.expect(within: Self.healingMax + backlog + deletion, rest.complaint() ?? self.unfinished) {
+        let limit = Self.healingMax + backlog + deletion + self.throttledMirroring
+        return self.expect(within: limit, rest.complaint() ?? self.unfinished) {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }
+    }
+
+    /// The time to copy all records and to compare them, at one broker's share of the ceiling.
+    private var throttledMirroring: Interval {
+        guard self.scenario.isMirrored, self.cluster.shape.hasCeilings else { return .zero }
+        let bytes = self.watch.memory.committed.values.lazy.flatMap(\.batches).reduce(0) { $0 + $1.size }
+        return .seconds(Int64(2 * bytes * self.cluster.shape.brokers.count / CeilingCheck.ceiling))
     }
 
     /// A node that must come back, and does not run.
