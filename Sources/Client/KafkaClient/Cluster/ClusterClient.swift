@@ -198,15 +198,21 @@ package final class ClusterClient: @unchecked Sendable {
         }
     }
 
+    /// Behind a slow request the refresh would time out, and that request would be sent again, to another broker.
+    private func refreshAtRest(after interval: Interval) {
+        self.refresh.ageTimer = self.loop.schedule(after: interval) { [weak self] in
+            guard let self else { return }
+            self.refresh.ageTimer = nil
+            if self.anyBroker.isAtRest { self.requestRefresh() } else { self.refreshAtRest(after: .seconds(1)) }
+        }
+    }
+
     private func refreshed(_ result: Result<MetadataResponse, ClientError>) {
         guard !self.isClosed else { return }
         self.refresh.isUnderWay = false
         self.refresh.last = self.loop.now
         if let timer = self.refresh.ageTimer { self.loop.cancel(timer) }
-        self.refresh.ageTimer = self.loop.schedule(after: self.configuration.metadataMaxAge) { [weak self] in
-            self?.refresh.ageTimer = nil
-            self?.requestRefresh()
-        }
+        self.refreshAtRest(after: self.configuration.metadataMaxAge)
         switch result {
         case .success(let response):
             self.metadata.apply(response)

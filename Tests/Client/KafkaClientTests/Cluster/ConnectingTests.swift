@@ -104,6 +104,26 @@ struct ConnectingTests {
         #expect(hasLeft)
     }
 
+    @Test("is not repeated for a slow request during which the metadata gets old", .timeLimit(.minutes(1)))
+    func slowRequest() async throws {
+        let deletions = Mutex(0)
+        let broker = try FakeBroker { request in
+            guard request.key == .deleteTopics else { return .usual }
+            deletions.withLock { $0 += 1 }
+            return .message(DeleteTopicsResponse(), after: .milliseconds(1500))
+        }
+        defer { broker.stop() }
+        let runtime = try ClientRuntime()
+        defer { runtime.stop() }
+        var configuration = broker.configuration
+        configuration.metadataMaxAge = .milliseconds(100)
+        let cluster = ClusterClient(configuration, runtime: runtime)
+        defer { cluster.close() }
+        _ = try await cluster.request(MetadataRequest(), to: .broker(1))
+        _ = try await cluster.request(DeleteTopicsRequest())
+        #expect(deletions.withLock { $0 } == 1)
+    }
+
     @Test("An API that the broker does not know is unsupported, not malformed", .timeLimit(.minutes(1)))
     func unsupported() async throws {
         let broker = try FakeBroker(unsupported: [.consumerGroupDescribe])
