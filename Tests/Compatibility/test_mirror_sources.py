@@ -321,6 +321,19 @@ def test_a_full_comparison_waits_for_a_source_that_throttles_it(apus, tmp_path, 
         assert mirror.json("promote", "--verify", "all", seconds=180)["step"] == "promoted"
 
 
+def test_a_full_comparison_names_a_quota_that_lets_no_batch_through(apus, tmp_path, target):
+    with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
+        topic = mirror.topic()
+        mirror.source.write(topic, [{"value": os.urandom(500_000)} for _ in range(2)])
+        mirror.create()
+        mirror.await_ends(topic)
+        mirror.source.shell.run("quotas set --user ANONYMOUS consumer_byte_rate=1000")
+
+        [difference] = mirror.json("promote", "--verify", "all", code=1)["differences"]
+
+        assert "raise the consumer_byte_rate" in difference["reason"]
+
+
 def test_a_source_that_is_gone_stops_a_promotion_but_not_a_failover(apus, tmp_path, target):
     with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
         topic = mirror.topic()

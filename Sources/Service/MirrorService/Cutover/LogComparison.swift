@@ -84,23 +84,25 @@ struct LogComparison: Sendable {
                 request, newest: FetchRequest.newestByName, to: leader == .none ? .anyBroker : .broker(leader),
                 timeout: Self.patience)
             let pause = Interval.milliseconds(Int64(max(response.throttleTimeMs, 0)))
-            try await self.wait(min(pause, Self.throttleMax), admin)
             let data = response.responses.first?.partitions.first
             let next =
                 try data.map { try self.add($0, from: position, to: &digest, producer: producer, scratch) } ?? position
             bytesMax = min(max(Self.bytesMax, data?.bytes.sizeOfFragment ?? 0), MirroredBatches.batchBytesMax)
             if next > position {
+                try await self.wait(min(pause, Self.throttleMax), admin)
                 (position, deadline, throttled) = (next, admin.cluster.now + Self.patience, .zero)
                 continue
             }
             throttled = throttled + pause
             guard throttled < Self.throttleMax else {
                 throw MirrorProblem(
-                    "its fetches are throttled for 5 minutes without records; raise the consumer_byte_rate of the "
-                        + "mirror's user at the source")
+                    "its fetches are throttled for 5 minutes without records; raise the consumer_byte_rate or the "
+                        + "fetch ceiling that applies to the mirror")
             }
+            try await self.wait(pause, admin)
+            if pause > .zero { deadline = admin.cluster.now + Self.patience }
             guard data?.errorCode != .offsetOutOfRange else { throw Overtaken() }
-            guard admin.cluster.now < deadline + throttled else {
+            guard admin.cluster.now < deadline else {
                 // A log that ends in a gap has nothing more to compare.
                 if data?.errorCode == .noError, self.isCompacted { break }
                 throw MirrorProblem(
