@@ -261,7 +261,9 @@ package final class SimulationRun {
     /// The time to copy all records and to compare them, at one broker's share of the ceiling.
     private var throttledMirroring: Interval {
         guard self.scenario.isMirrored, self.cluster.shape.hasCeilings else { return .zero }
-        let bytes = self.watch.memory.committed.values.lazy.flatMap(\.batches).reduce(0) { $0 + $1.size }
+        let excluded = self.watch.memory.metadata.topicIDs[ThroughputWorkload.topicName]
+        let logs = self.watch.memory.committed.filter { $0.key.topicID != excluded }.values
+        let bytes = logs.lazy.flatMap(\.batches).reduce(0) { $0 + $1.size }
         return .seconds(Int64(2 * bytes * self.cluster.shape.brokers.count / CeilingCheck.ceiling))
     }
 
