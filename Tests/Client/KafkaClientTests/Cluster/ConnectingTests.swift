@@ -107,7 +107,9 @@ struct ConnectingTests {
     @Test("is not repeated for a slow request during which the metadata gets old", .timeLimit(.minutes(1)))
     func slowRequest() async throws {
         let deletions = Mutex(0)
+        let refreshes = Mutex(0)
         let broker = try FakeBroker { request in
+            if request.key == .metadata { refreshes.withLock { $0 += 1 } }
             guard request.key == .deleteTopics else { return .usual }
             deletions.withLock { $0 += 1 }
             return .message(DeleteTopicsResponse(), after: .milliseconds(1500))
@@ -119,9 +121,11 @@ struct ConnectingTests {
         configuration.metadataMaxAge = .milliseconds(100)
         let cluster = ClusterClient(configuration, runtime: runtime)
         defer { cluster.close() }
-        _ = try await cluster.request(MetadataRequest(), to: .broker(1))
+        cluster.loop.execute { cluster.requestRefresh() }
         _ = try await cluster.request(DeleteTopicsRequest())
         #expect(deletions.withLock { $0 } == 1)
+        let goesOn = eventually { refreshes.withLock { $0 } > 1 }
+        #expect(goesOn)
     }
 
     @Test("An API that the broker does not know is unsupported, not malformed", .timeLimit(.minutes(1)))
