@@ -80,6 +80,7 @@ struct LogComparison: Sendable {
             if leader == .none { leader = try await admin.leaders(of: [self.partition])[self.partition] ?? .none }
             var request = FetchRequest(self.partition, from: position, bytesMax: bytesMax)
             (request.isolationLevel, request.maxWaitMs, request.minBytes) = (1, 500, 1)
+            let askedAt = admin.cluster.now
             let response = try await admin.cluster.request(
                 request, newest: FetchRequest.newestByName, to: leader == .none ? .anyBroker : .broker(leader),
                 timeout: Self.patience)
@@ -96,11 +97,16 @@ struct LogComparison: Sendable {
             throttled = throttled + pause
             guard throttled < Self.throttleMax else {
                 throw MirrorProblem(
-                    "its fetches are throttled for 5 minutes without records; raise the consumer_byte_rate or the "
-                        + "fetch ceiling that applies to the mirror")
+                    "its fetches would be throttled for 5 minutes or more without records; raise the "
+                        + "consumer_byte_rate or the request_percentage of the mirror's user at the source")
             }
             try await self.wait(pause, admin)
-            if pause > .zero { deadline = admin.cluster.now + Self.patience }
+            if data == nil, pause > .zero {
+                // A withheld answer says nothing about the partition.
+                deadline = deadline + (admin.cluster.now - askedAt)
+                continue
+            }
+            deadline = deadline + pause
             guard data?.errorCode != .offsetOutOfRange else { throw Overtaken() }
             guard admin.cluster.now < deadline else {
                 // A log that ends in a gap has nothing more to compare.
