@@ -124,7 +124,8 @@ struct ConnectingTests {
         cluster.loop.execute { cluster.requestRefresh() }
         _ = try await cluster.request(DeleteTopicsRequest())
         #expect(deletions.withLock { $0 } == 1)
-        let goesOn = eventually { refreshes.withLock { $0 } > 1 }
+        let count = refreshes.withLock { $0 }
+        let goesOn = eventually { refreshes.withLock { $0 } > count }
         #expect(goesOn)
     }
 
