@@ -94,19 +94,17 @@ struct LogComparison: Sendable {
                 (position, deadline, throttled) = (next, admin.cluster.now + Self.patience, .zero)
                 continue
             }
-            throttled = throttled + pause
+            // A withheld answer says nothing about the partition.
+            let isWithheld = data == nil && pause > .zero
+            let lost = isWithheld ? pause + (admin.cluster.now - askedAt) : pause
+            (throttled, deadline) = (throttled + lost, deadline + lost)
             guard throttled < Self.throttleMax else {
                 throw MirrorProblem(
                     "its fetches would be throttled for 5 minutes or more without records; raise the "
-                        + "consumer_byte_rate or the request_percentage of the mirror's user at the source")
+                        + "consumer_byte_rate or the request_percentage that applies to the mirror")
             }
             try await self.wait(pause, admin)
-            if data == nil, pause > .zero {
-                // A withheld answer says nothing about the partition.
-                deadline = deadline + (admin.cluster.now - askedAt)
-                continue
-            }
-            deadline = deadline + pause
+            if isWithheld { continue }
             guard data?.errorCode != .offsetOutOfRange else { throw Overtaken() }
             guard admin.cluster.now < deadline else {
                 // A log that ends in a gap has nothing more to compare.
