@@ -68,12 +68,14 @@ final class SharingGroup {
                     receivedAt: now)
             }
         }
+        // The log of a halted or damaged leader is not observed, and may have the marker.
+        let mayLackMarkers = self.memory.claimed[id] ?? 0 > self.memory.committedEnd(id)
         let undue = locks.first { lock in
             let isSent = delivery.batches.contains {
                 ($0.header.baseOffset...$0.header.lastOffset).contains(lock.offset)
             }
-            return !isSent
-                || self.memory.committed[id]?.batch(at: lock.offset).map { self.isDue($0, of: id) != true } == true
+            guard let batch = self.memory.committed[id]?.batch(at: lock.offset) else { return !isSent }
+            return !isSent || !(self.isDue(batch, of: id) ?? mayLackMarkers)
         }
         if let undue, !self.mayHaveLost(delivery.partition.topic) {
             self.context.watch.report(
@@ -109,7 +111,7 @@ final class SharingGroup {
         return self.epochs[delivery.partition].flatMap { $0.since <= requestedAt ? $0.epoch : nil }
     }
 
-    /// Whether the group must get the records of a committed batch; nil while their transaction is open.
+    /// Whether the group must get the records of a committed batch; nil while no marker of theirs is known.
     private func isDue(_ batch: BatchDigest, of id: TopicIDPartition) -> Bool? {
         guard batch.isTransactional, !batch.isMarker, self.readsCommitted else { return !batch.isMarker }
         guard let log = self.memory.committed[id] else { return nil }
