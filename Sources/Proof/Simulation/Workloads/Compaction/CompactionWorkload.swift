@@ -8,17 +8,19 @@ package final class CompactionWorkload: Workload {
     private let topic: WorkloadTopic
     private let writers: [TableWriter]
     private let readers: [TableReader]
-    private var isWinding = false
 
     /// - Parameter topic: exists already, and has no other clients.
     package init(_ context: WorkloadContext, topic: WorkloadTopic) {
         self.context = context
         self.topic = topic
-        self.writers = (0..<2).map { index in
+        let writers = (0..<2).map { index in
             TableWriter(context.makeClient("table-writer"), topic: topic, random: context.random("table writer", index))
         }
+        self.writers = writers
         self.readers = (0..<2).map { index in
-            TableReader(context.makeClient("table-reader"), topic: topic, random: context.random("table reader", index))
+            TableReader(
+                context.makeClient("table-reader"), topic: topic, writers: writers,
+                random: context.random("table reader", index))
         }
     }
 
@@ -28,7 +30,6 @@ package final class CompactionWorkload: Workload {
     }
 
     package func windDown() {
-        self.isWinding = true
         for writer in self.writers { writer.windDown() }
     }
 
@@ -37,8 +38,6 @@ package final class CompactionWorkload: Workload {
         if self.context.isOutOfService(self.topic.name) || self.context.mayHaveForgotten(self.topic.name) {
             return true
         }
-        guard self.isWinding, self.writers.allSatisfy(\.isQuiet) else { return false }
-        for reader in self.readers { reader.windDown() }
         return self.readers.allSatisfy(\.isQuiet)
     }
 

@@ -4,30 +4,28 @@ import KafkaClient
 import KafkaRecords
 
 /// A consumer that reads a compacted topic from the beginning to the end, again and again, and must find the newest record
-/// of each key every time.
+/// of each key every time. It stops by itself after the writers, because other workloads wait for its share of a ceiling.
 final class TableReader: ConsumerHandler, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
     private let client: SimulatedClient
     private let topic: WorkloadTopic
+    private let writers: [TableWriter]
     private var random: SeededRandom
     private var cluster: ClusterClient?
     private var consumer: Consumer?
     private var found: [PartitionIndex: [KeyedLog.Record]] = [:]
     private var unread: Set<PartitionIndex> = []
-    private var isWinding = false
-    /// The current reading began after `windDown`.
+    /// The current reading began after the writers had ended.
     private var isLast = false
     private(set) var isQuiet = false
 
-    init(_ client: SimulatedClient, topic: WorkloadTopic, random: SeededRandom) {
+    init(_ client: SimulatedClient, topic: WorkloadTopic, writers: [TableWriter], random: SeededRandom) {
         self.client = client
         self.topic = topic
+        self.writers = writers
         self.random = random
     }
-
-    /// Everything is written. One more reading follows.
-    func windDown() { self.isWinding = true }
 
     func begin() {
         self.client.run { self.read() }
@@ -36,7 +34,7 @@ final class TableReader: ConsumerHandler, @unchecked Sendable {
     private func read() {
         self.consumer?.close()
         self.cluster?.close()
-        self.isLast = self.isWinding
+        self.isLast = self.writers.allSatisfy(\.isQuiet)
         self.found = [:]
         let cluster = self.client.makeCluster()
         let consumer = Consumer(ConsumerConfiguration(), cluster: cluster, handler: self)
