@@ -106,8 +106,11 @@ extension Controller {
                     "Unable to revert partition assignment for \(topic):\(change.partition) because it would require "
                         + "an unclean leader election.")
             }
-            isr = [living]
-            change.targetRecoveryState = .recovering
+            // If no replica is deleted, unclean recovery can still elect the best log and report the loss.
+            if replicas != before.replicas {
+                isr = [living]
+                change.targetRecoveryState = .recovering
+            }
         }
         change.targetReplicas = replicas
         change.targetISR = isr

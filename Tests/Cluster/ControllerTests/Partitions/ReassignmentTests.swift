@@ -186,6 +186,27 @@ struct ReassignmentTests {
         #expect(test.image == before)
     }
 
+    @Test("A cancellation that deletes no replica leaves an unclean election to the recovery, which reports it")
+    func cancellationWithoutLeader() throws {
+        var test = try TestController(minInsyncReplicas: 1) { $0.isUncleanLeaderElectionEnabled = true }
+        try test.start([0, 1, 2])
+        let topic = try test.createTopic("t", replicas: [[0, 1, 2]])
+        for broker: NodeID in [1, 2] {
+            try test.heartbeat(broker, wantFence: true)
+            try test.heartbeat(broker)
+        }
+        try test.heartbeat(0, wantFence: true)
+        for asked in [self.request("t", to: [1, 2]), self.request("t", to: nil)] {
+            try test.run { $0.alterPartitionReassignments(asked, context: $1) }
+        }
+        let state = try test.partition(topic)
+        #expect(!state.isReassigning && !state.hasLeader && state.eligibleLeaders == [0])
+        try test.tick()
+        try test.tick(after: .seconds(5))
+        #expect(try test.partition(topic).leader == 1)
+        #expect(LossReportStore.all(in: test.image).map(\.leader) == [1])
+    }
+
     @Test("A second reassignment replaces the first one and does not wait for its replicas")
     func replacement() throws {
         var test = try TestController(minInsyncReplicas: 1)
