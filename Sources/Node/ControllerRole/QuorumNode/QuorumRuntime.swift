@@ -44,8 +44,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private var stopped: (() -> Void)?
     private var hasFailed = false
     private let publishedStatus = Mutex(QuorumStatus())
-    /// When the timer is due and when the running flush began, until each has been handled.
-    private let awaited = Mutex<(timer: Instant?, flush: Instant?)>((nil, nil))
+    private let lateness = Mutex(Lateness())
 
     /// The first records of a new cluster, from the `bootstrap.checkpoint` file that `apus storage format` wrote.
     let bootstrapRecords: [MetadataRecord]
@@ -99,11 +98,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     /// Thread-safe.
     package var status: QuorumStatus { self.publishedStatus.withLock { $0 } }
 
-    /// Whether the control loop or a flush is more than a second late, which the status does not show. Thread-safe.
-    package var isStalled: Bool {
-        let since = self.awaited.withLock { [$0.timer, $0.flush] }.compactMap { $0 }
-        return since.contains { self.loop.clock.monotonic - $0 > .seconds(1) }
-    }
+    /// Whether the control loop or a flush is late, which the status does not show. Thread-safe.
+    package var isStalled: Bool { self.lateness.withLock { $0.isLate(now: self.loop.clock.monotonic) } }
 
     private static func logConfiguration(_ configuration: BrokerConfiguration) -> LogStorage.LogConfiguration {
         var log = LogStorage.LogConfiguration()
@@ -289,17 +285,17 @@ extension QuorumRuntime {
 
     func setTimer(at instant: Instant) {
         if let timer = self.timer { self.loop.cancel(timer) }
-        self.awaited.withLock { $0.timer = instant }
+        self.lateness.withLock { $0.setTimer(instant, now: self.loop.clock.monotonic) }
         self.timer = self.loop.schedule(at: instant) { [weak self] in
             guard let self else { return }
             self.timer = nil
             self.driver.timerFired()
-            if self.timer == nil { self.awaited.withLock { $0.timer = nil } }
+            if self.timer == nil { self.lateness.withLock { $0.setTimer(nil, now: self.loop.clock.monotonic) } }
         }
     }
 
     func perform(_ flush: QuorumFlush) {
-        self.awaited.withLock { $0.flush = self.loop.clock.monotonic }
+        self.lateness.withLock { $0.flushStart = self.loop.clock.monotonic }
         let work: @Sendable () -> Void = {
             do throws(LogError) {
                 try flush.perform()
@@ -312,7 +308,7 @@ extension QuorumRuntime {
     }
 
     private func flushed(_ flush: QuorumFlush, failure: LogError?) {
-        self.awaited.withLock { $0.flush = nil }
+        self.lateness.withLock { $0.flushStart = nil }
         self.driver.flushed(flush, failure: failure)
     }
 

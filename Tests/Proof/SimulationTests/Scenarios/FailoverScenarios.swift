@@ -196,6 +196,21 @@ struct FailoverScenarios {
         }
     }
 
+    @Test("A node that was fenced during a pause is not ready with the metadata from before it")
+    func readyAfterPause() throws {
+        try Scenario.run(self.combined) { s in
+            let follower = try #require([1, 2, 3].first { s.node($0).node?.health.controller != $0 } as NodeID?)
+            func problem() -> String? { s.node(follower).node?.status.readinessProblem }
+            try s.wait(until: "it is ready") { problem() == nil }
+            try s.inflict(.pause(follower))
+            try s.pass(.seconds(5))
+            #expect(s.committedMetadata.brokers[follower]?.isFenced == true)
+            try s.heal()
+            try s.wait(until: "it is ready again") { problem() == nil }
+            #expect(s.committedMetadata.brokers[follower]?.isFenced == false)
+        }
+    }
+
     @Test("A consumer of a healthy broker is told to ask for metadata", arguments: ["all", "none"])
     func nudge(audience: String) throws {
         try Scenario.run(self.split.with("apus.failover.nudge", audience)) { s in
