@@ -252,7 +252,10 @@ package final class SimulationRun {
         let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
         // Even the last change of a leader leaves garbage, which stays for the default time in topics that were local.
         let deletion = self.scenario.switchPause == nil ? .zero : LogConfiguration().fileDeleteDelay
-        let limit = Self.healingMax + backlog + deletion + self.throttledMirroring
+        // A suspected broker is a finding, and relapses lengthen its suspicion to ten minutes.
+        let awaitsAcquittal = self.scenario.inspects && !self.watch.memory.metadata.suspectedBrokers.isEmpty
+        let suspicion = Interval.seconds(awaitsAcquittal ? 600 : 0)
+        let limit = Self.healingMax + backlog + deletion + suspicion + self.throttledMirroring
         return self.expect(within: limit, rest.complaint() ?? self.unfinished) {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }
