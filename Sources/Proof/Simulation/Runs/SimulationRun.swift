@@ -31,6 +31,7 @@ package final class SimulationRun {
     /// The maximum virtual time for the start and for the recovery.
     private static let startMax = Interval.seconds(60)
     private static let healingMax = Interval.seconds(120)
+    private static let suspicionMax = Interval.seconds(600)
     private static let readingMax = Interval.seconds(60)
 
     /// - Parameter sink: called with every entry of the trace as a line of text.
@@ -252,13 +253,18 @@ package final class SimulationRun {
         let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
         // Even the last change of a leader leaves garbage, which stays for the default time in topics that were local.
         let deletion = self.scenario.switchPause == nil ? .zero : LogConfiguration().fileDeleteDelay
-        // A suspected broker is a finding, and relapses lengthen its suspicion to ten minutes.
-        let awaitsAcquittal = self.scenario.inspects && !self.watch.memory.metadata.suspectedBrokers.isEmpty
-        let suspicion = Interval.seconds(awaitsAcquittal ? 600 : 0)
-        let limit = Self.healingMax + backlog + deletion + suspicion + self.throttledMirroring
-        return self.expect(within: limit, rest.complaint() ?? self.unfinished) {
+        let limit = Self.healingMax + backlog + deletion + self.throttledMirroring
+        func complaint() -> String { rest.complaint() ?? self.unfinished }
+        func isHealed() -> Bool {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }
+        // A suspected broker gets no leaders back and is a finding, so the time counts from the end of all suspicions.
+        return self.expect(within: Self.suspicionMax + limit, complaint()) { !self.hasSuspect || isHealed() }
+            && self.expect(within: limit, complaint(), isHealed)
+    }
+
+    private var hasSuspect: Bool {
+        self.watch.memory.metadata.suspectedBrokers.contains { self.cluster.node($0).isRunning }
     }
 
     /// The time to copy all records and to compare them, at one broker's share of the ceiling.
