@@ -31,8 +31,9 @@ package final class SimulationRun {
     /// The maximum virtual time for the start and for the recovery.
     private static let startMax = Interval.seconds(60)
     private static let healingMax = Interval.seconds(120)
-    private static let suspicionMax = Interval.seconds(600)
     private static let readingMax = Interval.seconds(60)
+    /// The longest probation of `FailoverJudge`, at the default `apus.failover.silence.ms`.
+    private static let suspicionMax = Interval.seconds(600)
 
     /// - Parameter sink: called with every entry of the trace as a line of text.
     package init(_ scenario: SeedPlan, sink: ((String) -> Void)? = nil) {
@@ -258,7 +259,7 @@ package final class SimulationRun {
         func isHealed() -> Bool {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }
-        // A suspected broker gets no leaders back and is a finding, so the time counts from the end of all suspicions.
+        // A suspected broker gets no leaders back and is a finding, so the time counts from the first moment without one.
         return self.expect(within: Self.suspicionMax + limit, complaint()) { !self.hasSuspect || isHealed() }
             && self.expect(within: limit, complaint(), isHealed)
     }

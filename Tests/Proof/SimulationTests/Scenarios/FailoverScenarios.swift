@@ -201,10 +201,10 @@ struct FailoverScenarios {
         try Scenario.run(self.combined) { s in
             let follower = try #require([1, 2, 3].first { s.node($0).node?.health.controller != $0 } as NodeID?)
             func problem() -> String? { s.node(follower).node?.status.readinessProblem }
-            try s.wait(until: "it is ready") { problem() == nil }
+            _ = try self.events(s, on: [1, 2, 3])
             try s.inflict(.pause(follower))
-            try s.pass(.seconds(5))
-            #expect(s.committedMetadata.brokers[follower]?.isFenced == true)
+            try s.wait(until: "it is fenced") { s.committedMetadata.brokers[follower]?.isFenced == true }
+            try s.pass(.seconds(4))
             try s.heal()
             try s.wait(until: "it is ready again") { problem() == nil }
             #expect(s.committedMetadata.brokers[follower]?.isFenced == false)

@@ -4,7 +4,7 @@ import KafkaClient
 import KafkaRecords
 
 /// A consumer that reads a compacted topic from the beginning to the end, again and again, and must find the newest record
-/// of each key every time. It stops by itself after the writers, because other workloads wait for its share of a ceiling.
+/// of each key every time. It stops soon after the writers, because under a ceiling its traffic delays other workloads.
 final class TableReader: ConsumerHandler, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
