@@ -79,10 +79,13 @@ final class RetentionCheck: Check {
         let memory = self.watch.memory
         for node in self.watch.cluster.running {
             for now in (node.node?.replicas ?? []).map(\.figures) where now.name.topic == self.topic {
-                // Only the leader lets records in the store expire, so only its clock counts.
+                // Only the leader lets records in the store expire, so only its clock and high watermark count.
+                // Below `min.insync.replicas`, that stays behind the one that a follower has from the previous leader.
                 let leader = memory.metadata.partition(now.id).flatMap { $0.hasLeader ? $0.leader : nil }
-                let time = self.time(on: self.isRemote ? leader ?? node.id : node.id)
-                guard now.logStartOffset < now.logEndOffset, now.highWatermark == now.logEndOffset,
+                let decider = self.isRemote ? leader ?? node.id : node.id
+                let time = self.time(on: decider)
+                let highWatermark = min(now.highWatermark, memory.replicas[decider]?[now.id]?.highWatermark ?? 0)
+                guard now.logStartOffset < now.logEndOffset, highWatermark == now.logEndOffset,
                     let newest = memory.committed[now.id]?.batch(at: now.logEndOffset - 1),
                     self.hasExpired(newest, at: time - Self.graceMilliseconds)
                 else { continue }
