@@ -259,7 +259,7 @@ package final class SimulationRun {
         func isHealed() -> Bool {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
         }
-        // A suspected broker gets no leaders back and is a finding, so the time counts from the first moment without one.
+        // A suspected broker gets no leaders back and is a finding, so the time counts from when none is suspected.
         return self.expect(within: Self.suspicionMax + limit, complaint()) { !self.hasSuspect || isHealed() }
             && self.expect(within: limit, complaint(), isHealed)
     }

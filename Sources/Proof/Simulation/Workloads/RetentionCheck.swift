@@ -79,8 +79,8 @@ final class RetentionCheck: Check {
         let memory = self.watch.memory
         for node in self.watch.cluster.running {
             for now in (node.node?.replicas ?? []).map(\.figures) where now.name.topic == self.topic {
-                // Only the leader lets records in the store expire, so only its clock and high watermark count.
-                // Below `min.insync.replicas`, that stays behind the one that a follower has from the previous leader.
+                // Only the leader lets records in the store expire, by its own clock and high watermark.
+                // Below `min.insync.replicas`, its high watermark can stay behind that of a follower.
                 let leader = memory.metadata.partition(now.id).flatMap { $0.hasLeader ? $0.leader : nil }
                 let decider = self.isRemote ? leader ?? node.id : node.id
                 let time = self.time(on: decider)
