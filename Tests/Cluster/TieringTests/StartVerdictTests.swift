@@ -129,6 +129,7 @@ struct CacheClaimTests {
             self.claim.missing(from: epochs([2: 0, 3: 10]), endOffset: 200), self.claim.missing(from: [], endOffset: 0),
         ]
         #expect(found == [nil, nil, 10..<100, 10..<100, 0..<100])
+        #expect(CacheClaim(epoch: .unknown, endOffset: 100, isFinal: true).missing(from: [], endOffset: 0) == nil)
     }
 
     @Test("A takeover appends the claimed records, and all others only after a crash of the last owner")

@@ -16,8 +16,10 @@ package struct CacheClaim: Equatable, Sendable {
         self.isFinal = isFinal
     }
 
-    /// The claimed offsets that a log with these leader epochs lacks, or has given to other records; nil if there are none.
+    /// The claimed offsets that a log with these leader epochs lacks, or has given to other records; nil if there are none,
+    /// or if the claim has no epoch to compare.
     package func missing(from epochs: [Manifest.EpochStart], endOffset: Offset) -> Range<Offset>? {
+        guard self.epoch >= 0 else { return nil }
         let end = min(endOffset, epochs.first { $0.epoch > self.epoch }?.startOffset ?? endOffset)
         return end < self.endOffset ? end..<self.endOffset : nil
     }

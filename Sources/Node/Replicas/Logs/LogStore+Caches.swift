@@ -26,13 +26,25 @@ package struct ClosedCache: Sendable {
     }
 }
 
+extension StoreMark {
+    /// Makes this the mark of a closed cache. Without its leader epoch, a high watermark proves nothing.
+    mutating func close(at highWatermark: Offset?, isFinal: Bool) {
+        self.isClosed = true
+        guard self.epoch >= 0, let highWatermark else { return }
+        self.endOffset = max(self.endOffset, highWatermark)
+        self.isFinal = isFinal
+    }
+}
+
 extension LogStore {
     /// The partitions with closed caches, ascending.
     package var partitionsWithClosedCaches: [TopicIDPartition] { self.closedCaches.withLock { $0.keys.sorted() } }
 
     /// The oldest comes first.
     package func closedCaches(of id: TopicIDPartition) -> [ClosedCache] {
-        self.closedCaches.withLock { $0[id] ?? [] }.sorted { ($0.mark.epoch, $0.path) < ($1.mark.epoch, $1.path) }
+        self.closedCaches.withLock { $0[id] ?? [] }.sorted {
+            ($0.mark.epoch, $0.mark.endOffset, $0.path) < ($1.mark.epoch, $1.mark.endOffset, $1.path)
+        }
     }
 
     func addClosedCache(_ folder: PartitionFolder, of id: TopicIDPartition, in index: Int, mark: StoreMark) {
@@ -47,13 +59,24 @@ extension LogStore {
     /// - Returns: false if the cache was never served.
     func closeCache(_ name: TopicPartition, in place: Opened) throws(LogError) -> Bool {
         guard var mark = try place.directory.storeMark(of: PartitionFolder(name)) else { return false }
-        mark.isClosed = true
-        if mark.epoch >= 0, let highWatermark = place.highWatermarks[name] {
-            mark.endOffset = max(mark.endOffset, highWatermark)
-            mark.isFinal = place.isClean
-        }
+        mark.close(at: place.highWatermarks[name], isFinal: place.isClean)
         try place.directory.setStoreMark(mark, of: PartitionFolder(name))
         return true
+    }
+
+    /// Like `closeCache` for a future log. It may be incomplete, so it loses its mark if an original has one of the same leader
+    /// epoch.
+    ///
+    /// - Returns: why it is set aside.
+    func closeCache(copy: FoundFuture) throws(LogError) -> StrayCause {
+        let (name, directory) = (copy.folder.partition, self.directories[copy.directory].directory)
+        var mark = try directory.storeMark(of: copy.folder)
+        mark?.isClosed = true
+        for place in self.directories where place.topicID(of: name) == copy.id.topicID {
+            if try place.directory.storeMark(of: PartitionFolder(name))?.epoch == mark?.epoch { mark = nil }
+        }
+        try directory.setStoreMark(mark, of: copy.folder)
+        return mark == nil ? .cache : .servedCache
     }
 
     /// Finds the closed caches with the first metadata, after the start has set its own aside. That of a topic that the

@@ -6,7 +6,7 @@ import Synchronization
 import Telemetry
 
 /// The directories of future logs. A future log is neither a replica nor a stray directory: a start resumes its move if the
-/// original exists, and otherwise makes it the replica.
+/// original exists, and otherwise makes it the replica. That of a cloud partition is a cache, like its original.
 extension LogStore {
     /// A future log that was found at the start.
     struct FoundFuture: Sendable {
@@ -14,6 +14,15 @@ extension LogStore {
         /// The index of its log directory.
         let directory: Int
         var folder: PartitionFolder
+
+        /// Takes the full name of its topic, because a long one is shortened in a directory's. Returns false if the
+        /// directory has another name, as an operator's copy does.
+        mutating func adopt(_ topic: String) -> Bool {
+            let name = TopicPartition(topic: topic, partition: self.id.partition)
+            guard self.folder.isShortened(from: name) else { return false }
+            self.folder.partition = name
+            return true
+        }
     }
 
     /// Creates an empty future log for an open replica that has none. It survives `kill -9` when this returns.
@@ -143,32 +152,50 @@ extension LogStore {
         return !orphans.isEmpty
     }
 
-    /// Compares the future logs with the first complete metadata, after the other logs.
+    /// Sets aside the future logs of cloud partitions, whose new logs then begin in the target directories. Call this before
+    /// the originals are set aside: after a crash in between, a copy would look like the only log.
+    func setAsideFutureCaches(_ image: MetadataImage, random: inout some RandomNumberGenerator) {
+        for var found in self.foundFutures {
+            guard let topic = image.topic(id: found.id.topicID), image.isCloudTopic(topic.name), found.adopt(topic.name)
+            else { continue }
+            self.preferredDirectories.withLock { $0.add(found.folder.partition, directory: found.directory) }
+            do throws(LogError) {
+                self.setAside(found, because: try self.closeCache(copy: found), random: &random)
+            } catch {
+                self.report(error, settingAside: found)
+            }
+        }
+    }
+
+    private var foundFutures: [FoundFuture] {
+        self.directories.enumerated().flatMap { index, place in
+            place.futures.map { FoundFuture(id: $0.id, directory: index, folder: $0.folder) }
+        }
+    }
+
+    /// Compares the other future logs with the first complete metadata, after the current logs.
     ///
     /// - Returns: the replicas whose original may be in an offline log directory.
     func reconcileFutures(
         with image: MetadataImage, localID: NodeID, isOnlyVoter: Bool, random: inout some RandomNumberGenerator
     ) -> Set<TopicIDPartition> {
         var candidates: [TopicIDPartition: [FoundFuture]] = [:]
-        for (index, place) in self.directories.enumerated() {
-            for (id, folder) in place.futures {
-                var found = FoundFuture(id: id, directory: index, folder: folder)
-                if let topic = image.topic(id: id.topicID) {
-                    let name = TopicPartition(topic: topic.name, partition: id.partition)
-                    // A long name is shortened. Any other name is that of an operator's copy.
-                    guard let state = topic[id.partition], folder.isShortened(from: name) else { continue }
-                    found.folder.partition = name
-                    guard state.replicas.contains(localID) else {
-                        self.setAside(found, because: .replicaMoved, random: &random)
-                        continue
-                    }
-                    let isNamed = state.directory(of: localID) == place.id
-                    candidates[id, default: []].insert(found, at: isNamed ? 0 : candidates[id]?.count ?? 0)
-                } else {
-                    let cause = place.causeOfUnknownTopic(folder.partition, image, isOnlyVoter: isOnlyVoter)
-                    self.setAside(found, because: cause, random: &random)
-                }
+        for var found in self.foundFutures {
+            let (id, place) = (found.id, self.directories[found.directory])
+            guard let topic = image.topic(id: id.topicID) else {
+                let cause = place.causeOfUnknownTopic(found.folder.partition, image, isOnlyVoter: isOnlyVoter)
+                self.setAside(found, because: cause, random: &random)
+                continue
             }
+            guard !image.isCloudTopic(topic.name), let state = topic[id.partition], found.adopt(topic.name) else {
+                continue
+            }
+            guard state.replicas.contains(localID) else {
+                self.setAside(found, because: .replicaMoved, random: &random)
+                continue
+            }
+            let isNamed = state.directory(of: localID) == place.id
+            candidates[id, default: []].insert(found, at: isNamed ? 0 : candidates[id]?.count ?? 0)
         }
         var undecided: Set<TopicIDPartition> = []
         for (id, found) in candidates.sorted(by: { $0.key < $1.key }) where !self.settle(found, random: &random) {
@@ -215,8 +242,12 @@ extension LogStore {
         do throws(LogError) {
             try self.setAside(folder: found.folder, in: found.directory, because: cause, random: &random)
         } catch {
-            let path = self.directories[found.directory].directory.path(of: found.folder)
-            self.log.error("cannot set aside a future log", ["path": LogValue(path), "error": LogValue(error)])
+            self.report(error, settingAside: found)
         }
+    }
+
+    private func report(_ error: LogError, settingAside found: FoundFuture) {
+        let path = self.directories[found.directory].directory.path(of: found.folder)
+        self.log.error("cannot set aside a future log", ["path": LogValue(path), "error": LogValue(error)])
     }
 }

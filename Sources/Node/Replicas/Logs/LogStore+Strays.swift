@@ -40,6 +40,7 @@ extension LogStore {
     func reconcile(
         with image: MetadataImage, localID: NodeID, isOnlyVoter: Bool, random: inout some RandomNumberGenerator
     ) -> [TopicIDPartition] {
+        self.setAsideFutureCaches(image, random: &random)
         var isUnambiguous = self.offlinePaths.isEmpty
         for (index, place) in self.directories.enumerated() {
             for name in place.logs.sorted() {

@@ -118,9 +118,7 @@ extension Partition {
     func closeCache(in directory: LogDirectory, id: KafkaUUID) throws(LogError) -> (PartitionFolder, StoreMark)? {
         let mark = self.withState { state -> StoreMark? in
             guard state.policy.log.storage == .cloud, var mark = state.log.storeMark else { return nil }
-            mark.endOffset = max(mark.endOffset, state.replica.highWatermark)
-            mark.isClosed = true
-            mark.isFinal = true
+            mark.close(at: state.replica.highWatermark, isFinal: true)
             return mark
         }
         guard let mark else { return nil }

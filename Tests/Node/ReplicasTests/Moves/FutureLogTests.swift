@@ -22,7 +22,7 @@ private final class TwoDisks {
     let disk = SimulatedFileSystem()
     let name: TopicPartition
     var random = SeededRandom(seed: 1)
-    var isTiered = false
+    var storage = LogConfiguration.Storage.local
     /// The number of records that were appended, and of those that were flushed.
     private(set) var counts = (appended: Offset(0), flushed: Offset(0))
 
@@ -67,13 +67,19 @@ private final class TwoDisks {
         partition.directories = [Self.directoryID(named)]
         try image.apply(.topic(topic), at: 0, epoch: 1)
         try image.apply(.partition(partition), at: 1, epoch: 1)
+        if self.storage == .cloud {
+            var config = ConfigRecord()
+            (config.resourceType, config.resourceName) = (ConfigResource.Kind.topic.rawValue, self.name.topic)
+            (config.name, config.value) = (CloudConfigKey.storage, CloudConfigKey.cloud)
+            try image.apply(.config(config), at: 2, epoch: 1)
+        }
         return (store, store.reconcile(with: image, localID: 1, isOnlyVoter: false, random: &self.random))
     }
 
     func open(in store: LogStore, epoch: LeaderEpoch = 1) throws -> Partition {
         var log = LogConfiguration()
         log.segmentBytes = 300
-        if self.isTiered { log.storage = .tiered }
+        log.storage = self.storage
         let policy = TopicPolicy(
             log: log, replica: ReplicaPolicy(minInSyncReplicas: 1),
             validation: BatchValidator(rules: TopicRecordRules()))
@@ -83,7 +89,7 @@ private final class TwoDisks {
         _ = partition.apply(
             PartitionAssignment(leader: 1, leaderEpoch: epoch, partitionEpoch: 1, replicas: [1], isr: [1]),
             brokers: [BrokerStatus(id: 1, epoch: 10)], now: Instant(nanoseconds: 0))
-        if self.isTiered { try #require(partition.release(epoch, now: Instant(nanoseconds: 0))) }
+        if self.storage != .local { try #require(partition.release(epoch, now: Instant(nanoseconds: 0))) }
         return partition
     }
 
@@ -170,7 +176,7 @@ struct FutureLogTests {
     @Test("of a tiered topic keeps its log start through a crash", arguments: [false, true])
     func tieredStart(losesOriginal: Bool) throws {
         let disks = try TwoDisks()
-        disks.isTiered = true
+        disks.storage = .tiered
         let store = try disks.start().store
         let partition = try disks.open(in: store)
         try disks.append(6, to: partition, flushing: true)
@@ -268,6 +274,26 @@ struct FutureLogTests {
         // The copy lacks a record, so the controller must not count on it.
         #expect(last.previousBrokerEpoch == .unknown)
         #expect(try disks.open(in: last).figures.logEndOffset == 6)
+    }
+
+    @Test(
+        "of a cloud topic starts anew in the target, and only one of its old logs says what the store must have",
+        arguments: [true, false])
+    func cloud(hasOriginal: Bool) throws {
+        let disks = try TwoDisks()
+        let (first, partition, future) = try disks.moving()
+        try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
+        try disks.append(1, to: partition, flushing: true)
+        try disks.catchUp(future, in: first)
+        if !hasOriginal { _ = try first.retire(partition, random: &disks.random) }
+        // Only now, because an append to a cloud partition needs an object store.
+        disks.storage = .cloud
+        let store = try disks.start().store
+        let caches = store.closedCaches(of: TwoDisks.id)
+        #expect(caches.map(\.directory.path) == [hasOriginal ? "/a" : "/b"])
+        #expect(caches.allSatisfy { $0.mark.endOffset == 4 && $0.mark.isClosed && !$0.mark.isFinal })
+        let replica = try disks.open(in: store, epoch: 2)
+        #expect(replica.folder == "/b/t-0" && replica.figures.logEndOffset == 0)
     }
 
     @Test("has its copy set aside if it has left the broker meanwhile")
