@@ -58,7 +58,7 @@ struct CacheCollector: Sendable {
                         problem = Self.problem(of: cache, missing: missing)
                         continue
                     }
-                    disposition = missing != nil ? .keep : cache.mark.isFinal ? .delete : .expire
+                    disposition = missing != nil ? .keep : cache.claim.isFinal ? .delete : .expire
                 case _?:
                     continue
                 }

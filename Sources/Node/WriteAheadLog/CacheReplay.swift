@@ -10,7 +10,9 @@ import Tiering
 
 extension ClosedCache {
     var claim: CacheClaim {
-        CacheClaim(epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal)
+        // Without an epoch, nothing can prove that the store has all of its records.
+        CacheClaim(
+            epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal && self.mark.epoch >= 0)
     }
 
     /// What a partition begins with in a new store, so that this log continues it; nil for offset 0. Blocks on the disk.

@@ -42,6 +42,17 @@ struct FormerOwnersTests {
         #expect(owners.isInformed && other.isInformed)
     }
 
+    @Test("Of two logs from one epoch the longer one is reported, and a log without an epoch never")
+    func strongest() {
+        let whole = self.claim(of: 1, epoch: 4)
+        var copy = whole
+        copy.log.endOffset = 10
+        let reported = [[copy, whole], [whole, copy], [self.claim(of: 1, epoch: .unknown)]].map { claims in
+            FormerOwners(localID: 1, own: claims.map { (self.id, $0) }, brokers: [1]).report.claims[self.id]
+        }
+        #expect(reported == [whole, whole, nil])
+    }
+
     @Test("A partition goes back to the broker with the latest log, if that may have more than the store")
     func givingBack() {
         var owners = FormerOwners(localID: 1, own: [(self.id, self.claim(of: 1, epoch: 4))], brokers: [1, 2, 3])

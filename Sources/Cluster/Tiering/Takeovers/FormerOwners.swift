@@ -87,7 +87,8 @@ package struct FormerOwners: Sendable {
     }
 
     private mutating func add(_ claim: Claim, of id: TopicIDPartition) {
-        if claim.log.epoch > self.report.claims[id]?.log.epoch ?? .unknown { self.report.claims[id] = claim }
+        let known = self.report.claims[id].map { ($0.log.epoch, $0.log.endOffset) } ?? (.unknown, Offset(.max))
+        if (claim.log.epoch, claim.log.endOffset) > known { self.report.claims[id] = claim }
     }
 }
 

@@ -64,8 +64,8 @@ extension LogStore {
         return true
     }
 
-    /// Like `closeCache` for a future log. It may be incomplete, so it loses its mark if an original has one of the same leader
-    /// epoch.
+    /// Closes the mark of a future log that was found at the start. The log may be incomplete, so it loses its mark if an
+    /// original has one of the same leader epoch. That survives `kill -9` when this returns.
     ///
     /// - Returns: why it is set aside.
     func closeCache(copy: FoundFuture) throws(LogError) -> StrayCause {

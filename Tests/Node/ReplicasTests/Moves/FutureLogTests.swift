@@ -276,22 +276,34 @@ struct FutureLogTests {
         #expect(try disks.open(in: last).figures.logEndOffset == 6)
     }
 
+    /// What a crash has done to the logs of a move.
+    enum Crash { case nothing, renamesOriginal, emptiesMarkOfOriginal, emptiesMarkOfCopy }
+
     @Test(
-        "of a cloud topic starts anew in the target, and only one of its old logs says what the store must have",
-        arguments: [true, false])
-    func cloud(hasOriginal: Bool) throws {
+        "of a cloud topic starts anew in the target, and one of its old logs says what the store must have",
+        arguments: [
+            (Crash.nothing, "/a"), (.renamesOriginal, "/b"), (.emptiesMarkOfOriginal, "/b"), (.emptiesMarkOfCopy, "/a"),
+        ])
+    func cloud(crash: Crash, witness: String) throws {
         let disks = try TwoDisks()
         let (first, partition, future) = try disks.moving()
         try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
         try disks.append(1, to: partition, flushing: true)
         try disks.catchUp(future, in: first)
-        if !hasOriginal { _ = try first.retire(partition, random: &disks.random) }
+        switch crash {
+        case .nothing: break
+        case .renamesOriginal: _ = try first.retire(partition, random: &disks.random)
+        case .emptiesMarkOfOriginal:
+            try first.directories[0].directory.setStoreMark(StoreMark(), of: PartitionFolder(disks.name))
+        case .emptiesMarkOfCopy: try first.directories[1].directory.setStoreMark(StoreMark(), of: future.folder)
+        }
         // Only now, because an append to a cloud partition needs an object store.
         disks.storage = .cloud
         let store = try disks.start().store
         let caches = store.closedCaches(of: TwoDisks.id)
-        #expect(caches.map(\.directory.path) == [hasOriginal ? "/a" : "/b"])
-        #expect(caches.allSatisfy { $0.mark.endOffset == 4 && $0.mark.isClosed && !$0.mark.isFinal })
+        #expect(caches.filter { $0.mark.endOffset > 0 }.map(\.directory.path) == [witness])
+        #expect(caches.last?.mark.endOffset == 4)
+        #expect(caches.allSatisfy { $0.mark.isClosed && !$0.mark.isFinal })
         let replica = try disks.open(in: store, epoch: 2)
         #expect(replica.folder == "/b/t-0" && replica.figures.logEndOffset == 0)
     }
