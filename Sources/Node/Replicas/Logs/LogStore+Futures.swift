@@ -152,7 +152,7 @@ extension LogStore {
         return !orphans.isEmpty
     }
 
-    /// Sets aside the future logs of cloud partitions, whose new logs then begin in the target directories. Call this before
+    /// Sets aside the future logs of cloud partitions, whose new logs then prefer the target directories. Call this before
     /// the originals are set aside: after a crash in between, a copy would look like the only log.
     func setAsideFutureCaches(_ image: MetadataImage, random: inout some RandomNumberGenerator) {
         for var found in self.foundFutures {

@@ -308,6 +308,20 @@ struct FutureLogTests {
         #expect(replica.folder == "/b/t-0" && replica.figures.logEndOffset == 0)
     }
 
+    @Test("of a cloud topic keeps both logs if the source is offline at a start, and ranks the longer one last")
+    func cloudWithOfflineSource() throws {
+        let disks = try TwoDisks()
+        let (first, partition, future) = try disks.moving()
+        try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
+        try disks.append(1, to: partition, flushing: true)
+        try disks.catchUp(future, in: first)
+        try partition.withState { try $0.log.changeStoreMark { $0.endOffset = 7 } }
+        disks.storage = .cloud
+        #expect(try disks.start(["/b"], offline: ["/a"], named: 1).lost == [])
+        let caches = try disks.start().store.closedCaches(of: TwoDisks.id)
+        #expect(caches.map(\.directory.path) == ["/b", "/a"])
+    }
+
     @Test("has its copy set aside if it has left the broker meanwhile")
     func reassigned() throws {
         let disks = try TwoDisks()
