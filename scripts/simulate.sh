@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Simulates whole clusters in virtual time.
 #
-# As part of `make test`, it runs SIMULATE_EACH (3) fixed seeds for each workload. With SIMULATE_SECONDS, new seeds follow
+# As part of `make test`, it runs one fixed seed (SIMULATE_EACH) of each workload. With SIMULATE_SECONDS, new seeds follow
 # for that time. The named scenarios are tests of the target Simulation.
 # SIMULATE_SEEDS=A..B runs exactly those seeds. The progress and the failures (as JSON lines) are in .local/simulation.
 # SIMULATE_JOBS (2) is the number of parallel processes.
@@ -34,5 +34,5 @@ for seed in 1 2 3 4; do
 done
 
 sweep() { "$simulate" "$@" --jobs "$jobs" --failures .local/simulation/failures.jsonl; }
-sweep --seeds 1..300 --each "${SIMULATE_EACH:-3}"
+sweep --seeds 1..300 --each "${SIMULATE_EACH:-1}"
 [ "${SIMULATE_SECONDS:-0}" -eq 0 ] || sweep --fresh --seconds "$SIMULATE_SECONDS"

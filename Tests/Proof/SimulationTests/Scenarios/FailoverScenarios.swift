@@ -3,6 +3,7 @@ import ClusterMetadata
 import NodeAssembly
 import Replicas
 import Simulation
+import TestSupport
 import Testing
 
 /// Silent and grey nodes with the default timeouts. All times are virtual.
@@ -45,7 +46,7 @@ struct FailoverScenarios {
 
     @Test("A silent active controller that also leads is replaced within two thresholds")
     func silentController() throws {
-        try Scenario.run(self.combined, times: 8) { s in
+        try Scenario.run(self.combined, times: scaled(2, thorough: 8)) { s in
             let active = try #require(s.controller)
             let events = try self.events(s, on: [active] + [1, 2, 3].filter { $0 != active })
             try s.inflict(.pause(active))
@@ -58,7 +59,9 @@ struct FailoverScenarios {
         let nodes = (0..<9).map { (index: Int32) in
             NodeShape(id: NodeID(index + 1), isBroker: index >= 3, isController: index < 3, zone: "\(index % 3 + 1)")
         }
-        try Scenario.run(ClusterShape(nodes: nodes).with(ClusterShape.silenceKey, "1000"), times: 4) { s in
+        try Scenario.run(
+            ClusterShape(nodes: nodes).with(ClusterShape.silenceKey, "1000"), times: scaled(1, thorough: 4)
+        ) { s in
             let active = try #require(s.controller)
             let (one, two) = (NodeID(active.rawValue + 3), NodeID(active.rawValue + 6))
             let events = try self.events(s, on: [one] + [4, 5, 6].filter { $0 != one })
@@ -70,7 +73,8 @@ struct FailoverScenarios {
 
     @Test(
         "A grey leader or follower is left out until it has been well for 30 thresholds",
-        arguments: [Fault.hangFlushes, Fault.hangWrites, Fault.cutFromPeers].map { $0(1) }, [[1, 2, 3], [2, 1, 3]])
+        arguments: [Fault.hangFlushes, Fault.hangWrites, Fault.cutFromPeers].map { $0(1) },
+        scaled([[1, 2, 3]], thorough: [[1, 2, 3], [2, 1, 3]]))
     func greyBroker(fault: Fault, replicas: [NodeID]) throws {
         try Scenario.run(self.split.with("leader.imbalance.check.interval.seconds", "1")) { s in
             let events = try self.events(s, on: replicas)
@@ -115,7 +119,7 @@ struct FailoverScenarios {
             ([1, 2, 3].map { Fault.slowDisk($0, factor: 5000) }, 20_000), ([1, 2, 3].map(Fault.cutFromPeers), 8000),
         ] as [([Fault], Int64)])
     func noFalseVerdict(faults: [Fault], milliseconds: Int64) throws {
-        try Scenario.run(self.combined, times: 2) { s in
+        try Scenario.run(self.combined, times: scaled(1, thorough: 2)) { s in
             let events = try self.events(s, on: [1, 2, 3])
             let before = s.committedMetadata.partition(events)
             for fault in faults { try s.inflict(fault) }

@@ -1,10 +1,15 @@
 import ApusCore
 import Simulation
+import TestSupport
 import Testing
 
 struct InspectionScenarios {
     private static let combined = ClusterShape.combined(3).withInspection.with("apus.inspection.interval.ms", "5000")
     private static let separate = ClusterShape.brokers(3).withInspection.with("apus.inspection.interval.ms", "5000")
+
+    /// Values for a test's two flags. By default, each flag is true in one case and false in the other.
+    private static let conditions = scaled(
+        [(true, false), (false, true)], thorough: [(true, false), (false, true), (false, false), (true, true)])
 
     /// Inflicts faults for a minute and ends them one by one. Returns all that the receiver hears until they have healed.
     private func alarms(_ s: Scenario, _ faults: [Fault]) throws -> [String] {
@@ -21,8 +26,7 @@ struct InspectionScenarios {
         return receiver.alarms
     }
 
-    @Test(
-        "The loss of one node is one finding about it, also while it heals", arguments: [false, true], [false, true])
+    @Test("The loss of one node is one finding about it, also while it heals", arguments: Self.conditions)
     func oneNode(isInspector: Bool, isPaused: Bool) throws {
         try Scenario.run(Self.combined) { s in
             let inspector = try s.leader(of: TopicPartition(topic: "__apus_management", partition: 0))
@@ -32,9 +36,7 @@ struct InspectionScenarios {
         }
     }
 
-    @Test(
-        "The loss of two of three nodes is one call for help, also while it heals", arguments: [false, true],
-        [false, true])
+    @Test("The loss of two of three nodes is one call for help, also while it heals", arguments: Self.conditions)
     func twoNodes(keepsInspector: Bool, hasOwnController: Bool) throws {
         let shape = hasOwnController ? Self.separate : Self.combined
         try Scenario.run(shape) { s in
