@@ -99,9 +99,9 @@ struct TieredScenarios {
         }
     }
 
-    @Test("The leader keeps its segments until a follower that it has sent to the store is in sync")
+    @Test("While a follower reads the store, the leader acknowledges writes and keeps its segments")
     func slowSkip() throws {
-        try Scenario.run(self.cluster.with("replica.lag.time.max.ms", "500")) { s in
+        try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1, 2, 3], self.tiered())
             try s.write(3, to: events)
             try s.inflict(.kill(3))
@@ -110,8 +110,6 @@ struct TieredScenarios {
             let reading = s.hold(.list, s.folder(.manifest, of: events), of: 3)
             try s.heal()
             try s.wait(for: reading)
-            // The high watermark waits for a follower that was in sync within the lag time.
-            try s.pass(.seconds(1))
             let start = try #require(s.replica(of: events, on: 1)?.localStartOffset)
             try s.write(40, to: events)
             try s.waitForLocalDeletion(of: events, on: 2, beyond: start)

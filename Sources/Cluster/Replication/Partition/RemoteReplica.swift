@@ -54,6 +54,13 @@ package struct RemoteReplica: Equatable, Sendable {
         }
     }
 
+    /// It must catch up again before the high watermark waits for it, because it may return with a long backlog, or
+    /// have to read the object store first.
+    mutating func leftISR() {
+        self.lastCaughtUp = RemoteReplica.longAgo
+        self.lastFetch = RemoteReplica.longAgo
+    }
+
     /// Updates the state after a valid fetch.
     mutating func fetched(_ fetch: FollowerFetch, leaderEndOffset: Offset, now: Instant) {
         if fetch.fetchOffset >= leaderEndOffset {

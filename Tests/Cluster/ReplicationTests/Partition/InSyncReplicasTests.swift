@@ -69,6 +69,23 @@ import Testing
         #expect(fixture.take() == expected(highWatermark: 12))
     }
 
+    @Test("A follower that has left the ISR holds the high watermark only after it has caught up again")
+    func returningFollower() {
+        var fixture = ReplicaFixture.leader()
+        fixture.fetch(from: 3, at: 0)
+        _ = fixture.assign(leader: 1, isr: [1, 2], sameEpoch: true)
+        fixture.append(to: 10)
+        fixture.fetch(from: 2, at: 10)
+        fixture.fetch(from: 3, at: 0)
+        fixture.append(to: 20)
+        fixture.fetch(from: 2, at: 20)
+        #expect(fixture.replica.highWatermark == 20)
+        fixture.fetch(from: 3, at: 10)
+        fixture.append(to: 30)
+        fixture.fetch(from: 2, at: 30)
+        #expect(fixture.replica.highWatermark == 20)
+    }
+
     @Test(
         "An ineligible broker is not proposed",
         arguments: [
