@@ -2,8 +2,7 @@ extension MetricRegistry {
     /// The current values of all series of a counter or a gauge, in no particular order. Computed values are computed on
     /// the caller's thread.
     package func samples(of name: MetricName) -> [Sample] {
-        let series = self.families.first { $0.name == name.text }?.family.series ?? [:]
-        return series.flatMap { labels, metric -> [Sample] in
+        self.series(of: name).flatMap { labels, metric -> [Sample] in
             switch metric {
             case .counter(let counter): [(labels, Double(counter.value))]
             case .gauge(let gauge): [(labels, Double(gauge.value))]

@@ -95,6 +95,10 @@ package final class MetricRegistry: Sendable {
         return families.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
+    func series(of name: MetricName) -> [MetricLabels: Metric] {
+        self.content.withLock { $0.families[name.text]?.series ?? [:] }
+    }
+
     @discardableResult
     private func register(_ name: MetricName, _ help: String, _ labels: MetricLabels, _ metric: Metric) -> Metric {
         self.content.withLock { content in
