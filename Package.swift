@@ -13,6 +13,7 @@ let shortBuild: [SwiftSetting] = [
         [
             "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
             "-Xfrontend", "-enable-single-module-llvm-emission", "-index-ignore-system-modules",
+            "-Xfrontend", "-disable-llvm-verify",
         ], .when(configuration: .debug)),
 ]
 

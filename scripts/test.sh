@@ -7,7 +7,7 @@ set -uo pipefail
 CDPATH='' cd "$(dirname "$0")/.." || exit
 swift=${SWIFT:-swift}
 scratch=$(mktemp -d)
-builder=
+background=
 running=
 failed=0
 export SKIPPED_LOG=$scratch/skipped
@@ -47,11 +47,41 @@ skip() { # skip REASON
 }
 
 # The tests print thousands of lines, with the logs of their nodes. A success needs only the last one.
-swift_tests() {
-    "$swift" test --disable-xctest --skip-build >"$scratch/swift" 2>&1 &&
-        grep -E 'Test run with [1-9][0-9]* tests' "$scratch/swift" && return
-    grep -vE '(◇|✔) (Test|Suite) ' "$scratch/swift"
+swift_tests() { # swift_tests OPTION...
+    local output=$scratch/swift-$BASHPID
+    # Not `swift test`, of which only one can run at a time.
+    NO_COLOR=1 .build/debug/apusPackageTests.xctest --testing-library swift-testing "$@" >"$output" 2>&1 &&
+        grep -E 'Test run with [1-9][0-9]* tests' "$output" && return
+    grep -vE '(◇|✔) (Test|Suite) ' "$output"
     return 1
+}
+
+# These wait for no real clock, so they can take the CPU time that the other tests leave. Scenarios that share a
+# process slow each other down.
+scenarios='^(Simulation|StoreScenario)Tests\.'
+virtual_time() {
+    renice -n 19 -p "$BASHPID" >/dev/null
+    built_part "scenarios in virtual time" swift_tests --no-parallel --filter "$scenarios"
+    built_part "whole clusters in virtual time" scripts/simulate.sh
+    return $failed
+}
+
+# Job control gives the command a process group, which `finish` can stop as a whole.
+begin() { # begin COMMAND...
+    set -m
+    "$@" </dev/null >"$scratch/background" 2>&1 &
+    background=$!
+    set +m
+}
+
+await() { # await NAME
+    local status=0
+    echo "== waiting for the $1"
+    running=$1
+    wait "$background" || status=$?
+    background=
+    running=
+    return $status
 }
 
 # Parts stay in the process group of the terminal, because the setup may ask for a password.
@@ -67,7 +97,7 @@ stop_below() { # stop_below PID
 }
 
 finish() {
-    [ -z "$builder" ] || kill -- "-$builder" 2>/dev/null
+    [ -z "$background" ] || kill -- "-$background" 2>/dev/null
     stop_below $$
     [ -z "$running" ] || row "$running" - - interrupted
     echo
@@ -79,33 +109,27 @@ finish() {
 row "" seconds processor ""
 trap finish EXIT
 
-# The build needs none of the tools that the setup installs, and leaves a core idle at times. Job control gives it a
-# process group, which `finish` can stop as a whole.
-set -m
-part "build" "$swift" build --build-tests </dev/null >"$scratch/build" 2>&1 &
-builder=$!
-set +m
+# The build needs none of the tools that the setup installs, and leaves a core idle at times.
+begin part "build" "$swift" build --build-tests
 
 part "setup" scripts/setup.sh
 part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts
 part "static checks" scripts/soundness.sh
 
-echo "== waiting for the build"
-running=build
-wait "$builder"
+await build
 built=$?
-builder=
-running=
-[ $built -eq 0 ] || cat "$scratch/build"
+[ $built -eq 0 ] || cat "$scratch/background"
 
 if [ -z "${KAFKA_HOME:-}" ]; then
     skip "the Swift tests with Apache Kafka need KAFKA_HOME; see scripts/kafka/README.md"
 elif [ ! -d "$KAFKA_HOME/spec" ]; then
     skip "the comparison with Kafka's schemas needs $KAFKA_HOME/spec; see scripts/kafka/README.md"
 fi
-built_part "Swift tests and scenarios" swift_tests
-built_part "whole clusters in virtual time" scripts/simulate.sh
+begin virtual_time
+built_part "Swift tests" swift_tests --skip "$scenarios"
 built_part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --frames 20000 --seed 1
 built_part "real clients and Kafka's tools" scripts/compatibility.sh --gate -n 3
+await simulations || failed=1
+cat "$scratch/background"
 
 [ $built -eq 0 ] && [ $failed -eq 0 ]

@@ -7,8 +7,10 @@ import sys
 import pytest
 from small_repository import ROOT, Repository
 
+SWIFT_TESTS = ".build/debug/apusPackageTests.xctest"
 STAND_INS = {
-    "swift": 'if [ "$1" = package ]; then cat targets.json; else echo "swift $*$RESULT"; fi',
+    "swift": 'if [ "$1" = package ]; then cat targets.json; else echo "swift $*"; fi',
+    SWIFT_TESTS: 'echo "$3: Test run with 20 tests passed"',
     "scripts/setup.sh": "echo installed",
     ".local/venv/bin/python": "echo scripts passed",
     "scripts/soundness.sh": 'echo "soundness $*"',
@@ -16,8 +18,8 @@ STAND_INS = {
     ".build/debug/apus-fuzz": "echo fuzzer passed",
     "scripts/compatibility.sh": "echo clients passed",
 }
-PARTS = ["build", "setup", "tests of scripts", "static checks", "Swift tests and scenarios", "whole clusters in virtual time",
-         "generated requests", "real clients and Kafka's tools"]
+PARTS = ["build", "setup", "tests of scripts", "static checks", "Swift tests", "scenarios in virtual time",
+         "whole clusters in virtual time", "generated requests", "real clients and Kafka's tools"]
 
 
 @pytest.fixture
@@ -41,8 +43,7 @@ def repository(tmp_path):
 def gate(repository, **variables):
     """The exit status of `make test`, the result of each row of its table, and its output."""
     repository.write("kafka/spec/README", "")
-    defaults = {"KAFKA_HOME": "kafka", "RESULT": ": Test run with 20 tests passed"}
-    status, lines = repository.run("scripts/test.sh", **(defaults | variables))
+    status, lines = repository.run("scripts/test.sh", **({"KAFKA_HOME": "kafka"} | variables))
     rows = [line for line in lines[lines.index("") + 2:] if not line.startswith("skipped: ")]
     return status, {row[:40].strip(): row[62:] for row in rows}, lines
 
@@ -51,7 +52,7 @@ def test_cheap_parts_run_first(repository):
     status, results, lines = gate(repository)
     assert (status, results) == (0, dict.fromkeys(PARTS, "passed"))
     assert [line.split()[0] for line in lines[:lines.index("")] if not line.startswith("==")] == [
-        "installed", "scripts", "soundness", "swift", "simulator", "fuzzer", "clients"]
+        "installed", "scripts", "soundness", "--skip:", "fuzzer", "clients", "--no-parallel:", "simulator"]
 
 
 @pytest.mark.parametrize("script, part", [
@@ -79,26 +80,28 @@ def test_a_failed_build_leaves_out_only_what_needs_it(repository):
     repository.stand_in("swift", "echo the reason; exit 3")
     status, results, lines = gate(repository)
     assert (status, "the reason" in lines) == (1, True)
-    assert [results[part] for part in PARTS] == ["failed", *["passed"] * 3, *["not run"] * 4]
+    assert [results[part] for part in PARTS] == ["failed", *["passed"] * 3, *["not run"] * 5]
 
 
 def test_an_interrupted_part_is_stopped_and_has_its_row(repository):
-    repository.stand_in("scripts/simulate.sh", "kill $(cat pid); sleep 20; echo went on")
-    status, lines = repository.run("sh", "-c", "echo $$ >pid; exec scripts/test.sh", RESULT=": Test run with 20 tests passed")
+    repository.stand_in("scripts/simulate.sh", "touch begun; sleep 20; echo went on >&5")
+    repository.stand_in("scripts/compatibility.sh", "until [ -e begun ]; do sleep 0.1; done; kill $(cat pid); sleep 20; echo went on")
+    status, lines = repository.run("sh", "-c", "echo $$ >pid; exec scripts/test.sh 5>&1")
     assert status != 0
     assert "went on" not in lines
-    assert [line[:40].strip() for line in lines if line.endswith("interrupted")] == ["whole clusters in virtual time"]
+    assert [line[:40].strip() for line in lines if line.endswith("interrupted")] == ["real clients and Kafka's tools"]
 
 
 def test_a_failure_counts_also_if_the_table_cannot_be_written(repository):
     repository.stand_in("scripts/compatibility.sh", 'rm "${SKIPPED_LOG%/*}/table"; mkdir "${SKIPPED_LOG%/*}/table"; exit 3')
-    assert repository.run("scripts/test.sh", RESULT=": Test run with 20 tests passed")[0] == 1
+    assert repository.run("scripts/test.sh")[0] == 1
 
 
-@pytest.mark.parametrize("swift", ["echo Test run with 0 tests passed", "echo Test run with 2 tests failed; [ $1 = build ]"])
-def test_the_swift_tests_must_run_and_pass(repository, swift):
-    repository.stand_in("swift", swift)
-    assert gate(repository)[:2] == (1, dict.fromkeys(PARTS, "passed") | {"Swift tests and scenarios": "failed"})
+@pytest.mark.parametrize("option, part", [("--skip", "Swift tests"), ("--no-parallel", "scenarios in virtual time")])
+@pytest.mark.parametrize("result", ["echo Test run with 0 tests passed", "echo Test run with 2 tests failed; exit 1"])
+def test_the_swift_tests_must_run_and_pass(repository, option, part, result):
+    repository.stand_in(SWIFT_TESTS, f"if [ $3 = {option} ]; then {result}; else echo Test run with 20 tests passed; fi")
+    assert gate(repository)[:2] == (1, dict.fromkeys(PARTS, "passed") | {part: "failed"})
 
 
 def test_the_last_lines_say_what_was_skipped(repository):

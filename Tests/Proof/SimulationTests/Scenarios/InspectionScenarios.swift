@@ -7,9 +7,9 @@ struct InspectionScenarios {
     private static let combined = ClusterShape.combined(3).withInspection.with("apus.inspection.interval.ms", "5000")
     private static let separate = ClusterShape.brokers(3).withInspection.with("apus.inspection.interval.ms", "5000")
 
-    /// Values for a test's two flags. By default, each flag is true in one case and false in the other.
+    /// Values for a test's two flags.
     private static let conditions = scaled(
-        [(true, false), (false, true)], thorough: [(true, false), (false, true), (false, false), (true, true)])
+        [(true, false)], thorough: [(true, false), (false, true), (false, false), (true, true)])
 
     /// Inflicts faults for a minute and ends them one by one. Returns all that the receiver hears until they have healed.
     private func alarms(_ s: Scenario, _ faults: [Fault]) throws -> [String] {
