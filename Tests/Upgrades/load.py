@@ -108,7 +108,13 @@ class Group:
                 member.check()
             return all(value in list(seen.values()) for seen, value in zip(self.seen[topic], wanted, strict=True))
 
-        wait_until(has_read, 30, f"{self.name} reads {topic}", 0.2)
+        try:
+            wait_until(has_read, 30, f"{self.name} reads {topic}", 0.2)
+        except AssertionError as failure:
+            # This tells a consumer that has stopped from one that has skipped a record.
+            newest = [max(dict(seen).items(), default=None) for seen in self.seen[topic]]
+            failure.add_note(f"It waits for the values {wanted}. Its last offsets and values are {newest}.")
+            raise
 
 
 class Copier:
