@@ -28,7 +28,7 @@ fi
 
 # The same seed must result in the same history in every process.
 hash_of() { "$simulate" --seed "$1" --events 5000 | sed -n 's/.*hash \([0-9a-f]*\).*/\1/p'; }
-for seed in 1 2; do
+for seed in 1 2 3 4; do
     one=$(hash_of "$seed") two=$(hash_of "$seed")
     [ -n "$one" ] && [ "$one" = "$two" ] || { echo "seed $seed has two different histories: $one, $two" >&2; exit 1; }
 done

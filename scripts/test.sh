@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `make test`: installs what is missing, builds everything, and runs the static checks and the tests, cheap ones first.
+# The simulations run beside the other tests, so their durations overlap, and their output comes last.
 #
 # Every part runs, also after a failure; only a failed build leaves out the parts that need it. The last lines list the
 # parts with their duration and CPU time, and the tests that were skipped. With CI=true, a missing tool is a failure.
@@ -8,6 +9,7 @@ CDPATH='' cd "$(dirname "$0")/.." || exit
 swift=${SWIFT:-swift}
 scratch=$(mktemp -d)
 background=
+beside=
 running=
 failed=0
 export SKIPPED_LOG=$scratch/skipped
@@ -56,31 +58,31 @@ swift_tests() { # swift_tests OPTION...
     return 1
 }
 
-# These wait for no real clock, so they can take the CPU time that the other tests leave. Scenarios that share a
-# process slow each other down.
+# Their results do not depend on their speed, so they run at a low priority. Scenarios that share a process slow each
+# other down.
 scenarios='^(Simulation|StoreScenario)Tests\.'
 virtual_time() {
-    renice -n 19 -p "$BASHPID" >/dev/null
+    renice -n 10 -p "$BASHPID" >/dev/null
     built_part "scenarios in virtual time" swift_tests --no-parallel --filter "$scenarios"
     built_part "whole clusters in virtual time" scripts/simulate.sh
     return $failed
 }
 
 # Job control gives the command a process group, which `finish` can stop as a whole.
-begin() { # begin COMMAND...
+begin() { # begin NAME COMMAND...
+    beside=$1
+    shift
     set -m
     "$@" </dev/null >"$scratch/background" 2>&1 &
     background=$!
     set +m
 }
 
-await() { # await NAME
+await() {
     local status=0
-    echo "== waiting for the $1"
-    running=$1
+    echo "== waiting for the $beside"
     wait "$background" || status=$?
     background=
-    running=
     return $status
 }
 
@@ -97,8 +99,12 @@ stop_below() { # stop_below PID
 }
 
 finish() {
-    [ -z "$background" ] || kill -- "-$background" 2>/dev/null
     stop_below $$
+    if [ -n "$background" ]; then
+        kill -- "-$background" 2>/dev/null
+        cat "$scratch/background"
+        row "$beside" - - interrupted
+    fi
     [ -z "$running" ] || row "$running" - - interrupted
     echo
     cat "$scratch/table" "$SKIPPED_LOG"
@@ -110,13 +116,13 @@ row "" seconds processor ""
 trap finish EXIT
 
 # The build needs none of the tools that the setup installs, and leaves a core idle at times.
-begin part "build" "$swift" build --build-tests
+begin build part "build" "$swift" build --build-tests
 
 part "setup" scripts/setup.sh
 part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts
 part "static checks" scripts/soundness.sh
 
-await build
+await
 built=$?
 [ $built -eq 0 ] || cat "$scratch/background"
 
@@ -125,11 +131,11 @@ if [ -z "${KAFKA_HOME:-}" ]; then
 elif [ ! -d "$KAFKA_HOME/spec" ]; then
     skip "the comparison with Kafka's schemas needs $KAFKA_HOME/spec; see scripts/kafka/README.md"
 fi
-begin virtual_time
+begin simulations virtual_time
 built_part "Swift tests" swift_tests --skip "$scenarios"
 built_part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --frames 20000 --seed 1
 built_part "real clients and Kafka's tools" scripts/compatibility.sh --gate -n 3
-await simulations || failed=1
+await || failed=1
 cat "$scratch/background"
 
 [ $built -eq 0 ] && [ $failed -eq 0 ]

@@ -84,12 +84,12 @@ def test_a_failed_build_leaves_out_only_what_needs_it(repository):
 
 
 def test_an_interrupted_part_is_stopped_and_has_its_row(repository):
-    repository.stand_in("scripts/simulate.sh", "touch begun; sleep 20; echo went on >&5")
+    repository.stand_in("scripts/simulate.sh", "echo so far; touch begun; sleep 20; echo went on >&5")
     repository.stand_in("scripts/compatibility.sh", "until [ -e begun ]; do sleep 0.1; done; kill $(cat pid); sleep 20; echo went on")
     status, lines = repository.run("sh", "-c", "echo $$ >pid; exec scripts/test.sh 5>&1")
     assert status != 0
-    assert "went on" not in lines
-    assert [line[:40].strip() for line in lines if line.endswith("interrupted")] == ["real clients and Kafka's tools"]
+    assert ("so far" in lines, "went on" in lines) == (True, False)
+    assert [line[:40].strip() for line in lines if line.endswith("interrupted")] == ["simulations", "real clients and Kafka's tools"]
 
 
 def test_a_failure_counts_also_if_the_table_cannot_be_written(repository):
