@@ -10,7 +10,7 @@ package struct RemoteReplica: Equatable, Sendable {
     package internal(set) var logEndOffset: Offset = .unknown
     /// The log start offset that it reported, or -1.
     package internal(set) var logStartOffset: Offset = .unknown
-    /// The last time at which it had all records of the leader.
+    /// The last time at which it had all records of the leader, since it last left the ISR.
     package internal(set) var lastCaughtUp: Instant = RemoteReplica.longAgo
     /// The broker epoch of its last fetch; -1 if the request version does not contain it, `nil` before the first fetch.
     package internal(set) var brokerEpoch: BrokerEpoch?
@@ -56,13 +56,15 @@ package struct RemoteReplica: Equatable, Sendable {
 
     /// It must catch up again before the high watermark waits for it, because it may return with a long backlog, or
     /// have to read the object store first.
-    mutating func leftISR() {
+    mutating func forgetCatchingUp() {
         self.lastCaughtUp = RemoteReplica.longAgo
         self.lastFetch = RemoteReplica.longAgo
     }
 
     /// Updates the state after a valid fetch.
     mutating func fetched(_ fetch: FollowerFetch, leaderEndOffset: Offset, now: Instant) {
+        // A broker that shuts down goes on fetching after it has left the ISR.
+        if !self.isInSync, fetch.brokerEpoch != self.brokerEpoch { self.forgetCatchingUp() }
         if fetch.fetchOffset >= leaderEndOffset {
             self.lastCaughtUp = max(self.lastCaughtUp, now)
         } else if fetch.fetchOffset >= self.lastFetchLeaderEndOffset {

@@ -70,7 +70,7 @@ package struct LeaderRole: Equatable, Sendable {
         for index in self.replicas.indices {
             let id = self.replicas[index].id
             let isInSync = self.isr.contains(id)
-            if self.replicas[index].isInSync, !isInSync { self.replicas[index].leftISR() }
+            if self.replicas[index].isInSync, !isInSync { self.replicas[index].forgetCatchingUp() }
             self.replicas[index].isInSync = isInSync
             self.replicas[index].isInMaximalISR = isInSync || self.pending?.added == id
         }

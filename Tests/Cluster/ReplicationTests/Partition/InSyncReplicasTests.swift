@@ -86,6 +86,23 @@ import Testing
         #expect(fixture.replica.highWatermark == 20)
     }
 
+    @Test("A follower that was caught up outside the ISR does not hold the high watermark after a restart")
+    func restartedFollower() {
+        var fixture = self.leaderWithOutsider()
+        let (leaving, restarted) = (
+            BrokerStatus(id: 3, epoch: 300, isShuttingDown: true), BrokerStatus(id: 3, epoch: 301)
+        )
+        fixture.replica.brokerChanged(leaving, now: fixture.now, effects: &fixture.effects)
+        fixture.fetch(from: 3, at: 10)
+        fixture.append(to: 20)
+        fixture.fetch(from: 2, at: 20)
+        fixture.replica.brokerChanged(restarted, now: fixture.now, effects: &fixture.effects)
+        fixture.fetch(from: 3, at: 10, brokerEpoch: 301)
+        fixture.append(to: 30)
+        fixture.fetch(from: 2, at: 30)
+        #expect(fixture.replica.highWatermark == 30)
+    }
+
     @Test(
         "An ineligible broker is not proposed",
         arguments: [
