@@ -23,8 +23,7 @@ package struct StoredBit: Hashable, Sendable {
     package static func choose(
         in segment: [UInt8], within range: Range<Int>, _ random: inout SeededRandom
     ) -> StoredBit? {
-        let records = self.batches(of: segment)
-            .map { ($0.lowerBound + RecordBatchHeader.size..<$0.upperBound).clamped(to: range) }
+        let records = self.batches(of: segment).map { $0.dropFirst(RecordBatchHeader.size).clamped(to: range) }
         return records.filter { !$0.isEmpty }.randomElement(using: &random).map { self.choose(from: $0, &random) }
     }
 

@@ -45,6 +45,12 @@ struct StoredBitTests {
         #expect(StoredBit.choose(in: segment, within: 370..<500, &random) == nil)
     }
 
+    @Test("A damaged batch that is shorter than a header has no records to read wrongly")
+    func shortBatch() {
+        var random = SeededRandom(seed: 1)
+        #expect(StoredBit.choose(in: self.segment([40]), within: 0..<40, &random) == nil)
+    }
+
     @Test("There is no bit to choose where there is no whole batch")
     func noWholeBatch() {
         var random = SeededRandom(seed: 1)
