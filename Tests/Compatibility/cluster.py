@@ -132,14 +132,15 @@ GUARDS = collections.deque(maxlen=16)
 
 def free_port():
     """The first of 300 unused ports below the range for outgoing connections."""
-    while True:
-        port = random.randrange(11_000, 32_000, 300)
+    ports = range(11_000, 32_000, 300)
+    for port in random.sample(ports, len(ports)):
         # The ports that the nodes of a cluster use: clients, TLS, controllers, brokers, metrics.
         if any(is_listening(port + offset + node) for offset in (0, 50, 100, 200, 250) for node in range(3)):
             continue
         if held := guard(port):
             GUARDS.append(held)
             return port
+    raise RuntimeError("other tests have reserved all ports; run at most four processes of tests on this machine")
 
 
 class Cluster:
@@ -214,8 +215,8 @@ class Cluster:
         def openssl(*arguments):
             subprocess.run(["openssl", *arguments], check=True, capture_output=True, cwd=self.folder)
 
-        openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "ca.key", "-out", "ca.pem", "-days", "2",
-                "-subj", "/CN=test authority")
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "ca.key",
+                "-out", "ca.pem", "-days", "2", "-subj", "/CN=test authority")
         openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", "node.key", "-out", "node.csr",
                 "-subj", "/CN=localhost")
         (self.folder / "names.txt").write_text("subjectAltName=DNS:localhost,IP:127.0.0.1\n")
