@@ -13,7 +13,7 @@ let shortBuild: [SwiftSetting] = [
         [
             "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
             "-Xfrontend", "-enable-single-module-llvm-emission", "-index-ignore-system-modules",
-            "-Xfrontend", "-disable-llvm-verify",
+            "-Xfrontend", "-disable-llvm-verify", "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination",
         ], .when(configuration: .debug)),
 ]
 
@@ -652,7 +652,7 @@ let targets: [Target] =
             tests(
                 "Mirroring",
                 ["ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata"]),
-            tests("Replication", ["ApusCore"]),
+            tests("Replication", ["ApusCore", "TestSupport"]),
             tests(
                 "Groups",
                 [
@@ -667,7 +667,7 @@ let targets: [Target] =
                 "SchemaRegistry",
                 [
                     "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "LossReports", "SchemaLanguage",
-                    "StateMachine", "KafkaPrimitives",
+                    "StateMachine", "KafkaPrimitives", "TestSupport",
                 ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
@@ -675,7 +675,7 @@ let targets: [Target] =
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
-            tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine"]),
+            tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TestSupport"]),
             tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones", "LossReports"]),
         ])
     + room(
@@ -780,7 +780,7 @@ let targets: [Target] =
                 dependencies: [
                     "ApusCore", "KafkaPrimitives", "ObjectStore", "Replicas", "SimulatedStorage", "Simulation",
                     "StoredObjects", "NodeAssembly", "KafkaRecords", "Telemetry", "Broker", "ClusterMetadata",
-                    "RemoteTier",
+                    "RemoteTier", "TestSupport",
                 ], swiftSettings: settings),
             tests(
                 "Simulation",

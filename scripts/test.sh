@@ -116,7 +116,9 @@ row "" seconds processor ""
 trap finish EXIT
 
 # The build needs none of the tools that the setup installs, and leaves a core idle at times.
-begin build part "build" "$swift" build --build-tests
+# Huge pages and larger caches of malloc make the compiler a tenth faster.
+malloc=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.tcache_count=1000
+begin build part "build" env GLIBC_TUNABLES=$malloc "$swift" build --build-tests
 
 part "setup" scripts/setup.sh
 part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts

@@ -1,12 +1,18 @@
 import Glibc
 
-private let isThorough = getenv("APUS_THOROUGH").map { String(cString: $0) } == "1"
+/// Whether `APUS_THOROUGH` is 1. A slow test of a feature that has other tests runs only then.
+package let isThorough = getenv("APUS_THOROUGH").map { String(cString: $0) } == "1"
 
 /// Chooses how much a test repeats: `usual` by default, and `thorough` if `APUS_THOROUGH` is 1.
 ///
 /// A seed that has found a bug belongs to both.
 package func scaled<Amount>(_ usual: Amount, thorough: Amount) -> Amount {
     isThorough ? thorough : usual
+}
+
+/// The first `count` cases by default, and all of them in a thorough run.
+package func usuallyFirst<Case>(_ count: Int, of cases: [Case]) -> [Case] {
+    scaled(Array(cases.prefix(count)), thorough: cases)
 }
 
 /// Whether eight times the size takes less than 32 times the CPU time. Quadratic work takes 64 times as much.

@@ -3,6 +3,7 @@ import ApusCore
 import Inspection
 import KafkaPrimitives
 import StateMachine
+import TestSupport
 import Testing
 
 /// A machine with its log, which inspects once a minute.
@@ -199,7 +200,9 @@ struct ManagementMachineTests {
         #expect(forgotten == [[], [], [id]])
     }
 
-    @Test("leaves room for the findings of an operator and of a neighbour beside those of a greedy account")
+    @Test(
+        "leaves room for the findings of an operator and of a neighbour beside those of a greedy account",
+        .enabled(if: isThorough))
     func greedyFindings() {
         var harness = Harness()
         for user in ["a", "a.sub", "b", "admin"] {
@@ -225,7 +228,9 @@ struct ManagementMachineTests {
         #expect([false, true].map { harness.machine.add(last, isOperator: $0).response?.code } == [.conflict, nil])
     }
 
-    @Test("lets an operator's rule fire for a neighbour when the groups of one account have filled its room")
+    @Test(
+        "lets an operator's rule fire for a neighbour when the groups of one account have filled its room",
+        .enabled(if: isThorough))
     func greedyGroups() {
         var harness = Harness()
         let rule = AlertRule(name: "all", owner: Harness.admin, group: "", measure: .stalled)

@@ -1,6 +1,7 @@
 import ApusCore
 import SchemaRegistry
 import StateMachine
+import TestSupport
 import Testing
 
 @Suite("The rules of the schema registry")
@@ -143,7 +144,7 @@ struct RegistryTests {
         #expect(try harness.register(1, under: "a") == [4, 21])
     }
 
-    @Test("An account that fills its share leaves room for others")
+    @Test("An account that fills its share leaves room for others", .enabled(if: isThorough))
     func shares() throws {
         var harness = RegistryHarness()
         var count: UInt64 = 0

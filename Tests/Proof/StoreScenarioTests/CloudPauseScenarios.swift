@@ -6,6 +6,7 @@ import SimulatedStorage
 import Simulation
 import StoredObjects
 import Telemetry
+import TestSupport
 import Testing
 
 /// What the clients of cloud partitions wait for, and what they need not wait for.
@@ -27,7 +28,8 @@ struct CloudPauseScenarios {
     }
 
     @Test(
-        "Requests wait for a takeover until it is complete, or until the partition moves on", arguments: [false, true])
+        "Requests wait for a takeover until it is complete, or until the partition moves on",
+        arguments: usuallyFirst(1, of: [false, true]))
     func waitingRequests(movesOn: Bool) throws {
         try Scenario.run(self.cluster) { s in
             let (events, notice) = try self.beginTakeover(s)
@@ -81,7 +83,9 @@ struct CloudPauseScenarios {
         }
     }
 
-    @Test("A write-ahead log of small objects stays short, and a successor finds all records in it")
+    @Test(
+        "A write-ahead log of small objects stays short, and a successor finds all records in it",
+        .enabled(if: isThorough))
     func smallObjects() throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud.merging(["segment.bytes": "1048576"]) { $1 })
@@ -93,7 +97,7 @@ struct CloudPauseScenarios {
         }
     }
 
-    @Test("The first write after a takeover does not wait for the whole linger")
+    @Test("The first write after a takeover does not wait for the whole linger", .enabled(if: isThorough))
     func firstWrite() throws {
         try Scenario.run(self.lingering) { s in
             try s.write(to: s.topic("other", on: [2], self.cloud))

@@ -6,6 +6,7 @@ import Replicas
 import SimulatedStorage
 import Simulation
 import StoredObjects
+import TestSupport
 import Testing
 
 /// Changes of the owner at which a cloud partition could lose records, or acknowledge some that its next owner lacks.
@@ -128,7 +129,9 @@ struct CloudScenarios {
         }
     }
 
-    @Test("A new leader dies at a step of its takeover, and that request lands during the next one", arguments: 0..<7)
+    @Test(
+        "A new leader dies at a step of its takeover, and that request lands during the next one",
+        arguments: scaled(4..<6, thorough: 0..<7))
     func interruptedTakeover(step: Int) throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)

@@ -6,6 +6,7 @@ import KafkaPrimitives
 import KafkaRecords
 import LocalCluster
 import Synchronization
+import TestSupport
 import Testing
 
 /// The script that runs the Apache Kafka in `KAFKA_HOME`.
@@ -18,7 +19,7 @@ private let kafkaProgram: String? = {
 
 @Suite(.enabled(if: kafkaProgram != nil, "KAFKA_HOME is not set"))
 struct RealKafkaTests {
-    @Test("Apache Kafka stores and returns what is written", .timeLimit(.minutes(3)))
+    @Test("Apache Kafka stores and returns what is written", .enabled(if: isThorough), .timeLimit(.minutes(3)))
     func apacheKafkaStoresAndReturnsWhatIsWritten() async throws {
         let program = try #require(kafkaProgram)
         let folder = "\(NSTemporaryDirectory())apus-client-\(getpid())"

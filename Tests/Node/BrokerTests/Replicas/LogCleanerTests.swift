@@ -3,6 +3,7 @@ import FileSystem
 import NodeAssembly
 import SimulatedStorage
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct LogCleanerTests {
@@ -88,7 +89,7 @@ import Testing
         #expect(test.disk.files(under: "/data/table").isEmpty)
     }
 
-    @Test("compaction keeps to its byte rate", arguments: [2000, 20_000])
+    @Test("compaction keeps to its byte rate", arguments: usuallyFirst(1, of: [20_000, 2000]))
     func byteRate(bytesPerSecond: Int) throws {
         let test = try self.start(
             5,
@@ -205,7 +206,7 @@ import Testing
         #expect(test.run(for: .seconds(300), until: "table", hasAtMost: 0))
     }
 
-    @Test("each cleaner thread compacts another log", arguments: [1, 2])
+    @Test("each cleaner thread compacts another log", arguments: usuallyFirst(1, of: [2, 1]))
     func threads(count: Int) throws {
         let test = try self.startSlowly(10, topics: ["a", "b"], threads: count)
         let areBoth = test.machine.run(for: .seconds(400)) {

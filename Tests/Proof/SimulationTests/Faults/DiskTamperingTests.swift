@@ -1,9 +1,12 @@
 import ApusCore
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct DiskTamperingTests {
-    @Test("A broker returns to the ISR and keeps what it cannot explain", arguments: DiskState.allCases)
+    @Test(
+        "A broker returns to the ISR and keeps what it cannot explain",
+        arguments: usuallyFirst(4, of: DiskState.allCases))
     func returns(state: DiskState) {
         var shape = ClusterShape.combined(3)
         for index in shape.nodes.indices { shape.nodes[index].logDirectoryCount = 2 }

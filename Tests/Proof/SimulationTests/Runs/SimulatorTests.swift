@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 struct SimulatorTests {
-    @Test("A seed always results in the same history", arguments: scaled([1], thorough: [1, 4]) as [UInt64])
+    @Test("A seed always results in the same history", .enabled(if: isThorough), arguments: [1, 4] as [UInt64])
     func sameHistory(seed: UInt64) {
         let one = Simulator.run(seed: seed, events: 2000)
         let two = Simulator.run(seed: seed, events: 2000)

@@ -34,7 +34,8 @@ struct FailoverScenarios {
 
     @Test(
         "A silent leader or follower is replaced after about one threshold",
-        arguments: [Fault.pause, Fault.isolate, Fault.losePower, Fault.deafen].map { $0(1) }, [[1, 2, 3], [2, 1, 3]])
+        arguments: usuallyFirst(1, of: [Fault.pause(1), .isolate(1), .losePower(1), .deafen(1)]),
+        [[1, 2, 3], [2, 1, 3]])
     func silentBroker(fault: Fault, replicas: [NodeID]) throws {
         try Scenario.run(self.split) { s in
             let events = try self.events(s, on: replicas)
@@ -46,7 +47,7 @@ struct FailoverScenarios {
 
     @Test("A silent active controller that also leads is replaced within two thresholds")
     func silentController() throws {
-        try Scenario.run(self.combined, times: scaled(2, thorough: 8)) { s in
+        try Scenario.run(self.combined, times: scaled(1, thorough: 8)) { s in
             let active = try #require(s.controller)
             let events = try self.events(s, on: [active] + [1, 2, 3].filter { $0 != active })
             try s.inflict(.pause(active))
@@ -54,7 +55,9 @@ struct FailoverScenarios {
         }
     }
 
-    @Test("Brokers that are not voters find the new controller when a zone with the old one falls silent")
+    @Test(
+        "Brokers that are not voters find the new controller when a zone with the old one falls silent",
+        .enabled(if: isThorough))
     func silentZone() throws {
         let nodes = (0..<9).map { (index: Int32) in
             NodeShape(id: NodeID(index + 1), isBroker: index >= 3, isController: index < 3, zone: "\(index % 3 + 1)")
@@ -73,8 +76,8 @@ struct FailoverScenarios {
 
     @Test(
         "A grey leader or follower is left out until it has been well for 30 thresholds",
-        arguments: [Fault.hangFlushes, Fault.hangWrites, Fault.cutFromPeers].map { $0(1) },
-        scaled([[1, 2, 3]], thorough: [[1, 2, 3], [2, 1, 3]]))
+        arguments: usuallyFirst(1, of: [Fault.hangFlushes(1), .hangWrites(1), .cutFromPeers(1)]),
+        usuallyFirst(1, of: [[1, 2, 3], [2, 1, 3]]))
     func greyBroker(fault: Fault, replicas: [NodeID]) throws {
         try Scenario.run(self.split.with("leader.imbalance.check.interval.seconds", "1")) { s in
             let events = try self.events(s, on: replicas)
@@ -113,11 +116,14 @@ struct FailoverScenarios {
 
     @Test(
         "Faults that are short or common move no leader",
-        arguments: [
-            ([.pause(1)], 450), ([.pauseAll], 1200), ([.pauseAll], 5000),
-            ([.hangFlushes(1), .hangFlushes(2), .hangFlushes(3)], 1900),
-            ([1, 2, 3].map { Fault.slowDisk($0, factor: 5000) }, 20_000), ([1, 2, 3].map(Fault.cutFromPeers), 8000),
-        ] as [([Fault], Int64)])
+        arguments: usuallyFirst(
+            2,
+            of: [
+                ([.pause(1)], 450), ([.pauseAll], 1200), ([.pauseAll], 5000),
+                ([.hangFlushes(1), .hangFlushes(2), .hangFlushes(3)], 1900),
+                ([1, 2, 3].map { Fault.slowDisk($0, factor: 5000) }, 20_000),
+                ([1, 2, 3].map(Fault.cutFromPeers), 8000),
+            ] as [([Fault], Int64)]))
     func noFalseVerdict(faults: [Fault], milliseconds: Int64) throws {
         try Scenario.run(self.combined, times: scaled(1, thorough: 2)) { s in
             let events = try self.events(s, on: [1, 2, 3])
@@ -146,7 +152,8 @@ struct FailoverScenarios {
         }
     }
 
-    @Test("A hung broker holds off an unclean election only where it has all committed records")
+    @Test(
+        "A hung broker holds off an unclean election only where it has all committed records", .enabled(if: isThorough))
     func hungReplica() throws {
         try Scenario.run(self.split.with("replica.lag.time.max.ms", "500")) { s in
             let settings = ["unclean.leader.election.enable": "true", "min.insync.replicas": "1"]
@@ -215,7 +222,8 @@ struct FailoverScenarios {
         }
     }
 
-    @Test("A consumer of a healthy broker is told to ask for metadata", arguments: ["all", "none"])
+    @Test(
+        "A consumer of a healthy broker is told to ask for metadata", arguments: usuallyFirst(1, of: ["all", "none"]))
     func nudge(audience: String) throws {
         try Scenario.run(self.split.with("apus.failover.nudge", audience)) { s in
             let events = try self.events(s, on: [2, 1, 3])
@@ -274,7 +282,9 @@ struct FailoverScenarios {
         }
     }
 
-    @Test("A broker that alone cannot use the store loses its cloud partitions", arguments: [false, true])
+    @Test(
+        "A broker that alone cannot use the store loses its cloud partitions",
+        arguments: usuallyFirst(1, of: [false, true]))
     func store(isShared: Bool) throws {
         try Scenario.run(self.split.withObjectStore) { s in
             let events = try self.events(s, on: [1], ["apus.storage": "cloud"])

@@ -8,8 +8,7 @@ struct InspectionScenarios {
     private static let separate = ClusterShape.brokers(3).withInspection.with("apus.inspection.interval.ms", "5000")
 
     /// Values for a test's two flags.
-    private static let conditions = scaled(
-        [(true, false)], thorough: [(true, false), (false, true), (false, false), (true, true)])
+    private static let conditions = usuallyFirst(1, of: [(true, false), (false, true), (false, false), (true, true)])
 
     /// Inflicts faults for a minute and ends them one by one. Returns all that the receiver hears until they have healed.
     private func alarms(_ s: Scenario, _ faults: [Fault]) throws -> [String] {
@@ -36,7 +35,9 @@ struct InspectionScenarios {
         }
     }
 
-    @Test("The loss of two of three nodes is one call for help, also while it heals", arguments: Self.conditions)
+    @Test(
+        "The loss of two of three nodes is one call for help, also while it heals", .enabled(if: isThorough),
+        arguments: Self.conditions)
     func twoNodes(keepsInspector: Bool, hasOwnController: Bool) throws {
         let shape = hasOwnController ? Self.separate : Self.combined
         try Scenario.run(shape) { s in
@@ -48,7 +49,7 @@ struct InspectionScenarios {
         }
     }
 
-    @Test("The loss of the only controller is one finding about the quorum")
+    @Test("The loss of the only controller is one finding about the quorum", .enabled(if: isThorough))
     func controller() throws {
         try Scenario.run(Self.separate) { s in
             let alarms = try self.alarms(s, [.kill(ClusterShape.controller)])

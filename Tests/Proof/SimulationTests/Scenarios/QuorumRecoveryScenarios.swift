@@ -9,6 +9,7 @@ import Raft
 import SimulatedStorage
 import Simulation
 import StorageFormat
+import TestSupport
 import Testing
 
 @testable import Serving
@@ -108,7 +109,9 @@ struct QuorumRecoveryScenarios {
         }
     }
 
-    @Test("One of three nodes has all records for the two that were wiped", arguments: [false, true], [1, 2, 3])
+    @Test(
+        "One of three nodes has all records for the two that were wiped", arguments: [false, true],
+        usuallyFirst(1, of: [1, 2, 3]))
     func twoWiped(isDynamic: Bool, survivor: Int32) throws {
         var shape = ClusterShape.combined(3)
         if isDynamic { shape.voterPlan = VoterPlan(initialVoters: [1, 2, 3], pause: .seconds(1)) }

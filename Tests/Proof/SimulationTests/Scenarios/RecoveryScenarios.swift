@@ -1,6 +1,7 @@
 import ApusCore
 import Replicas
 import Simulation
+import TestSupport
 import Testing
 
 /// Crashes after which a log could lose records or keep wrong ones.
@@ -27,7 +28,7 @@ struct RecoveryScenarios {
 
     @Test("With flush.messages=1, what a killed broker had not flushed is flushed before it counts as committed")
     func unflushedAfterKill() throws {
-        try Scenario.run(.combined(1).with("log.flush.interval.messages", "1"), times: 8) { s in
+        try Scenario.run(.combined(1).with("log.flush.interval.messages", "1"), times: scaled(2, thorough: 8)) { s in
             let events = try s.topic("events", on: [1])
             try s.write(to: events)
             try s.append(to: events)

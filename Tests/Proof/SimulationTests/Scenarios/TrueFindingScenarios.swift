@@ -22,7 +22,8 @@ struct TrueFindingScenarios {
         }
     }
 
-    @Test("An inspector with a wrong clock does not blame another broker alone", arguments: [2, 3])
+    @Test(
+        "An inspector with a wrong clock does not blame another broker alone", arguments: usuallyFirst(1, of: [2, 3]))
     func wrongClock(brokers: Int32) throws {
         try Scenario.run(.brokers(brokers).withInspection) { s in
             let receiver = try self.receiver(s)
@@ -32,8 +33,8 @@ struct TrueFindingScenarios {
     }
 
     @Test(
-        "Findings lead to the node with the fault, also while it heals", arguments: scaled(0..<1, thorough: 0..<6),
-        scaled([true], thorough: [false, true]))
+        "Findings lead to the node with the fault, also while it heals", .enabled(if: isThorough), arguments: 0..<6,
+        [false, true])
     func oneFault(index: Int, isInspector: Bool) throws {
         try Scenario.run(Self.shape) { s in
             _ = try self.receiver(s)
@@ -45,9 +46,9 @@ struct TrueFindingScenarios {
                 .cut(node, others[0]), .cut(node, ClusterShape.controller),
             ]
             try s.inflict(faults[index])
-            try s.pass(.seconds(scaled(15, thorough: 50)))
+            try s.pass(.seconds(50))
             try s.heal()
-            try s.pass(.seconds(scaled(5, thorough: 25)))
+            try s.pass(.seconds(25))
         }
     }
 }

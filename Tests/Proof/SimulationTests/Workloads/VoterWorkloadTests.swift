@@ -31,20 +31,22 @@ struct VoterWorkloadTests {
         #expect(seen == Set(steps))
     }
 
-    @Test("stopping the next node as soon as all are ready keeps the quorum, also when disks are replaced")
+    @Test(
+        "stopping the next node as soon as all are ready keeps the quorum, also when disks are replaced",
+        .enabled(if: isThorough))
     func rolling() {
         var shape = ClusterShape.combined(3)
         shape.nodes.append(NodeShape(id: 4, isController: false, zone: "zone-1"))
         var plan = Self.plan(shape, VoterPlan(initialVoters: [1, 2, 3], pause: .milliseconds(100)))
         plan.rolls = true
-        plan.events = scaled(10_000, thorough: 20_000)
+        plan.events = 20_000
         let steps = ["the operator stops node", "empty disk for its metadata log", "wrongly adding 4"]
         var counts = [0, 0, 0]
         let run = SimulationRun(plan) { line in
             for index in steps.indices where line.contains(steps[index]) { counts[index] += 1 }
         }
         #expect(run.run().violation == nil)
-        #expect(counts.allSatisfy { $0 >= scaled(1, thorough: 2) }, "\(counts)")
+        #expect(counts.allSatisfy { $0 >= 2 }, "\(counts)")
     }
 
     /// One producer and no faults.
