@@ -10,7 +10,7 @@ package struct RemoteReplica: Equatable, Sendable {
     package internal(set) var logEndOffset: Offset = .unknown
     /// The log start offset that it reported, or -1.
     package internal(set) var logStartOffset: Offset = .unknown
-    /// The last time at which it had all records of the leader, since it last left the ISR.
+    /// The last time at which it had all records of the leader, since it last left the ISR or restarted outside it.
     package internal(set) var lastCaughtUp: Instant = RemoteReplica.longAgo
     /// The broker epoch of its last fetch; -1 if the request version does not contain it, `nil` before the first fetch.
     package internal(set) var brokerEpoch: BrokerEpoch?
@@ -63,7 +63,7 @@ package struct RemoteReplica: Equatable, Sendable {
 
     /// Updates the state after a valid fetch.
     mutating func fetched(_ fetch: FollowerFetch, leaderEndOffset: Offset, now: Instant) {
-        // A broker that shuts down goes on fetching after it has left the ISR.
+        // A broker that shuts down goes on fetching after it has left the ISR. That must not count after its restart.
         if !self.isInSync, fetch.brokerEpoch != self.brokerEpoch { self.forgetCatchingUp() }
         if fetch.fetchOffset >= leaderEndOffset {
             self.lastCaughtUp = max(self.lastCaughtUp, now)
