@@ -13,7 +13,9 @@ let shortBuild: [SwiftSetting] = [
         [
             "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
             "-Xfrontend", "-enable-single-module-llvm-emission", "-index-ignore-system-modules",
-            "-Xfrontend", "-disable-llvm-verify", "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination",
+            "-Xfrontend", "-disable-llvm-verify",
+            // This pass only optimizes, and takes a twentieth of the compiler's time.
+            "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination",
         ], .when(configuration: .debug)),
 ]
 
@@ -652,7 +654,7 @@ let targets: [Target] =
             tests(
                 "Mirroring",
                 ["ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata"]),
-            tests("Replication", ["ApusCore", "TestSupport"]),
+            tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",
                 [
@@ -667,7 +669,7 @@ let targets: [Target] =
                 "SchemaRegistry",
                 [
                     "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "LossReports", "SchemaLanguage",
-                    "StateMachine", "KafkaPrimitives", "TestSupport",
+                    "StateMachine", "KafkaPrimitives",
                 ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),

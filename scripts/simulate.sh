@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Simulates whole clusters in virtual time.
 #
-# As part of `make test`, it runs one fixed seed (SIMULATE_EACH) of each workload, shortened. With SIMULATE_SECONDS, new
-# seeds follow for that time. The named scenarios are tests of the target Simulation.
+# As part of `make test`, it runs one fixed seed (SIMULATE_EACH) of each workload. With SIMULATE_SECONDS, new seeds follow
+# for that time. The named scenarios are tests of the target Simulation.
 # SIMULATE_SEEDS=A..B runs exactly those seeds. The progress and the failures (as JSON lines) are in .local/simulation.
 # SIMULATE_JOBS (2) is the number of parallel processes.
 #
@@ -28,11 +28,11 @@ fi
 
 # The same seed must result in the same history in every process.
 hash_of() { "$simulate" --seed "$1" --events 5000 | sed -n 's/.*hash \([0-9a-f]*\).*/\1/p'; }
-for seed in 1 2; do
+for seed in 1 2 3 4; do
     one=$(hash_of "$seed") two=$(hash_of "$seed")
     [ -n "$one" ] && [ "$one" = "$two" ] || { echo "seed $seed has two different histories: $one, $two" >&2; exit 1; }
 done
 
 sweep() { "$simulate" "$@" --jobs "$jobs" --failures .local/simulation/failures.jsonl; }
-sweep --seeds 1..300 --each "${SIMULATE_EACH:-1}" --events 6000
+sweep --seeds 1..300 --each "${SIMULATE_EACH:-1}"
 [ "${SIMULATE_SECONDS:-0}" -eq 0 ] || sweep --fresh --seconds "$SIMULATE_SECONDS"

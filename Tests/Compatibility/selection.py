@@ -14,7 +14,7 @@ COLLECTED = pytest.StashKey[list]()
 # With several processes, each file runs in one of them. The slowest files start first.
 SLOWEST_OF_GATE = [
     "test_first_hour", "test_inspection", "test_throughput", "test_released_store", "test_cloud_topics", "test_interfaces",
-    "test_console", "test_kafka_data", "test_scaling", "test_tiered_topics", "test_records_over_http",
+    "test_console", "test_kafka_data", "test_tiered_topics", "test_records_over_http",
     "test_api", "test_released_data", "test_tokens", "test_cloud_recovery", "test_demo"]
 SLOWEST = ["test_chaos", "test_differential", "test_processes", "test_inspection_faults", "test_zones", "test_generations",
            "test_kafka_data", "test_procedures", "test_s3", "test_consumer_protocol", "test_console", "test_api",
@@ -82,7 +82,8 @@ def pytest_collection_modifyitems(config, items):
         config.hook.pytest_deselected(items=others)
         items[:] = kept
     yield
-    # The shared cluster uses the processor from its first test to the end of the run, so its files come last.
+    # The shared cluster uses the processor from its first test to the end of the run, so the files with a
+    # fixture of its name come last.
     sharing = {item.path for item in items if "cluster" in item.fixturenames}
     items.sort(key=lambda item: item.path in sharing)
     items[:] = arranged(items, SLOWEST_OF_GATE if config.option.gate else SLOWEST, config.option.order)

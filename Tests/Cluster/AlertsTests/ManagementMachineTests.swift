@@ -200,9 +200,7 @@ struct ManagementMachineTests {
         #expect(forgotten == [[], [], [id]])
     }
 
-    @Test(
-        "leaves room for the findings of an operator and of a neighbour beside those of a greedy account",
-        .enabled(if: isThorough))
+    @Test("leaves room for the findings of an operator and of a neighbour beside those of a greedy account")
     func greedyFindings() {
         var harness = Harness()
         for user in ["a", "a.sub", "b", "admin"] {

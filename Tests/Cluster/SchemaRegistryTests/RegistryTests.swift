@@ -1,7 +1,6 @@
 import ApusCore
 import SchemaRegistry
 import StateMachine
-import TestSupport
 import Testing
 
 @Suite("The rules of the schema registry")
@@ -144,7 +143,7 @@ struct RegistryTests {
         #expect(try harness.register(1, under: "a") == [4, 21])
     }
 
-    @Test("An account that fills its share leaves room for others", .enabled(if: isThorough))
+    @Test("An account that fills its share leaves room for others")
     func shares() throws {
         var harness = RegistryHarness()
         var count: UInt64 = 0

@@ -1,6 +1,5 @@
 import ApusCore
 import Replication
-import TestSupport
 import Testing
 
 /// The broker's part of KIP-227.
@@ -281,7 +280,7 @@ import Testing
         }
     }
 
-    @Test("The partitions of all sessions are limited", .enabled(if: isThorough))
+    @Test("The partitions of all sessions are limited")
     mutating func thePartitionsOfAllSessionsAreLimited() {
         self.cache = FetchSessionCache(capacity: 100, evictionAge: .seconds(120), seed: 1)
         let consumers = (0..<5).map { self.open($0 < 4 ? 100_000 : 99_999) }

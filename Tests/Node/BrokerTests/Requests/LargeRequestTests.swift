@@ -3,7 +3,6 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import NodeAssembly
-import TestSupport
 import Testing
 
 /// A loop serves many clients: none of them waits for the work of another one's request.
@@ -221,7 +220,7 @@ struct LargeRequestTests {
         self.node.kill()
     }
 
-    @Test("a request for the controller has a limit, and is refused by the broker", .enabled(if: isThorough))
+    @Test("a request for the controller has a limit, and is refused by the broker")
     func controllerLimit() throws {
         var request = DeleteTopicsRequest()
         for (count, code) in [(100_000, ErrorCode.unknownTopicOrPartition), (100_001, .policyViolation)] {
