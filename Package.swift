@@ -4,7 +4,10 @@ import PackageDescription
 // A target may depend only on targets above it in this file. Avoid new dependencies: the state machines in `Cluster` can be
 // tested and simulated only because they depend on no I/O. `docs/architecture.md` describes the directories of `Sources`.
 
-/// These make a clean build much shorter. `APUS_DEBUG=1` leaves them out, for a debugger or for lines in a backtrace.
+/// `APUS_DEBUG=1` builds for a debugger, or for lines in a backtrace.
+let isDebuggable = Context.environment["APUS_DEBUG"] != nil
+
+/// These make a clean build much shorter.
 let shortBuild: [SwiftSetting] = [
     .unsafeFlags(["-Xfrontend", "-gnone"]),
     // A debug build compiles each target in one piece. With `-num-threads`, the compiler still writes the object file that
@@ -29,7 +32,7 @@ let settings: [SwiftSetting] =
         // Overlapping accesses are found by the compiler, and at run time by the tests, the fuzzer and the simulator in debug
         // builds. Checks of bounds and overflows remain in every build.
         .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
-    ] + (Context.environment["APUS_DEBUG"] == nil ? shortBuild : [])
+    ] + (isDebuggable ? [] : shortBuild)
 
 /// A release build does not optimize these targets, which compiles them five times as fast. A node runs none of their
 /// code for each record, or for each request of a Kafka client.
@@ -38,22 +41,28 @@ let unoptimized: Set = [
     "MirrorAPI", "QuorumRecovery", "RegistryClient", "StoreAdministration", "ThroughputAPI",
 ]
 
-func optimization(of name: String) -> SwiftSetting {
+/// A debug build optimizes these small targets, in which the tests would spend a quarter of their time. Assertions remain.
+let alwaysOptimized: Set = isDebuggable ? [] : ["ApusCore", "EventLoop", "KafkaPrimitives", "Telemetry"]
+
+func optimization(of name: String) -> [SwiftSetting] {
     // Specializing generic functions for callers in other modules saves 6 % of the processor time of a broker.
     let flags = unoptimized.contains(name) ? ["-Onone", "-assert-config", "Release"] : ["-cross-module-optimization"]
-    return .unsafeFlags(flags, .when(configuration: .release))
+    let debugFlags = alwaysOptimized.contains(name) ? ["-O", "-assert-config", "Debug"] : []
+    return [
+        .unsafeFlags(flags, .when(configuration: .release)), .unsafeFlags(debugFlags, .when(configuration: .debug)),
+    ]
 }
 
 func target(_ name: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {
     .target(
         name: name, dependencies: dependencies.map { .byName(name: $0) }, exclude: ["README.md"] + exclude,
-        swiftSettings: settings + [optimization(of: name)])
+        swiftSettings: settings + optimization(of: name))
 }
 
 func program(_ name: String, _ dependencies: [String]) -> Target {
     .executableTarget(
         name: name, dependencies: dependencies.map { .byName(name: $0) }, exclude: ["README.md"],
-        swiftSettings: settings + [optimization(of: name)])
+        swiftSettings: settings + optimization(of: name))
 }
 
 /// A C target that Swift targets import.
