@@ -130,8 +130,13 @@ package struct ImageEnvironment: Sendable {
     /// Whether Kubernetes has set the variable for a service whose name begins with `kafka`.
     static func isServiceLink(_ name: String, _ value: String) -> Bool {
         let words = name.split(separator: "_")
+        if words.last == "PORT", value.hasPrefix("tcp://") { return true }
         return zip(words, words.dropFirst()).contains { word, next in
-            word == "SERVICE" && (next == "HOST" || next == "PORT") || word == "PORT" && UInt16(next) != nil
-        } || words.last == "PORT" && value.hasPrefix("tcp://")
+            switch word {
+            case "SERVICE": next == "HOST" || next == "PORT"
+            case "PORT": UInt16(next) != nil
+            default: false
+            }
+        }
     }
 }

@@ -73,9 +73,9 @@ struct StreamsGroupHandler: Sendable {
 
     /// Checks the names of the topics, and that the caller may describe them.
     private static func refusal(of topology: StreamsGroupHeartbeatRequest.Topology?, _ request: Request) -> Refusal? {
-        let names = (topology?.subtopologies ?? []).flatMap { subtopology in
-            subtopology.sourceTopics + subtopology.repartitionSinkTopics
-                + (subtopology.repartitionSourceTopics + subtopology.stateChangelogTopics).map(\.name)
+        let names = (topology?.subtopologies ?? []).flatMap { subtopology -> [String] in
+            let managed = subtopology.repartitionSourceTopics + subtopology.stateChangelogTopics
+            return subtopology.sourceTopics + subtopology.repartitionSinkTopics + managed.map(\.name)
         }.withoutRepetitions
         let reserved = names.filter(InternalTopic.isInternal)
         guard reserved.isEmpty else {
@@ -144,9 +144,9 @@ extension StreamsGroupDescribeResponse.DescribedGroup: GroupDescription {
     }
 
     var topicNames: [String] {
-        (self.topology?.subtopologies ?? []).flatMap {
-            $0.sourceTopics + $0.repartitionSinkTopics
-                + ($0.repartitionSourceTopics + $0.stateChangelogTopics).map(\.name)
+        (self.topology?.subtopologies ?? []).flatMap { subtopology -> [String] in
+            let managed = subtopology.repartitionSourceTopics + subtopology.stateChangelogTopics
+            return subtopology.sourceTopics + subtopology.repartitionSinkTopics + managed.map(\.name)
         }
     }
 

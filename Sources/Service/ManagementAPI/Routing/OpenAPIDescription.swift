@@ -74,7 +74,8 @@ struct OpenAPIDescription {
                 "requestBody": .object(["required": .boolean(isRequired), "content": content])
             ])
         }
-        var responses = Dictionary(grouping: declaration.responses, by: \.status).sorted { $0.key < $1.key }.map {
+        let byStatus = Dictionary(grouping: declaration.responses, by: \.status).sorted { $0.key < $1.key }
+        var responses = byStatus.map {
             self.response(String($0.key), $0.key < 400 ? "Success." : "Failure.", $0.value.compactMap(\.content))
         }
         let error = [(RouteDeclaration.jsonType, Output.error.schema)]
