@@ -3,6 +3,7 @@
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -130,6 +131,12 @@ def guard(port):
 GUARDS = collections.deque(maxlen=16)
 
 
+@functools.cache
+def node_key():
+    """An RSA key takes long to find, so all clusters of a process have the same."""
+    return subprocess.run(["openssl", "genpkey", "-algorithm", "RSA"], check=True, capture_output=True).stdout
+
+
 def free_port():
     """The first of 300 unused ports below the range for outgoing connections."""
     ports = range(11_000, 32_000, 300)
@@ -217,8 +224,8 @@ class Cluster:
 
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "ca.key",
                 "-out", "ca.pem", "-days", "2", "-subj", "/CN=test authority")
-        openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", "node.key", "-out", "node.csr",
-                "-subj", "/CN=localhost")
+        (self.folder / "node.key").write_bytes(node_key())
+        openssl("req", "-new", "-key", "node.key", "-out", "node.csr", "-subj", "/CN=localhost")
         (self.folder / "names.txt").write_text("subjectAltName=DNS:localhost,IP:127.0.0.1\n")
         openssl("x509", "-req", "-in", "node.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial",
                 "-out", "node.crt", "-days", str(self.certificate_days), "-extfile", "names.txt")

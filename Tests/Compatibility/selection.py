@@ -82,16 +82,26 @@ def pytest_collection_modifyitems(config, items):
         config.hook.pytest_deselected(items=others)
         items[:] = kept
     yield
-    # The shared cluster uses the processor from its first test to the end of the run, so the files with a
-    # fixture of its name come last.
-    sharing = {item.path for item in items if "cluster" in item.fixturenames}
-    items.sort(key=lambda item: item.path in sharing)
-    items[:] = arranged(items, SLOWEST_OF_GATE if config.option.gate else SLOWEST, config.option.order)
+    sharing = {item.path.stem for item in items if uses_shared_cluster(item)}
+    items[:] = arranged(items, SLOWEST_OF_GATE if config.option.gate else SLOWEST, sharing, config.option.order)
 
 
-def arranged(items, slowest, order=None):
-    """The tests of a file stay together, because they share its fixtures."""
-    items = sorted(items, key=lambda item: slowest.index(item.path.stem) if item.path.stem in slowest else len(slowest))
+def uses_shared_cluster(item):
+    """Many files have their own fixture of that name."""
+    definitions = item._fixtureinfo.name2fixturedefs.get("cluster")
+    return bool(definitions) and definitions[-1].scope == "session"
+
+
+def arranged(items, slowest, sharing, order=None):
+    """The tests of a file stay together, because they share its fixtures.
+
+    The shared cluster uses the processor from its first test to the end of the run, so the files in `sharing` come last.
+    """
+    def rank(item):
+        name = item.path.stem
+        return slowest.index(name) if name in slowest else len(slowest), name in sharing
+
+    items = sorted(items, key=rank)
     if order == "reversed":
         items.reverse()
     elif order is not None:

@@ -40,10 +40,10 @@ def test_every_order_keeps_the_tests_of_a_file_together():
     items = [SimpleNamespace(path=pathlib.Path(f"{file}.py"), name=file + case) for file in "abc" for case in "123"]
 
     def names(order):
-        return " ".join(item.name for item in arranged(items, ["c"], order))
+        return " ".join(item.name for item in arranged(items, ["c"], {"a"}, order))
 
-    assert names(None) == "c1 c2 c3 a1 a2 a3 b1 b2 b3"
-    assert names("reversed") == "b3 b2 b1 a3 a2 a1 c3 c2 c1"
+    assert names(None) == "c1 c2 c3 b1 b2 b3 a1 a2 a3"
+    assert names("reversed") == "a3 a2 a1 b3 b2 b1 c3 c2 c1"
     assert names(1) == names(1) != names(2)
     assert re.fullmatch(r"((\w)\d \2\d \2\d ?){3}", names(1))
 

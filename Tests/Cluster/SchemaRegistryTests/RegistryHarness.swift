@@ -13,7 +13,9 @@ struct RegistryHarness {
     static func schema(_ number: UInt64, refersTo target: (subject: String, version: Int32)? = nil, size: Int = 0)
         -> StoredSchema
     {
-        var schema = StoredSchema(format: .avro, text: "schema \(number)" + String(repeating: " ", count: size))
+        // `String(repeating:count:)` takes seconds for the largest sizes.
+        let padding = String(decoding: [UInt8](repeating: UInt8(ascii: " "), count: size), as: UTF8.self)
+        var schema = StoredSchema(format: .avro, text: "schema \(number)" + padding)
         schema.references = target.map { [.init(name: "r", subject: $0.subject, version: $0.version)] } ?? []
         schema.fingerprint = KafkaUUID(high: 1, low: number)
         schema.guid = KafkaUUID(high: 2, low: number)

@@ -199,7 +199,7 @@ struct FutureLogTests {
     /// - Parameter seed: that of a power loss; nil for `kill -9`.
     @Test(
         "loses nothing in a crash at any point, and arrives afterwards",
-        arguments: scaled([nil, 1], thorough: [nil, 1, 2, 3]) as [UInt64?])
+        arguments: usuallyFirst(2, of: [nil, 1, 2, 3] as [UInt64?]))
     func crashes(seed: UInt64?) throws {
         for operations in stride(from: 0, to: Int.max, by: scaled(3, thorough: 1)) {
             let disks = try TwoDisks()

@@ -15,7 +15,7 @@ struct SimulatorTests {
 
     @Test(
         "Without faults there are no violations, and all acknowledged records are read",
-        arguments: scaled([2], thorough: [2, 5, 6]) as [UInt64])
+        arguments: usuallyFirst(1, of: [2, 5, 6] as [UInt64]))
     func noFaults(seed: UInt64) {
         var options = Narrowing()
         options.steps = []
