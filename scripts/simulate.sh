@@ -1,18 +1,20 @@
 #!/usr/bin/env bash
 # Simulates whole clusters in virtual time.
 #
-# As part of `make test`, it runs one fixed seed (SIMULATE_EACH) of each workload. With SIMULATE_SECONDS, new seeds follow
-# for that time. The named scenarios are tests of the target Simulation.
+# As part of `make test`, it runs one fixed seed (SIMULATE_EACH) of each workload, whose faults end early.
+# With SIMULATE_SECONDS, new seeds follow for that time. The named scenarios are tests of the target Simulation.
 # SIMULATE_SEEDS=A..B runs exactly those seeds. The progress and the failures (as JSON lines) are in .local/simulation.
 # SIMULATE_JOBS (2) is the number of parallel processes.
 #
-# A seed has the same result in every build. SIMULATE_BUILD=release runs four times as many seeds in the same time, but takes
+# A seed has the same result in every build. SIMULATE_BUILD=release is several times as fast, but takes
 # minutes to build. It is the default with SIMULATE_SEEDS; otherwise the default is `debug`, which the other tests need
-# anyway.
+# anyway. `--no-build` takes the program as it is, because even a build with nothing to do takes seconds.
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 build=${SIMULATE_BUILD:-$([ -n "${SIMULATE_SEEDS:-}" ] && echo release || echo debug)}
-if [ "$build" = release ]; then scripts/release.sh apus-simulate; else "${SWIFT:-swift}" build --product apus-simulate; fi
+if [ "${1:-}" != --no-build ]; then
+    if [ "$build" = release ]; then scripts/release.sh apus-simulate; else "${SWIFT:-swift}" build --product apus-simulate; fi
+fi
 export simulate=.build/$build/apus-simulate
 jobs=${SIMULATE_JOBS:-2}
 mkdir -p .local/simulation
@@ -34,5 +36,5 @@ for seed in 1 2 3 4; do
 done
 
 sweep() { "$simulate" "$@" --jobs "$jobs" --failures .local/simulation/failures.jsonl; }
-sweep --seeds 1..300 --each "${SIMULATE_EACH:-1}"
+sweep --seeds 1..300 --each "${SIMULATE_EACH:-1}" --events 5000
 [ "${SIMULATE_SECONDS:-0}" -eq 0 ] || sweep --fresh --seconds "$SIMULATE_SECONDS"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # All checks that need no cluster: format, repository rules, imports, settings, mutants, scripts, generated code.
 # With `--changed FILE...`, the two slow checks, format and generated code, cover only what those files can affect.
+# `--no-build` leaves out the generated code, whose check needs a build.
 set -uo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 # The checks ask git for the files that are not ignored. Sources from an archive get an empty repository for that.
@@ -23,6 +24,7 @@ if [ "${1:-}" = --changed ]; then
 else
     step "format" scripts/format.sh --check
     generates=1
+    [ "${1:-}" != --no-build ] || generates=0
 fi
 step "repository rules" python3 scripts/tidy.py
 step "imports against the manifest" python3 scripts/imports.py

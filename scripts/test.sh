@@ -64,7 +64,7 @@ scenarios='^(Simulation|StoreScenario)Tests\.'
 virtual_time() {
     renice -n 10 -p "$BASHPID" >/dev/null
     built_part "scenarios in virtual time" swift_tests --no-parallel --filter "$scenarios"
-    built_part "whole clusters in virtual time" scripts/simulate.sh
+    built_part "whole clusters in virtual time" scripts/simulate.sh --no-build
     return $failed
 }
 
@@ -122,7 +122,7 @@ begin build part "build" env GLIBC_TUNABLES=$malloc "$swift" build --build-tests
 
 part "setup" scripts/setup.sh
 part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts
-part "static checks" scripts/soundness.sh
+part "static checks" scripts/soundness.sh --no-build
 
 await
 built=$?
@@ -134,6 +134,7 @@ elif [ ! -d "$KAFKA_HOME/spec" ]; then
     skip "the comparison with Kafka's schemas needs $KAFKA_HOME/spec; see scripts/kafka/README.md"
 fi
 begin simulations virtual_time
+built_part "generated code" .build/debug/generate-messages --check
 built_part "Swift tests" swift_tests --skip "$scenarios"
 built_part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --frames 20000 --seed 1
 built_part "real clients and Kafka's tools" scripts/compatibility.sh --gate -n 3

@@ -15,10 +15,11 @@ STAND_INS = {
     ".local/venv/bin/python": "echo scripts passed",
     "scripts/soundness.sh": 'echo "soundness $*"',
     "scripts/simulate.sh": "echo simulator passed",
+    ".build/debug/generate-messages": "echo generator passed",
     ".build/debug/apus-fuzz": "echo fuzzer passed",
     "scripts/compatibility.sh": "echo clients passed",
 }
-PARTS = ["build", "setup", "tests of scripts", "static checks", "Swift tests", "scenarios in virtual time",
+PARTS = ["build", "setup", "tests of scripts", "static checks", "generated code", "Swift tests", "scenarios in virtual time",
          "whole clusters in virtual time", "generated requests", "real clients and Kafka's tools"]
 
 
@@ -52,13 +53,13 @@ def test_cheap_parts_run_first(repository):
     status, results, lines = gate(repository)
     assert (status, results) == (0, dict.fromkeys(PARTS, "passed"))
     assert [line.split()[0] for line in lines[:lines.index("")] if not line.startswith("==")] == [
-        "installed", "scripts", "soundness", "--skip:", "fuzzer", "clients", "--no-parallel:", "simulator"]
+        "installed", "scripts", "soundness", "generator", "--skip:", "fuzzer", "clients", "--no-parallel:", "simulator"]
 
 
 @pytest.mark.parametrize("script, part", [
     ("scripts/setup.sh", "setup"), (".local/venv/bin/python", "tests of scripts"), ("scripts/soundness.sh", "static checks"),
     ("scripts/simulate.sh", "whole clusters in virtual time"), (".build/debug/apus-fuzz", "generated requests"),
-    ("scripts/compatibility.sh", "real clients and Kafka's tools")])
+    (".build/debug/generate-messages", "generated code"), ("scripts/compatibility.sh", "real clients and Kafka's tools")])
 def test_a_failure_fails_the_run_and_hides_no_other_part(repository, script, part):
     repository.stand_in(script, "echo the reason; exit 3")
     status, results, lines = gate(repository)
@@ -80,7 +81,7 @@ def test_a_failed_build_leaves_out_only_what_needs_it(repository):
     repository.stand_in("swift", "echo the reason; exit 3")
     status, results, lines = gate(repository)
     assert (status, "the reason" in lines) == (1, True)
-    assert [results[part] for part in PARTS] == ["failed", *["passed"] * 3, *["not run"] * 5]
+    assert [results[part] for part in PARTS] == ["failed", *["passed"] * 3, *["not run"] * 6]
 
 
 def test_an_interrupted_part_is_stopped_and_has_its_row(repository):
