@@ -42,12 +42,12 @@ let unoptimized: Set = [
 ]
 
 /// A debug build optimizes these small targets, in which the tests would spend a quarter of their time. Assertions remain.
-let alwaysOptimized: Set = isDebuggable ? [] : ["ApusCore", "EventLoop", "KafkaPrimitives", "Telemetry"]
+let optimizedInDebug: Set = isDebuggable ? [] : ["ApusCore", "EventLoop", "KafkaPrimitives", "Telemetry"]
 
 func optimization(of name: String) -> [SwiftSetting] {
     // Specializing generic functions for callers in other modules saves 6 % of the processor time of a broker.
     let flags = unoptimized.contains(name) ? ["-Onone", "-assert-config", "Release"] : ["-cross-module-optimization"]
-    let debugFlags = alwaysOptimized.contains(name) ? ["-O", "-assert-config", "Debug"] : []
+    let debugFlags = optimizedInDebug.contains(name) ? ["-O", "-assert-config", "Debug"] : []
     return [
         .unsafeFlags(flags, .when(configuration: .release)), .unsafeFlags(debugFlags, .when(configuration: .debug)),
     ]

@@ -134,7 +134,8 @@ GUARDS = collections.deque(maxlen=16)
 @functools.cache
 def node_key():
     """An RSA key takes long to find, so all clusters of a process have the same."""
-    return subprocess.run(["openssl", "genpkey", "-algorithm", "RSA"], check=True, capture_output=True).stdout
+    command = ["openssl", "genpkey", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048"]
+    return subprocess.run(command, check=True, capture_output=True).stdout
 
 
 def free_port():

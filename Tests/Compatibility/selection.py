@@ -95,7 +95,8 @@ def uses_shared_cluster(item):
 def arranged(items, slowest, sharing, order=None):
     """The tests of a file stay together, because they share its fixtures.
 
-    The shared cluster uses the processor from its first test to the end of the run, so the files in `sharing` come last.
+    The shared cluster uses the processor from its first test to the end of the run, so the files in `sharing` come last,
+    unless they are among the slowest.
     """
     def rank(item):
         name = item.path.stem

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 from cluster import PATIENCE, ROOT
-from selection import COLLECTED, ENTRIES, FEATURES, arranged, read_features
+from selection import COLLECTED, ENTRIES, FEATURES, arranged, read_features, uses_shared_cluster
 
 README = (ROOT / "README.md").read_text()
 
@@ -36,11 +36,16 @@ def test_every_entry_selects_a_test(pytestconfig):
     assert unused == [], "these match no test, or only tests that are marked long"
 
 
+def test_a_file_with_its_own_fixture_does_not_use_the_shared_cluster(pytestconfig):
+    for item in pytestconfig.stash[COLLECTED]:
+        assert uses_shared_cluster(item) == ("cluster" in item.fixturenames and not hasattr(item.module, "cluster")), item
+
+
 def test_every_order_keeps_the_tests_of_a_file_together():
     items = [SimpleNamespace(path=pathlib.Path(f"{file}.py"), name=file + case) for file in "abc" for case in "123"]
 
     def names(order):
-        return " ".join(item.name for item in arranged(items, ["c"], {"a"}, order))
+        return " ".join(item.name for item in arranged(items, ["c"], {"a", "c"}, order))
 
     assert names(None) == "c1 c2 c3 b1 b2 b3 a1 a2 a3"
     assert names("reversed") == "a3 a2 a1 b3 b2 b1 c3 c2 c1"

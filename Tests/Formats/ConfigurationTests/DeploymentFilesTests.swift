@@ -70,6 +70,16 @@ struct DeploymentFilesTests {
             ])
     }
 
+    @Test("only the variables that Kubernetes sets for a service are left out")
+    func serviceLinks() throws {
+        let variables = [
+            "KAFKA_SERVICE_PORT": "9092", "KAFKA_SASL_KERBEROS_SERVICE_NAME": "kafka", "KAFKA_PORT_X": "1",
+            "KAFKA_A_PORT": "9092", "KAFKA_B": "tcp://a",
+        ]
+        let names = try self.properties(variables).values.keys.sorted()
+        #expect(names == ["a.port", "b", "port.x", "sasl.kerberos.service.name"])
+    }
+
     @Test(
         "variables of other images are named, unless the node has their replacements or its own place in a cluster",
         arguments: [
