@@ -42,6 +42,7 @@ CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 SWIFT_PATH = re.compile(r"`([A-Z]\w*/[\w/+ -]+\.swift)`")
 STOPWATCH = re.compile(r"\b(?:monotonic|perf_counter)(?:_ns)?\b|\btime\.time\(\) - [a-z]|\bassert .*\btime\.time\(\) *[-<>]")
+TIME_LIMIT = re.compile(r"\.timeLimit(?=\()")
 UNNAMED_TEST = re.compile(r'^ *@Test\b(?!\(\s*")', re.M)
 
 
@@ -146,7 +147,7 @@ def check_targets() -> list[str]:
 
 
 def check_wording() -> list[str]:
-    """Vague words in any text, and tests without a description."""
+    """Vague words in any text, and tests without a description or with a time limit."""
     found = []
     for path in tracked("*.swift", "*.md", "*.py", "*.sh", "*.yaml", "*.properties", "*.mutant", "*.c", "*.h"):
         if ROOT / path == Path(__file__).resolve():
@@ -155,6 +156,7 @@ def check_wording() -> list[str]:
         rules = [(VAGUE, 'name the subject, and write "is not a"')]
         if path.endswith(".swift"):
             rules.append((UNNAMED_TEST, 'write @Test("behaviour in plain words") func name()'))
+            rules.append((TIME_LIMIT, "all tests share the threads, so this also counts the time of the others; remove it"))
         for pattern, advice in rules:
             for match in pattern.finditer(text):
                 number = text.count("\n", 0, match.start()) + 1

@@ -53,6 +53,12 @@ def test_a_link_needs_its_file_and_its_heading(tmp_path, link, exists):
     assert found == ([] if exists else [f"README.md:5: the target of the link ({link}) does not exist"])
 
 
+def test_a_swift_test_has_no_time_limit(tmp_path):
+    found = violations("tidy.py", tmp_path, {
+        "Sources/Node/README.md": "", "Tests/LogTests.swift": '@Test("reads", .timeLimit(.minutes(1)))\n'})
+    assert [line.split(": ")[:2] for line in found] == [["Tests/LogTests.swift:1", ".timeLimit"]]
+
+
 def test_a_swift_file_that_the_manual_names_must_exist(tmp_path):
     found = violations("tidy.py", tmp_path, {
         "docs/a.md": "`Node/Log.swift`, `Tests/LogTests.swift`\n`Node/Moved+Away.swift`\n", "Sources/Node/README.md": "",

@@ -76,7 +76,8 @@ struct DeploymentFilesTests {
             "KAFKA_SERVICE_PORT": "9092", "KAFKA_SASL_KERBEROS_SERVICE_NAME": "kafka", "KAFKA_PORT_X": "1",
             "KAFKA_A_PORT": "9092", "KAFKA_B": "tcp://a",
         ]
-        let names = try self.properties(variables).values.keys.sorted()
+        let defaults = try self.properties([:]).values.keys
+        let names = Set(try self.properties(variables).values.keys).subtracting(defaults)
         #expect(names == ["a.port", "b", "port.x", "sasl.kerberos.service.name"])
     }
 

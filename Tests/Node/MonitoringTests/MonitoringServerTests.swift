@@ -75,7 +75,7 @@ struct MonitoringServerTests {
         }
     }
 
-    @Test("health is answered while metrics are being read", .timeLimit(.minutes(1)))
+    @Test("health is answered while metrics are being read")
     func slowMetrics() throws {
         let registry = MetricRegistry()
         let server = try MonitoringServer(HTTPListenerAddress(host: "127.0.0.1", port: 0), registry: registry) {

@@ -10,7 +10,7 @@ import Synchronization
 import Telemetry
 import Testing
 
-@Suite("The samples of a process", .timeLimit(.minutes(1)))
+@Suite("The samples of a process")
 struct NodeSamplerTests {
     /// Keeps a loop busy until it is told to end.
     private final class Spinner: Sendable {

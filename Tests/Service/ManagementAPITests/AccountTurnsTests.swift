@@ -4,7 +4,7 @@ import Synchronization
 import Testing
 
 struct AccountTurnsTests {
-    @Test("an account waits only for itself, and is refused when its line is full", .timeLimit(.minutes(5)))
+    @Test("an account waits only for itself, and is refused when its line is full")
     func fullLine() async throws {
         let turns = AccountTurns()
         let begun = Atomic(0)
@@ -35,7 +35,7 @@ struct AccountTurnsTests {
         #expect(await status(of: "acme") == 200)
     }
 
-    @Test("a request that is cancelled waits no longer", .timeLimit(.minutes(5)))
+    @Test("a request that is cancelled waits no longer")
     func cancellation() async throws {
         let turns = AccountTurns()
         let account = Account(of: "acme")

@@ -22,7 +22,7 @@ struct ConnectingTests {
         return try await cluster.request(message, to: .broker(1))
     }
 
-    @Test("succeeds if the broker does not know the newest version of ApiVersions", .timeLimit(.minutes(1)))
+    @Test("succeeds if the broker does not know the newest version of ApiVersions")
     func oldVersions() async throws {
         let broker = try FakeBroker { request in
             guard request.key == .apiVersions, request.version > 0 else { return .usual }
@@ -35,7 +35,7 @@ struct ConnectingTests {
         #expect(try await Self.ask(MetadataRequest(), broker).brokers.count == 1)
     }
 
-    @Test("succeeds over a slow line", .timeLimit(.minutes(1)))
+    @Test("succeeds over a slow line")
     func slowLine() async throws {
         let broker = try FakeBroker { request in
             request.key == .apiVersions ? .message(FakeBroker.versions(), after: .milliseconds(1200)) : .usual
@@ -44,7 +44,7 @@ struct ConnectingTests {
         #expect(try await Self.ask(MetadataRequest(), broker).brokers.count == 1)
     }
 
-    @Test("fails after one attempt if the password is wrong", .timeLimit(.minutes(1)))
+    @Test("fails after one attempt if the password is wrong")
     func wrongPassword() async throws {
         let logins = Mutex(0)
         let broker = try FakeBroker { request in
@@ -71,7 +71,7 @@ struct ConnectingTests {
         #expect(logins.withLock { $0 } == 1)
     }
 
-    @Test("leaves a broker that stands aside, but repeats no request that it has begun", .timeLimit(.minutes(1)))
+    @Test("leaves a broker that stands aside, but repeats no request that it has begun")
     func standingAside() async throws {
         let deletions = Mutex(0)
         let isReached = Mutex(false)
@@ -104,7 +104,7 @@ struct ConnectingTests {
         #expect(hasLeft)
     }
 
-    @Test("is not repeated for a slow request during which the metadata gets old", .timeLimit(.minutes(1)))
+    @Test("is not repeated for a slow request during which the metadata gets old")
     func slowRequest() async throws {
         let deletions = Mutex(0)
         let refreshes = Mutex(0)
@@ -129,7 +129,7 @@ struct ConnectingTests {
         #expect(goesOn)
     }
 
-    @Test("An API that the broker does not know is unsupported, not malformed", .timeLimit(.minutes(1)))
+    @Test("An API that the broker does not know is unsupported, not malformed")
     func unsupported() async throws {
         let broker = try FakeBroker(unsupported: [.consumerGroupDescribe])
         defer { broker.stop() }

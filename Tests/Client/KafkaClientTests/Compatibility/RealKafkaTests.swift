@@ -19,7 +19,7 @@ private let kafkaProgram: String? = {
 
 @Suite(.enabled(if: kafkaProgram != nil, "KAFKA_HOME is not set"))
 struct RealKafkaTests {
-    @Test("Apache Kafka stores and returns what is written", .enabled(if: isThorough), .timeLimit(.minutes(3)))
+    @Test("Apache Kafka stores and returns what is written", .enabled(if: isThorough))
     func apacheKafkaStoresAndReturnsWhatIsWritten() async throws {
         let program = try #require(kafkaProgram)
         let folder = "\(NSTemporaryDirectory())apus-client-\(getpid())"

@@ -21,7 +21,7 @@ struct PartitionEndTests {
         }
     }
 
-    @Test("can be the last stable offset, so that open transactions do not delay it", .timeLimit(.minutes(1)))
+    @Test("can be the last stable offset, so that open transactions do not delay it")
     func stableOffset() async throws {
         let broker = try Self.broker()
         defer { broker.stop() }

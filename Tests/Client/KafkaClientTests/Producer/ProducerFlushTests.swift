@@ -12,7 +12,7 @@ import Testing
 
 @Suite("A flush")
 struct ProducerFlushTests {
-    @Test("with acks=0 ends when the broker can receive everything", .timeLimit(.minutes(1)))
+    @Test("with acks=0 ends when the broker can receive everything")
     func unacknowledged() async throws {
         let received = Mutex(0)
         let isReading = DispatchSemaphore(value: 0)

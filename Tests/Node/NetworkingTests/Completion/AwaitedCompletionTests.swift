@@ -3,7 +3,7 @@ import EventLoop
 import Networking
 import Testing
 
-@Suite("A task that awaits a completion", .timeLimit(.minutes(1)))
+@Suite("A task that awaits a completion")
 struct AwaitedCompletionTests {
     @Test("gets the first result")
     func called() async {

@@ -3,7 +3,7 @@ import EventLoop
 import Networking
 import Testing
 
-@Suite("The results of several calls", .timeLimit(.minutes(1)))
+@Suite("The results of several calls")
 struct CollectedPartsTests {
     /// The parts with which a collection completes, if those at `places` arrive in this order.
     private static func collect(_ places: [Int], of count: Int, within timeout: Interval) async throws -> [Int?]? {
