@@ -137,7 +137,7 @@ begin simulations virtual_time
 built_part "generated code" .build/debug/generate-messages --check
 built_part "Swift tests" swift_tests --skip "$scenarios"
 built_part "generated requests" .build/debug/apus-fuzz --program .build/debug/apus --frames 20000 --seed 1
-built_part "real clients and Kafka's tools" scripts/compatibility.sh --gate -n 3
+built_part "real clients and Kafka's tools" scripts/compatibility.sh --gate -n 4
 await || failed=1
 cat "$scratch/background"
 

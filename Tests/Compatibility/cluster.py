@@ -128,7 +128,7 @@ def guard(port):
 
 
 # The guards of the newest ports. Nodes already listen on the older ones.
-GUARDS = collections.deque(maxlen=16)
+GUARDS = collections.deque(maxlen=14)
 
 
 @functools.cache
