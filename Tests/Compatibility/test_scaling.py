@@ -93,6 +93,19 @@ def test_a_decommission_names_its_dead_target_and_takes_another(own_cluster):
     wait_until(lambda: operator.brokers("state")[2] == "decommissioned", 30, "broker 4 has taken the replicas", pause=0.2)
 
 
+# The probation of a broker lasts for 30 times this.
+@pytest.mark.parametrize("own_cluster", [["apus.failover.silence.ms=5000"]], indirect=True, ids=[""])
+def test_a_move_names_its_demoted_target(own_cluster):
+    operator = Operator(own_cluster)
+    operator.json("topics create -t orders --replica-assignment 0:1")
+    operator.json("configs set --broker-defaults apus.brokers.demoted=2")
+    operator.json("reassign execute -t orders --replicas 0,2")
+    wait_until(lambda: "broker 2 is demoted" in str(operator.json("reassign list")["partitions"]), 20, "the list names it")
+    assert "broker 2 is demoted" in operator.json("balancer status --sample 0")["running"][0]["stalled"]
+    operator.json("configs delete --broker-defaults apus.brokers.demoted")
+    wait_until(lambda: operator.json("reassign list")["partitions"] == [], 20, "the move ends")
+
+
 @pytest.mark.parametrize("line, message", [
     ("brokers decommission 9", "there is no broker 9; the brokers are 0, 1, 2"),
     ("brokers decommission 0 1 2", "no broker would remain"),

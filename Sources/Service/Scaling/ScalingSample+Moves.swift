@@ -11,7 +11,9 @@ extension ScalingSample {
                 let name = TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(clamping: index)))
                 let move = RunningMove(
                     name, replicas: partition.replicas, adding: partition.adding, removing: partition.removing)
-                let obstacle = MoveObstacle(of: move, leader: partition.leader, isr: partition.isr) { id in
+                let obstacle = MoveObstacle(
+                    of: move, leader: partition.leader, isr: partition.isr, demoted: self.demoted
+                ) { id in
                     up[id].map {
                         .init(
                             hasReplica: !partition.unreported.contains(id), hasOfflineDirectory: $0.hasOfflineDirectory)

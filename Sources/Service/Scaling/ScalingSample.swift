@@ -15,6 +15,8 @@ package struct ScalingSample: Sendable {
     package var decommissioned: Set<NodeID> = []
     /// `apus.balancer.pending.brokers`
     package var pending: Set<NodeID> = []
+    /// `apus.brokers.demoted`
+    package var demoted: Set<NodeID> = []
     /// The registered brokers.
     package var endpoints: [NodeID: BrokerEndpoint] = [:]
     package var fenced: Set<NodeID> = []
@@ -60,6 +62,7 @@ package struct ScalingSample: Sendable {
         sample.balancer = configs.isEmpty ? nil : balancer
         sample.decommissioned = decommissioned
         sample.pending = BrokerListConfig.brokers(in: defaults[BrokerListConfig.pending.rawValue])
+        sample.demoted = BrokerListConfig.brokers(in: defaults[BrokerListConfig.demoted.rawValue])
         sample.endpoints = Dictionary(cluster.brokers.map { ($0.node, $0) }, uniquingKeysWith: { first, _ in first })
         sample.fenced = cluster.fenced
         let visible = Set(topics.map(\.name))

@@ -69,14 +69,15 @@ struct ScalingTests {
     @Test(
         "A move that cannot end has an obstacle in place of an estimate",
         arguments: [
-            MoveObstacle.noLeader, .brokerDown(3), .offlineDirectory(3), .missingReplica(3),
+            MoveObstacle.noLeader, .brokerDown(3), .offlineDirectory(3), .missingReplica(3), .brokerDemoted(3),
         ])
     func obstacles(obstacle: MoveObstacle) {
         var sample = Self.moving(missing: 1000)
         if obstacle == .noLeader { sample.load.topics[0].partitions[0].leader = .none }
         sample.load.brokers[3].isUp = obstacle != .brokerDown(3)
         sample.load.brokers[3].hasOfflineDirectory = obstacle == .offlineDirectory(3)
-        sample.load.topics[0].partitions[0].unreported = [3]
+        sample.load.topics[0].partitions[0].unreported = obstacle == .brokerDemoted(3) ? [] : [3]
+        sample.demoted = [3]
         let sentence = "1 move(s), such as that of t-0, wait: \(obstacle)"
         let status = BalancerStatus(sample, earlier: sample)
         #expect(status.isHeldUp && status.obstacles == [sentence])

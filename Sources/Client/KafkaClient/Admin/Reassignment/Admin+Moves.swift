@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 import KafkaProtocol
 
 /// How a plan is executed.
@@ -110,10 +111,11 @@ extension Admin {
         let deadline = self.cluster.now + Self.metadataLagMax
         while true {
             let moves = try await self.runningMoves()
-            guard let plan else { return try await self.progress(ofAll: moves) }
+            let demoted = moves.isEmpty ? [] : try await self.demotedBrokers()
+            guard let plan else { return try await self.progress(ofAll: moves, demoted: demoted) }
             let disks = try await self.disks(of: moves.map { ($0.partition, $0.replicas) } + plan.placedReplicas)
             let states = try await self.partitionStates(of: plan.topics)
-            let progress = ReassignmentProgress(plan, moves: moves, states: states, disks: disks)
+            let progress = ReassignmentProgress(plan, moves: moves, states: states, disks: disks, demoted: demoted)
             // A broker that has not seen the end of a move yet lists the old replicas after the new ones.
             let mayLag = progress.rows.contains { $0.state == .different && $0.replicas.starts(with: $0.target) }
             guard mayLag, self.cluster.now < deadline else { return progress }
@@ -121,13 +123,22 @@ extension Admin {
         }
     }
 
-    private func progress(ofAll moves: [RunningMove]) async throws(ClientError) -> ReassignmentProgress {
+    /// Empty if the user may not describe the configs of the cluster, which the progress does not otherwise need.
+    private func demotedBrokers() async throws(ClientError) -> Set<NodeID> {
+        let name = BrokerListConfig.demoted.rawValue
+        let settings = try await self.outcomes(of: [.allBrokers], names: [name]).first?.value
+        return BrokerListConfig.brokers(in: settings?.first { $0.name == name }?.value)
+    }
+
+    private func progress(ofAll moves: [RunningMove], demoted: Set<NodeID>) async throws(ClientError)
+        -> ReassignmentProgress
+    {
         let disks = try await self.allDisks()
         let copied = Set(disks.values.flatMap(\.futureReplicas.keys)).subtracting(moves.map(\.partition))
         let topics = try await self.visibleTopics(among: Set(copied.map(\.topic) + moves.map(\.partition.topic)))
         let states = Dictionary(topics.flatMap(\.namedPartitions).map { ($0.name, $0.state) }) { $1 }
         return ReassignmentProgress(
-            moves.map { $0.examined(by: disks, state: states[$0.partition]) },
+            moves.map { $0.examined(by: disks, state: states[$0.partition], demoted: demoted) },
             betweenDirectories: states.filter { copied.contains($0.key) })
     }
 

@@ -3,12 +3,14 @@ package import ApusCore
 /// What keeps a running reassignment from ending, however long it is waited for.
 package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     case noLeader
-    /// The move needs this broker in the ISR. The same holds for the next two.
+    /// The move needs this broker in the ISR. The same holds for the next three.
     case brokerDown(NodeID)
     /// The broker does not report the replica, and one of its log directories has failed.
     case offlineDirectory(NodeID)
     /// The broker does not report the replica. This is also true for a moment after a move has begun.
     case missingReplica(NodeID)
+    /// The broker joins only an ISR that is too small, in which case it soon does.
+    case brokerDemoted(NodeID)
     /// An unclean election has put the awaited replica into the ISR. The move ends when another one joins it.
     case loneLeader
 
@@ -26,7 +28,9 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     /// The most lasting obstacle of a move; nil if it only has to copy records.
     ///
     /// - Parameter report: returns nil for a broker that is down.
-    package init?(of move: RunningMove, leader: NodeID, isr: [NodeID], report: (NodeID) -> Report?) {
+    package init?(
+        of move: RunningMove, leader: NodeID, isr: [NodeID], demoted: Set<NodeID> = [], report: (NodeID) -> Report?
+    ) {
         guard leader >= 0 else {
             self = .noLeader
             return
@@ -45,6 +49,8 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
             self = .offlineDirectory(broker)
         } else if let broker = lacking.first {
             self = .missingReplica(broker)
+        } else if let broker = awaited.first(where: demoted.contains) {
+            self = .brokerDemoted(broker)
         } else {
             return nil
         }
@@ -54,7 +60,7 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     package var mayBeBrief: Bool {
         switch self {
         case .noLeader, .brokerDown: false
-        case .offlineDirectory, .missingReplica, .loneLeader: true
+        case .offlineDirectory, .missingReplica, .brokerDemoted, .loneLeader: true
         }
     }
 
@@ -65,6 +71,8 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
         case .offlineDirectory(let broker):
             "broker \(broker) has an offline log directory and not the replica; replace the disk, or cancel the move"
         case .missingReplica(let broker): "broker \(broker) has not opened the replica; if this lasts, its log says why"
+        case .brokerDemoted(let broker):
+            "broker \(broker) is demoted; mend its disk or network and wait for it, or cancel the move"
         case .loneLeader:
             "no replica can join the new leader in the ISR; start a broker that has one, or repeat the move: "
                 + "'apus reassign execute --additional' with the target that 'apus reassign list' shows. Both delete "

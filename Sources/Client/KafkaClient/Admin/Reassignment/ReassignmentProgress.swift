@@ -46,14 +46,14 @@ package struct ReassignmentProgress: Hashable, Sendable {
     /// - Parameter moves: all running reassignments.
     package init(
         _ plan: ReassignmentPlan, moves: [RunningMove], states: [TopicPartition: DescribedPartition],
-        disks: [NodeID: BrokerDisks]
+        disks: [NodeID: BrokerDisks], demoted: Set<NodeID> = []
     ) {
         let running = Dictionary(moves.map { ($0.partition, $0) }, uniquingKeysWith: { $1 })
         self.rows = plan.entries.map { entry in
             let (partition, state) = (entry.partition, states[entry.partition])
             var row = Row(partition: partition, state: .moving, replicas: state?.replicas ?? [], target: entry.replicas)
             if let move = running[partition] {
-                (row.replicas, row.move) = (move.source, move.examined(by: disks, state: state))
+                (row.replicas, row.move) = (move.source, move.examined(by: disks, state: state, demoted: demoted))
             } else if state == nil {
                 row.state = .missing
             } else if !entry.directories.keys.contains(where: { disks[$0]?.futureReplicas[partition] != nil }) {

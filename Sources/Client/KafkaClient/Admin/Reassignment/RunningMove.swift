@@ -46,11 +46,13 @@ package struct RunningMove: Hashable, Sendable {
     /// The move with its progress and its obstacle.
     ///
     /// - Parameter disks: of all its brokers that run.
-    package func examined(by disks: [NodeID: BrokerDisks], state: DescribedPartition?) -> RunningMove {
+    package func examined(by disks: [NodeID: BrokerDisks], state: DescribedPartition?, demoted: Set<NodeID> = [])
+        -> RunningMove
+    {
         var move = self.measured(by: disks)
         // With other replicas, the move has ended or was replaced since it was listed.
         guard let state, state.replicas == self.replicas else { return move }
-        move.obstacle = MoveObstacle(of: self, leader: state.leader, isr: state.isr) { broker in
+        move.obstacle = MoveObstacle(of: self, leader: state.leader, isr: state.isr, demoted: demoted) { broker in
             disks[broker].map {
                 .init(hasReplica: $0.replicas[self.partition] != nil, hasOfflineDirectory: $0.hasOfflineDirectory)
             }

@@ -24,6 +24,7 @@ struct MoveVerdict {
         var sample = ScalingSample(load: ClusterLoad(self.image), configuration: BalancerConfiguration { configs[$0] })
         sample.load.measure(reports)
         sample.decommissioned = self.image.brokers(in: .decommissioned)
+        sample.demoted = self.image.brokers(in: .demoted)
         if let silent = self.cluster.running.first(where: {
             $0.shape.isBroker && sample.load.broker($0.id)?.isUp != true
         }) {
@@ -49,9 +50,12 @@ struct MoveVerdict {
 
     private func isRunning(_ broker: NodeID) -> Bool { self.cluster.node(broker).isRunning }
 
-    /// Whether only an operator can let a move end. An offline log directory does not hold up an added replica.
+    /// Whether only an operator or the end of a demotion can let a move end. An offline log directory does not hold up
+    /// an added replica.
     private func isHeldUp(_ state: PartitionState) -> Bool {
         guard state.hasLeader, state.awaitedReplicas.allSatisfy(self.isRunning) else { return true }
+        let needed = state.replicas.filter { !state.isr.contains($0) && !state.removingReplicas.contains($0) }
+        if !self.image.brokers(in: .demoted).isDisjoint(with: needed) { return true }
         let absent = state.replicas.filter { !self.isRunning($0) || $0 == self.offlineBroker }
         if state.leaderRecoveryState == .recovering, Set(absent + [state.leader]) == Set(state.replicas),
             state.awaitedReplicas.allSatisfy(state.isr.contains)
