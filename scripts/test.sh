@@ -51,8 +51,9 @@ skip() { # skip REASON
 # The tests print thousands of lines, with the logs of their nodes. A success needs only the last one.
 swift_tests() { # swift_tests OPTION...
     local output=$scratch/swift-$BASHPID
-    # Not `swift test`, of which only one can run at a time.
-    NO_COLOR=1 .build/debug/apusPackageTests.xctest --testing-library swift-testing "$@" >"$output" 2>&1 &&
+    # Not `swift test`, of which only one can run at a time. The tests have no time limits of their own.
+    NO_COLOR=1 timeout --foreground --verbose 30m \
+        .build/debug/apusPackageTests.xctest --testing-library swift-testing "$@" >"$output" 2>&1 &&
         grep -E 'Test run with [1-9][0-9]* tests' "$output" && return
     grep -vE '(◇|✔) (Test|Suite) ' "$output"
     return 1
