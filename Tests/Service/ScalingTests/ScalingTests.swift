@@ -87,6 +87,20 @@ struct ScalingTests {
         #expect(progress.timeLeft == nil && progress.problems == [sentence])
     }
 
+    @Test("A demoted broker holds up a move only if the ISR can do without it")
+    func demotedTarget() {
+        let move = RunningMove(
+            TopicPartition(topic: "t", partition: 0), replicas: [0, 2, 1], adding: [2], removing: [1])
+        func obstacle(isr: [NodeID], demoted: NodeID) -> MoveObstacle? {
+            MoveObstacle(of: move, leader: 0, isr: isr, demoted: [demoted]) { _ in
+                .init(hasReplica: true, hasOfflineDirectory: false)
+            }
+        }
+        #expect(obstacle(isr: [0, 1], demoted: 2) == .brokerDemoted(2))
+        #expect(obstacle(isr: [0], demoted: 2) == nil)
+        #expect(obstacle(isr: [0, 1], demoted: 1) == nil)
+    }
+
     @Test("A lower replication factor waits for the replicas that stay")
     func fewerReplicas() {
         let move = RunningMove(

@@ -1,6 +1,6 @@
 package import ApusCore
 
-/// What keeps a running reassignment from ending, however long it is waited for.
+/// What keeps a running reassignment from ending, however much it has copied.
 package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     case noLeader
     /// The move needs this broker in the ISR. The same holds for the next three.
@@ -9,7 +9,7 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     case offlineDirectory(NodeID)
     /// The broker does not report the replica. This is also true for a moment after a move has begun.
     case missingReplica(NodeID)
-    /// The broker joins only an ISR that is too small, in which case it soon does.
+    /// The broker does not join an ISR that has enough members.
     case brokerDemoted(NodeID)
     /// An unclean election has put the awaited replica into the ISR. The move ends when another one joins it.
     case loneLeader
@@ -49,7 +49,7 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
             self = .offlineDirectory(broker)
         } else if let broker = lacking.first {
             self = .missingReplica(broker)
-        } else if let broker = awaited.first(where: demoted.contains) {
+        } else if isr.count >= 2, let broker = awaited.first(where: demoted.contains) {
             self = .brokerDemoted(broker)
         } else {
             return nil
@@ -72,7 +72,7 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
             "broker \(broker) has an offline log directory and not the replica; replace the disk, or cancel the move"
         case .missingReplica(let broker): "broker \(broker) has not opened the replica; if this lasts, its log says why"
         case .brokerDemoted(let broker):
-            "broker \(broker) is demoted; mend its disk or network and wait for it, or cancel the move"
+            "broker \(broker) is demoted; mend its disk or network, then wait or restart it"
         case .loneLeader:
             "no replica can join the new leader in the ISR; start a broker that has one, or repeat the move: "
                 + "'apus reassign execute --additional' with the target that 'apus reassign list' shows. Both delete "

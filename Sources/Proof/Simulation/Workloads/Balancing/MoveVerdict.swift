@@ -54,15 +54,18 @@ struct MoveVerdict {
     /// an added replica.
     private func isHeldUp(_ state: PartitionState) -> Bool {
         guard state.hasLeader, state.awaitedReplicas.allSatisfy(self.isRunning) else { return true }
-        let needed = state.replicas.filter { !state.isr.contains($0) && !state.removingReplicas.contains($0) }
-        if !self.image.brokers(in: .demoted).isDisjoint(with: needed) { return true }
+        let shrinks = state.awaitedReplicas.count < state.removingReplicas.count
+        let needed = shrinks ? state.replicas.filter { !state.removingReplicas.contains($0) } : state.awaitedReplicas
+        if state.isr.count >= 2, !self.image.brokers(in: .demoted).subtracting(state.isr).isDisjoint(with: needed) {
+            return true
+        }
         let absent = state.replicas.filter { !self.isRunning($0) || $0 == self.offlineBroker }
         if state.leaderRecoveryState == .recovering, Set(absent + [state.leader]) == Set(state.replicas),
             state.awaitedReplicas.allSatisfy(state.isr.contains)
         {
             return true
         }
-        guard state.awaitedReplicas.count < state.removingReplicas.count else { return false }
+        guard shrinks else { return false }
         return absent.contains { !state.removingReplicas.contains($0) && !state.addingReplicas.contains($0) }
     }
 
