@@ -71,4 +71,15 @@ extension PartitionReplica {
         if self.isLeader { return .notLeaderOrFollower }
         return offset == self.log.endOffset ? .noError : .offsetOutOfRange
     }
+
+    /// Whether the log of a follower may diverge from the leader's although the leader has accepted its fetch.
+    ///
+    /// A leader forgets the epochs before its log start offset, and takes each of them to end there. The follower must
+    /// then restart its log, or its producer state would know batches that were never committed.
+    ///
+    /// - Parameter latestEpoch: the latest epoch in the leader-epoch cache of the log.
+    package func mayDivergeUnnoticed(leaderStartOffset: Offset, latestEpoch: LeaderEpoch?) -> Bool {
+        guard let latestEpoch, latestEpoch < self.leaderEpoch else { return false }
+        return self.log.endOffset == leaderStartOffset && self.highWatermark < leaderStartOffset
+    }
 }

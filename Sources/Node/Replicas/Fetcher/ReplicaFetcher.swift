@@ -275,6 +275,9 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             logStartOffset: data.logStartOffset)
         let progress = partition.append(fetched, time: time)
         guard let base = progress.restartOffset else { return self.appended(fetched, to: partition, progress) }
+        self.log.info(
+            "restarting log, because the leader has deleted all earlier records",
+            ["partition": LogValue(partition.topicPartition), "offset": LogValue(base)])
         // The restart waits for the disk. The partition is left out of the fetches meanwhile, as during a flush.
         self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
         self.performOffLoop {

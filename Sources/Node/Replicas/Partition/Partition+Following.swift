@@ -17,7 +17,7 @@ package struct FollowerProgress: Sendable {
     var cachedByteCount = 0
     /// `flush.messages` requires a flush before the next fetch acknowledges the records.
     var isFlushOwed = false
-    /// Nothing was appended, because the empty log starts within the first batch. It must restart at this offset first.
+    /// Nothing was appended, because the log must restart at this offset first.
     var restartOffset: Offset?
     /// The size of the batches that a truncation has removed.
     package var removedByteCount: Int64 = 0
@@ -60,12 +60,12 @@ extension Partition {
             var error = refusal
             if refusal == .noError {
                 do throws(LogError) {
+                    if let offset = try state.restartOffset(before: data) {
+                        var progress = state.progress
+                        progress.restartOffset = offset
+                        return progress
+                    }
                     if !data.records.isEmpty {
-                        if let base = try state.log.baseOfBatchAroundStart(data.records) {
-                            var progress = state.progress
-                            progress.restartOffset = base
-                            return progress
-                        }
                         mustFlush = try state.log.appendAsFollower(
                             data.records, leaderEpoch: data.leaderEpoch, now: time
                         ).rolled
@@ -143,6 +143,16 @@ extension Partition.State {
         FollowerProgress(
             log: self.bounds, latestEpoch: self.log.epochs.latest, highWatermark: self.replica.highWatermark,
             isFlushOwed: self.replica.dueFlush != nil)
+    }
+
+    /// Where the log must restart before it takes a response: at its end if the leader cannot vouch for its records, or
+    /// at the first batch if the log is empty and starts within that.
+    fileprivate func restartOffset(before data: FetchedRecords) throws(LogError) -> Offset? {
+        if self.replica.mayDivergeUnnoticed(leaderStartOffset: data.logStartOffset, latestEpoch: self.log.epochs.latest)
+        {
+            return data.logStartOffset
+        }
+        return data.records.isEmpty ? nil : try self.log.baseOfBatchAroundStart(data.records)
     }
 
     /// Returns no work if the truncation is refused or not needed.

@@ -140,4 +140,18 @@ import Testing
         _ = fixture.assign(leader: 1, isr: [1])
         #expect(fixture.replica.replicationAdmission(leaderEpoch: 2, at: 5) == .notLeaderOrFollower)
     }
+
+    @Test("Only uncommitted records of an earlier epoch that end at the leader's start may diverge unnoticed")
+    func unnoticedDivergence() {
+        var fixture = ReplicaFixture(logEnd: 5)
+        _ = fixture.assign(leader: 2, isr: [2])
+        func mayDiverge(start: Offset, epoch: LeaderEpoch?) -> Bool {
+            fixture.replica.mayDivergeUnnoticed(leaderStartOffset: start, latestEpoch: epoch)
+        }
+        #expect(mayDiverge(start: 5, epoch: 0))
+        #expect(!mayDiverge(start: 4, epoch: 0) && !mayDiverge(start: 5, epoch: 1) && !mayDiverge(start: 5, epoch: nil))
+        var effects = ReplicaEffects()
+        fixture.replica.replicated(endOffset: 5, leaderHighWatermark: 5, effects: &effects)
+        #expect(!mayDiverge(start: 5, epoch: 0))
+    }
 }

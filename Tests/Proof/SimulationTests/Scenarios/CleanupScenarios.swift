@@ -110,4 +110,25 @@ struct CleanupScenarios {
             #expect([1, 2, 3].map { s.replica(of: events, on: $0)?.logStartOffset } == [7, 7, 7])
         }
     }
+
+    @Test("A former leader forgets an uncommitted batch, also if the records in its place are already deleted")
+    func divergenceBeforeStart() throws {
+        try Scenario.run(.brokers(3)) { s in
+            let events = try s.topic("events", on: [1, 2, 3])
+            try s.write(to: events)
+            try s.inflict(.cut(1, 2), .cut(1, 3))
+            let batch = s.idempotentBatch()
+            _ = s.beginWrite(batch, to: events, at: 1)
+            try s.wait(until: "broker 1 has the batch") { s.replica(of: events, on: 1)?.logEndOffset == 2 }
+            try s.inflict(.kill(1))
+            try s.wait(forISR: [2, 3], of: events)
+            try s.write(to: events)
+            #expect(try s.deleteRecords(of: events, before: 2) == .noError)
+            try s.heal()
+            try s.wait(forISR: [1, 2, 3], of: events)
+            try s.elect(1, for: events)
+            #expect(try s.result(of: s.beginWrite(batch, to: events, at: s.leader(of: events))) == .noError)
+            #expect(s.replica(of: events, on: 1)?.logEndOffset == 3)
+        }
+    }
 }
