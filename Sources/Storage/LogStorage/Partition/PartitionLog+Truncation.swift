@@ -63,11 +63,14 @@ extension PartitionLog {
         precondition(offset >= 0)
         try self.changing { () throws(LogError) in
             try self.retireAllSegments()
+            // After a crash, the new log must not find the producers of the old one.
+            try LogError.storage { () throws(FileSystemError) in
+                if try self.producers.removeSnapshots(folder: self.folder, self.fileSystem, where: { _ in true }) {
+                    try self.fileSystem.synchronizeDirectory(self.folder)
+                }
+            }
             try self.beginSegment(at: offset, now: now)
             self.segments.removeFirst(self.segments.count - 1)
-            _ = try LogError.storage { () throws(FileSystemError) in
-                try self.producers.removeSnapshots(folder: self.folder, self.fileSystem) { _ in true }
-            }
             try LogError.storage { () throws(FileSystemError) in
                 try self.fileSystem.synchronizeDirectory(self.folder)
             }

@@ -250,6 +250,32 @@ struct ProducersInLogTests {
         #expect(try fixture.fileNames.contains { $0.hasSuffix(".snapshot") } == false)
     }
 
+    @Test("a restarted log has none of its earlier producers after a crash", arguments: CrashTests.Ending.allCases)
+    func crashedRestart(ending: CrashTests.Ending) throws {
+        for operations in 0... {
+            let fileSystem = SimulatedFileSystem()
+            var fixture = try LogFixture(fileSystem)
+            fixture.configuration.segmentBytes = 300
+            let log = try fixture.open()
+            for sequence in 0..<5 as Range<Int32> { _ = try self.append(self.batch(sequence), to: log) }
+            try log.flush()
+            fileSystem.crash(afterOperations: operations)
+            do {
+                try log.truncateFully(startingAt: 5)
+            } catch {
+                #expect(fileSystem.isCrashed)
+            }
+            let isCrashed = fileSystem.isCrashed
+            switch ending {
+            case .kill: fileSystem.restartAfterKill()
+            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: UInt64(operations))
+            }
+            let found = try LogFixture(fileSystem).open()
+            #expect(found.logStartOffset < 5 || found.producerStates.isEmpty, "operation \(operations)")
+            guard isCrashed else { break }
+        }
+    }
+
     @Test("completed transactions stay stable when records above the high watermark are truncated")
     func stableAfterTruncation() throws {
         let log = try LogFixture(SimulatedFileSystem()).open()
