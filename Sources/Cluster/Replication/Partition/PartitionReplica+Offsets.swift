@@ -72,14 +72,14 @@ extension PartitionReplica {
         return offset == self.log.endOffset ? .noError : .offsetOutOfRange
     }
 
-    /// Whether the log of a follower may diverge from the leader's although the leader has accepted its fetch.
+    /// Whether a follower's log may diverge from the leader's before `end`, up to which the leader has accepted it.
     ///
-    /// A leader forgets the epochs before its log start offset, and takes each of them to end there. The follower must
-    /// then restart its log, or its producer state would know batches that were never committed.
+    /// A leader forgets the epochs before its log start offset, and takes each of them to end there. Such a follower must
+    /// restart its log, or its producer state could have batches that were never committed.
     ///
-    /// - Parameter latestEpoch: the latest epoch in the leader-epoch cache of the log.
-    package func mayDivergeUnnoticed(leaderStartOffset: Offset, latestEpoch: LeaderEpoch?) -> Bool {
-        guard let latestEpoch, latestEpoch < self.leaderEpoch else { return false }
-        return self.log.endOffset == leaderStartOffset && self.highWatermark < leaderStartOffset
+    /// - Parameter epoch: that of the last record before `end`; nil if there is none.
+    package func mayDivergeUnnoticed(before end: Offset, epoch: LeaderEpoch?, leaderStartOffset: Offset) -> Bool {
+        guard let epoch, epoch < self.leaderEpoch else { return false }
+        return end == leaderStartOffset && self.highWatermark < end
     }
 }

@@ -111,8 +111,10 @@ struct CleanupScenarios {
         }
     }
 
-    @Test("A former leader forgets an uncommitted batch, also if the records in its place are already deleted")
-    func divergenceBeforeStart() throws {
+    @Test(
+        "A former leader forgets an uncommitted batch, also if the records in its place are already deleted",
+        arguments: [1, 2])
+    func divergenceBeforeStart(tail: Int) throws {
         try Scenario.run(.brokers(3)) { s in
             let events = try s.topic("events", on: [1, 2, 3])
             try s.write(to: events)
@@ -120,6 +122,7 @@ struct CleanupScenarios {
             let batch = s.idempotentBatch()
             _ = s.beginWrite(batch, to: events, at: 1)
             try s.wait(until: "broker 1 has the batch") { s.replica(of: events, on: 1)?.logEndOffset == 2 }
+            try s.append(tail - 1, to: events)
             try s.inflict(.kill(1))
             try s.wait(forISR: [2, 3], of: events)
             try s.write(to: events)
