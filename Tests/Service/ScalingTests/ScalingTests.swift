@@ -106,8 +106,9 @@ struct ScalingTests {
         let move = RunningMove(
             TopicPartition(topic: "t", partition: 0), replicas: [0, 1, 2], adding: [], removing: [2])
         let working = MoveObstacle.Report(hasReplica: true, hasOfflineDirectory: true)
-        #expect(MoveObstacle(of: move, leader: 0, isr: [0, 2]) { $0 == 1 ? nil : working } == .brokerDown(1))
-        #expect(MoveObstacle(of: move, leader: 0, isr: [0]) { $0 == 2 ? nil : working } == nil)
+        #expect(
+            MoveObstacle(of: move, leader: 0, isr: [0, 2], demoted: []) { $0 == 1 ? nil : working } == .brokerDown(1))
+        #expect(MoveObstacle(of: move, leader: 0, isr: [0], demoted: []) { $0 == 2 ? nil : working } == nil)
     }
 
     @Test("A move is stalled if its partition grows faster than the limit", arguments: [(Int64(1), false), (3, true)])

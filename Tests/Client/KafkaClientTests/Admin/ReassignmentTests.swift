@@ -111,7 +111,7 @@ struct ReassignmentTests {
         }
         let progress = ReassignmentProgress(
             ReassignmentPlan(entries), moves: moves, states: Self.states([[1], [1, 0], [0], [1], [1]]),
-            disks: [0: old, 1: new])
+            disks: [0: old, 1: new], demoted: [])
         #expect(progress.rows.map(\.state) == [.complete, .moving, .different, .moving, .complete, .missing])
         #expect(progress.bytes == (25, 100))
         #expect(progress.otherMoveCount == 1)
@@ -122,7 +122,7 @@ struct ReassignmentTests {
         let move = RunningMove(
             TopicPartition(topic: "t", partition: 0), replicas: [0, 3, 1, 2], adding: [2, 3], removing: [1, 2])
         func obstacle(down: NodeID) -> MoveObstacle? {
-            MoveObstacle(of: move, leader: 1, isr: [1]) {
+            MoveObstacle(of: move, leader: 1, isr: [1], demoted: []) {
                 $0 == down ? nil : .init(hasReplica: true, hasOfflineDirectory: false)
             }
         }
@@ -138,7 +138,7 @@ struct ReassignmentTests {
         holding.replicas[partition] = .init(directory: "/logs", bytes: 0)
         func obstacle(old: BrokerDisks?, replicas: [NodeID] = [3, 5]) -> MoveObstacle? {
             let state = DescribedPartition(leader: 3, leaderEpoch: 1, replicas: replicas, isr: [3])
-            return move.examined(by: [3: holding, 5: old].compactMapValues { $0 }, state: state).obstacle
+            return move.examined(by: [3: holding, 5: old].compactMapValues { $0 }, state: state, demoted: []).obstacle
         }
         #expect(obstacle(old: nil) == .loneLeader)
         #expect(obstacle(old: BrokerDisks()) == .loneLeader)

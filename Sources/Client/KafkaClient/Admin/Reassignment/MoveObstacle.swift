@@ -29,7 +29,7 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     ///
     /// - Parameter report: returns nil for a broker that is down.
     package init?(
-        of move: RunningMove, leader: NodeID, isr: [NodeID], demoted: Set<NodeID> = [], report: (NodeID) -> Report?
+        of move: RunningMove, leader: NodeID, isr: [NodeID], demoted: Set<NodeID>, report: (NodeID) -> Report?
     ) {
         guard leader >= 0 else {
             self = .noLeader

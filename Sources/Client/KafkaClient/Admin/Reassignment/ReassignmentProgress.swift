@@ -46,7 +46,7 @@ package struct ReassignmentProgress: Hashable, Sendable {
     /// - Parameter moves: all running reassignments.
     package init(
         _ plan: ReassignmentPlan, moves: [RunningMove], states: [TopicPartition: DescribedPartition],
-        disks: [NodeID: BrokerDisks], demoted: Set<NodeID> = []
+        disks: [NodeID: BrokerDisks], demoted: Set<NodeID>
     ) {
         let running = Dictionary(moves.map { ($0.partition, $0) }, uniquingKeysWith: { $1 })
         self.rows = plan.entries.map { entry in

@@ -46,7 +46,7 @@ package struct RunningMove: Hashable, Sendable {
     /// The move with its progress and its obstacle.
     ///
     /// - Parameter disks: of all its brokers that run.
-    package func examined(by disks: [NodeID: BrokerDisks], state: DescribedPartition?, demoted: Set<NodeID> = [])
+    package func examined(by disks: [NodeID: BrokerDisks], state: DescribedPartition?, demoted: Set<NodeID>)
         -> RunningMove
     {
         var move = self.measured(by: disks)
