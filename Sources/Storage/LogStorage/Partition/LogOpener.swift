@@ -78,6 +78,7 @@ struct LogOpener {
         self.producers = ProducerStates(table: ProducerStateTable(), snapshots: snapshots)
         try self.recover(damaged: damaged, areEpochsLost: stored == nil)
         let (startOffset, endOffset) = try self.settleBounds()
+        try self.restoreEpochs(in: startOffset..<endOffset)
         if let last = self.segments.last {
             try last.checkChangeable()
             try LogError.storage { () throws(FileSystemError) in try last.reopen() }

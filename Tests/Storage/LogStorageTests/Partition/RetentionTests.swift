@@ -34,6 +34,31 @@ struct RetentionTests {
         #expect(log.segmentBaseOffsets == [0, 2, 3])
     }
 
+    @Test("records have their epochs again if a crash undoes their deletion", arguments: 1...9 as ClosedRange<Int64>)
+    func undoneDeletion(start: Int64) throws {
+        let fixture = try self.fixture { $0.segmentBytes = 300 }
+        let log = try fixture.open()
+        for epoch: LeaderEpoch in [0, 0, 2, 2, 2, 3, 5, 5, 5] { try log.append(epoch: epoch) }
+        #expect(try log.rollIfAged(now: Timestamp(.max / 2)))
+        var epochs = log.epochs
+        #expect(try log.advanceLogStart(to: Offset(start)))
+        _ = epochs.truncate(before: 1)
+        #expect(try fixture.open(recoveryPoint: 9, logStartOffset: 1).epochs == epochs)
+    }
+
+    @Test("after an undone deletion, an epoch that began in a gap begins at the start of the gap")
+    func undoneDeletionInGap() throws {
+        let fixture = try self.fixture { $0.cleanupPolicy = [.compact, .delete] }
+        let log = try fixture.open()
+        for (offset, epoch): (Offset, LeaderEpoch) in [(0, 0), (15, 3)] {
+            let bytes = BatchMaker.bytes(BatchMaker.batch(count: 5), at: offset, epoch: epoch)
+            _ = try log.appendAsFollower(ByteSlice(bytes), now: fixture.now)
+        }
+        #expect(try log.rollIfAged(now: Timestamp(.max / 2)))
+        #expect(try log.advanceLogStart(to: 10))
+        #expect(try fixture.open(recoveryPoint: 20).epochs.entries.map(\.startOffset) == [0, 5])
+    }
+
     @Test("a segment is rolled when its index is full")
     func rollByIndex() throws {
         let log = try self.fixture {
