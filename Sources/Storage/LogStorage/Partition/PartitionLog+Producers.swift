@@ -42,15 +42,20 @@ extension PartitionLog {
         self.producers.expected.note(header, now: now)
     }
 
+    /// Deletes the snapshots with the chosen offsets. That survives a power loss when this returns.
+    func removeProducerSnapshots(where isChosen: (Offset) -> Bool) throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            if try self.producers.removeSnapshots(folder: self.folder, self.fileSystem, where: isChosen) {
+                try self.fileSystem.synchronizeDirectory(self.folder)
+            }
+        }
+    }
+
     /// Resets the producer state to the log end offset after a truncation. Deletes later snapshots durably, which
     /// blocks on the disk if there are any.
     func rebuildProducers(now: Timestamp) throws(LogError) {
         let end = self.logEndOffset
-        try LogError.storage { () throws(FileSystemError) in
-            if try self.producers.removeSnapshots(folder: self.folder, self.fileSystem, where: { $0 > end }) {
-                try self.fileSystem.synchronizeDirectory(self.folder)
-            }
-        }
+        try self.removeProducerSnapshots { $0 > end }
         try self.producers.rebuild(
             to: end, segments: self.segments,
             context: ProducerStates.ReplayContext(

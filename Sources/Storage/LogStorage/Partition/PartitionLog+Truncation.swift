@@ -64,11 +64,7 @@ extension PartitionLog {
         try self.changing { () throws(LogError) in
             try self.retireAllSegments()
             // After a crash, the new log must not find the producers of the old one.
-            try LogError.storage { () throws(FileSystemError) in
-                if try self.producers.removeSnapshots(folder: self.folder, self.fileSystem, where: { _ in true }) {
-                    try self.fileSystem.synchronizeDirectory(self.folder)
-                }
-            }
+            try self.removeProducerSnapshots { _ in true }
             try self.beginSegment(at: offset, now: now)
             self.segments.removeFirst(self.segments.count - 1)
             try LogError.storage { () throws(FileSystemError) in

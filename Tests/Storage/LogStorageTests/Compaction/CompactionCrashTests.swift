@@ -77,10 +77,7 @@ struct CompactionCrashTests {
                 #expect(fileSystem.isCrashed)
             }
             let isCrashed = fileSystem.isCrashed
-            switch ending {
-            case .kill: fileSystem.restartAfterKill()
-            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: UInt64(operations))
-            }
+            ending.restart(fileSystem, seed: UInt64(operations))
             let comment: Comment = "\(ending) after \(operations) operations"
             let fixture = try Self.fixture(fileSystem, after.0)
             let found = try fixture.open(recoveryPoint: recoveryPoint)

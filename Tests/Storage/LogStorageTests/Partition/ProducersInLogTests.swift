@@ -266,10 +266,7 @@ struct ProducersInLogTests {
                 #expect(fileSystem.isCrashed)
             }
             let isCrashed = fileSystem.isCrashed
-            switch ending {
-            case .kill: fileSystem.restartAfterKill()
-            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: UInt64(operations))
-            }
+            ending.restart(fileSystem, seed: UInt64(operations))
             let found = try LogFixture(fileSystem).open()
             #expect(found.logStartOffset < 5 || found.producerStates.isEmpty, "operation \(operations)")
             guard isCrashed else { break }

@@ -11,6 +11,14 @@ import Testing
 struct CrashTests {
     enum Ending: Hashable, CaseIterable, Sendable {
         case kill, powerLoss
+
+        /// - Parameter seed: chooses what a power loss keeps.
+        func restart(_ fileSystem: SimulatedFileSystem, seed: UInt64) {
+            switch self {
+            case .kill: fileSystem.restartAfterKill()
+            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: seed)
+            }
+        }
     }
 
     /// The state of a sequence when it was interrupted.
@@ -120,10 +128,7 @@ struct CrashTests {
                 #expect(fileSystem.isCrashed, "seed \(seed), operation \(operations): \(error)")
             }
             let isCrashed = fileSystem.isCrashed
-            switch ending {
-            case .kill: fileSystem.restartAfterKill()
-            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: seed &* 7919 &+ UInt64(operations))
-            }
+            ending.restart(fileSystem, seed: seed &* 7919 &+ UInt64(operations))
             try Self.check(fileSystem, record, ending, "\(ending), seed \(seed), operation \(operations)")
             guard isCrashed else { break }
             operations += scaled(3, thorough: 1)

@@ -68,10 +68,7 @@ struct ProducerCrashTests {
                 #expect(fileSystem.isCrashed, "seed \(seed), operation \(operations): \(error)")
             }
             isCrashed = fileSystem.isCrashed
-            switch ending {
-            case .kill: fileSystem.restartAfterKill()
-            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: seed &* 7919 &+ UInt64(operations))
-            }
+            ending.restart(fileSystem, seed: seed &* 7919 &+ UInt64(operations))
             let log = try Self.fixture(fileSystem).open(recoveryPoint: recoveryPoint)
             var expected = ProducerStateTable()
             var offset: Offset = 0

@@ -73,10 +73,7 @@ struct SetAsideTailTests {
                 #expect(fileSystem.isCrashed)
             }
             isCrashed = fileSystem.isCrashed
-            switch ending {
-            case .kill: fileSystem.restartAfterKill()
-            case .powerLoss: fileSystem.restartAfterPowerLoss(seed: UInt64(operations))
-            }
+            ending.restart(fileSystem, seed: UInt64(operations))
             let found = try Self.fixture(fileSystem).open()
             if found.logEndOffset > cut.offset { try Self.truncate(found, cut.target) }
             #expect(found.logEndOffset == cut.offset)
