@@ -103,4 +103,7 @@ package struct FetchPartitionAnswer: Equatable, Sendable {
         self.hasRedirection = hasRedirection
         self.isUpToDate = isUpToDate
     }
+
+    /// Otherwise the client ignores the offsets, so the next response must contain the partition too.
+    var hasUsableOffsets: Bool { self.error == .noError && !self.hasRedirection }
 }

@@ -22,6 +22,11 @@ struct FetchSession: Equatable, Sendable {
         var highWatermark: Offset = -1
         var logStartOffset: Offset = -1
         var isLive = true
+
+        mutating func told(_ answer: FetchPartitionAnswer) {
+            self.highWatermark = answer.hasUsableOffsets ? answer.highWatermark : -1
+            self.logStartOffset = answer.logStartOffset
+        }
     }
 
     private var slots: [Cached] = []
@@ -81,8 +86,7 @@ struct FetchSession: Equatable, Sendable {
     mutating func open(_ request: FetchPartitionRequest, told answer: FetchPartitionAnswer) {
         guard self.index[request.key] == nil else { return }
         let slot = self.insert(request)
-        self.slots[slot].highWatermark = answer.error == .noError ? answer.highWatermark : -1
-        self.slots[slot].logStartOffset = answer.logStartOffset
+        self.slots[slot].told(answer)
     }
 
     /// Appends the partitions that must be read to `partitions`, in their current order.
@@ -105,22 +109,14 @@ struct FetchSession: Equatable, Sendable {
     mutating func mustTell(_ answer: FetchPartitionAnswer) -> Bool {
         let slot = Int(answer.slot)
         guard slot >= 0, slot < self.slots.count, self.slots[slot].isLive else { return true }
-        var mustTell = answer.recordsSize > 0 || answer.hasRedirection
-        if self.slots[slot].highWatermark != answer.highWatermark {
-            mustTell = true
-            self.slots[slot].highWatermark = answer.highWatermark
-        }
-        if self.slots[slot].logStartOffset != answer.logStartOffset {
-            mustTell = true
-            self.slots[slot].logStartOffset = answer.logStartOffset
-        }
-        if answer.error != .noError {
-            mustTell = true
-            // The partition must be sent again when the error is gone.
-            self.slots[slot].highWatermark = -1
-        }
+        // A follower may stay out of the ISR until it has taken over the log start offset.
+        let lacksStart = self.isPrivileged && max(self.slots[slot].request.logStartOffset, 0) < answer.logStartOffset
+        let hasChanged =
+            self.slots[slot].highWatermark != answer.highWatermark
+            || self.slots[slot].logStartOffset != answer.logStartOffset
+        self.slots[slot].told(answer)
         if answer.recordsSize > 0 { self.order.moveToEnd(slot) }
-        return mustTell
+        return answer.recordsSize > 0 || !answer.hasUsableOffsets || hasChanged || lacksStart
     }
 
     // MARK: - Settled partitions

@@ -72,14 +72,15 @@ extension PartitionReplica {
         return offset == self.log.endOffset ? .noError : .offsetOutOfRange
     }
 
-    /// Whether a follower's log may diverge from the leader's before `end`, up to which the leader has accepted it.
+    /// Whether the log of a follower may diverge from the leader's although the leader has accepted its fetch.
     ///
     /// A leader forgets the epochs before its log start offset, and takes each of them to end there. Such a follower must
-    /// restart its log, or its producer state could have batches that were never committed.
+    /// restart its log, or its producer state could have batches that the leader never had. Its high watermark proves
+    /// nothing, because the election may have been unclean.
     ///
-    /// - Parameter epoch: that of the last record before `end`; nil if there is none.
-    package func mayDivergeUnnoticed(before end: Offset, epoch: LeaderEpoch?, leaderStartOffset: Offset) -> Bool {
-        guard let epoch, epoch < self.leaderEpoch else { return false }
-        return end == leaderStartOffset && self.highWatermark < end
+    /// - Parameter latestEpoch: the latest epoch in the leader-epoch cache of the log.
+    package func mayDivergeUnnoticed(leaderStartOffset: Offset, latestEpoch: LeaderEpoch?) -> Bool {
+        guard let latestEpoch, max(latestEpoch, self.replicatedEpoch) < self.leaderEpoch else { return false }
+        return self.log.endOffset == leaderStartOffset && self.log.startOffset < leaderStartOffset
     }
 }

@@ -30,6 +30,8 @@ package struct PartitionReplica: Equatable, Sendable {
     package internal(set) var leaderEpoch: LeaderEpoch = .unknown
     /// The latest partition epoch known to this replica; -1 initially.
     package internal(set) var partitionEpoch: PartitionEpoch = -1
+    /// The latest leader epoch in which this replica has processed a fetch response; -1 initially.
+    var replicatedEpoch: LeaderEpoch = .unknown
     /// The bounds of the log after the last input that contained them.
     package internal(set) var log: LogBounds
     /// All records below this offset are committed.
@@ -119,6 +121,7 @@ package struct PartitionReplica: Equatable, Sendable {
     ) {
         precondition(endOffset >= self.log.endOffset, "the log end offset decreased")
         precondition(!self.isLeader, "a leader must not replicate")
+        self.replicatedEpoch = self.leaderEpoch
         self.log.endOffset = endOffset
         self.fetchWaiters.advance(.logEnd, to: endOffset, into: &effects.wokenFetches)
         let highWatermark = self.log.clamped(max(leaderHighWatermark, self.highWatermark))

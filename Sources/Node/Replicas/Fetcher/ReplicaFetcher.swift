@@ -254,12 +254,10 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                     "partition": LogValue(partition.topicPartition), "epoch": LogValue(leaderEnd.leaderEpoch),
                     "end": LogValue(leaderEnd.endOffset),
                 ])
-            let (start, end) = (data.logStartOffset, partition.progress.log.endOffset)
+            let end = partition.progress.log.endOffset
             let election = self.services.uncleanElections[partition.id]
             self.performTruncation(partition, leaderEpoch: leaderEpoch) {
-                partition.truncate(
-                    divergingAt: leaderEnd, leaderStartOffset: start, endOffset: end, leaderEpoch: leaderEpoch,
-                    election: election)
+                partition.truncate(divergingAt: leaderEnd, endOffset: end, leaderEpoch: leaderEpoch, election: election)
             }
         case .queryLeaderOffsets(let leaderEpoch):
             self.queryOffsets(partition, leaderEpoch: leaderEpoch)

@@ -108,19 +108,12 @@ extension Partition {
     /// Does nothing if the log end offset is not `endOffset` any more, because another fetcher has changed the log since
     /// the decision. The next fetch detects the divergence again.
     func truncate(
-        divergingAt leaderEnd: EpochEndOffset, leaderStartOffset: Offset, endOffset: Offset, leaderEpoch: LeaderEpoch,
-        election: LeaderEpoch
+        divergingAt leaderEnd: EpochEndOffset, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch
     ) -> FollowerProgress {
         self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch, election: election) { state in
             let local = state.epochEnd(of: leaderEnd.leaderEpoch)
-            let truncation = FollowerFetchState.truncation(
+            return FollowerFetchState.truncation(
                 leaderEnd: leaderEnd, localEnd: local.flatMap { $0.endOffset >= 0 ? $0 : nil }, log: state.bounds)
-            // In a fetch session, an idle partition may get no further response.
-            guard case .truncate(let end) = truncation,
-                state.replica.mayDivergeUnnoticed(
-                    before: end, epoch: leaderEnd.leaderEpoch, leaderStartOffset: leaderStartOffset)
-            else { return truncation }
-            return .restart(at: end)
         }
     }
 
@@ -155,9 +148,9 @@ extension Partition.State {
     /// Where the log must restart before it takes a response: at its end if it may diverge unnoticed, or at the first
     /// batch if the log is empty and starts within that.
     fileprivate func restartOffset(before data: FetchedRecords) throws(LogError) -> Offset? {
-        let (end, epoch) = (self.log.logEndOffset, self.log.epochs.latest)
-        if self.replica.mayDivergeUnnoticed(before: end, epoch: epoch, leaderStartOffset: data.logStartOffset) {
-            return end
+        let start = data.logStartOffset
+        if self.replica.mayDivergeUnnoticed(leaderStartOffset: start, latestEpoch: self.log.epochs.latest) {
+            return start
         }
         return data.records.isEmpty ? nil : try self.log.baseOfBatchAroundStart(data.records)
     }

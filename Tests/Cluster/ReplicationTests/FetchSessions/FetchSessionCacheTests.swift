@@ -94,6 +94,21 @@ import Testing
         #expect(self.told(turn, [self.answer(0), self.answer(1), self.answer(2)]) == (isFollower ? [0, 1] : []))
     }
 
+    @Test("A follower is told its offsets again after a divergence, and the log start offset until it has it")
+    mutating func toldAgain() throws {
+        let (head, partitions) = (self.head(0, 0, follower: true), (0..<3).map { self.asked($0) })
+        #expect(self.cache.begin(head, partitions: partitions, forgotten: [], now: self.now) == .full)
+        let answers = [self.answer(0), self.answer(1), self.answer(2, start: 5)]
+        let id = self.cache.open(
+            head, partitions: partitions, answers: [self.answer(0, redirects: true)] + answers[1...], now: self.now)
+        let diverging = [self.answer(0), self.answer(1, redirects: true), self.answer(2, start: 5)]
+        #expect(self.told(try self.started(id, 1), diverging) == [0, 1, 2])
+        #expect(self.told(try self.started(id, 2), answers) == [1, 2])
+        var started = self.asked(2)
+        started.logStartOffset = 5
+        #expect(self.told(try self.started(id, 3, adding: [started]), answers) == [])
+    }
+
     @Test("What a client was told of a high watermark is listed")
     mutating func whatAClientWasToldOfAHighWatermarkIsListed() throws {
         func listed(_ turn: FetchSessionTurn) -> [Offset] {

@@ -141,17 +141,32 @@ import Testing
         #expect(fixture.replica.replicationAdmission(leaderEpoch: 2, at: 5) == .notLeaderOrFollower)
     }
 
-    @Test("Only uncommitted records of an earlier epoch that end at the leader's start may diverge unnoticed")
+    @Test("Only records that end at the leader's start, and that it has never accepted, may diverge unnoticed")
     func unnoticedDivergence() {
-        var fixture = ReplicaFixture(logEnd: 5)
+        var fixture = ReplicaFixture(logEnd: 5, highWatermark: 5)
         _ = fixture.assign(leader: 2, isr: [2])
         func mayDiverge(start: Offset, epoch: LeaderEpoch?) -> Bool {
-            fixture.replica.mayDivergeUnnoticed(before: 5, epoch: epoch, leaderStartOffset: start)
+            fixture.replica.mayDivergeUnnoticed(leaderStartOffset: start, latestEpoch: epoch)
         }
         #expect(mayDiverge(start: 5, epoch: 0))
         #expect(!mayDiverge(start: 4, epoch: 0) && !mayDiverge(start: 5, epoch: 1) && !mayDiverge(start: 5, epoch: nil))
         var effects = ReplicaEffects()
         fixture.replica.replicated(endOffset: 5, leaderHighWatermark: 5, effects: &effects)
         #expect(!mayDiverge(start: 5, epoch: 0))
+        _ = fixture.assign(leader: 3, isr: [3])
+        #expect(mayDiverge(start: 5, epoch: 0))
+        fixture.replica.logStartAdvanced(to: 5, effects: &effects)
+        #expect(!mayDiverge(start: 5, epoch: 0))
+    }
+
+    @Test("A follower whose log ends at the leader's start joins the ISR only when its log starts there too")
+    func joinsAtStart() {
+        var fixture = ReplicaFixture.leader(isr: [1, 2], logEnd: 5, highWatermark: 5)
+        var effects = ReplicaEffects()
+        fixture.replica.logStartAdvanced(to: 5, effects: &effects)
+        #expect(fixture.fetch(from: 3, at: 5, logStart: 4) == .read(upTo: 5))
+        #expect(fixture.take().proposal == nil)
+        fixture.fetch(from: 3, at: 5, logStart: 5)
+        #expect(fixture.take().proposal?.isr.map(\.id) == [1, 2, 3])
     }
 }

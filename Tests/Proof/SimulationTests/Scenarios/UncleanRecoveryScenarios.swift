@@ -58,6 +58,28 @@ struct UncleanRecoveryScenarios {
         }
     }
 
+    @Test("A former leader forgets a lost batch, also if the records in its place are already deleted")
+    func lostBeforeStart() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2, 3], Self.lossy)
+            try s.write(to: events)
+            try s.inflict(.kill(2), .kill(3))
+            let batch = s.idempotentBatch()
+            #expect(try s.result(of: s.beginWrite(batch, to: events, at: 1)) == .noError)
+            // The leader writes the checkpoint of its high watermark.
+            try s.pass(.seconds(1))
+            try self.failLeader(s)
+            try s.wait(forISR: [2, 3], of: events)
+            try s.write(to: events)
+            #expect(try s.deleteRecords(of: events, before: 2) == .noError)
+            try s.heal()
+            try s.wait(forISR: [1, 2, 3], of: events)
+            try s.elect(1, for: events)
+            #expect(try s.result(of: s.beginWrite(batch, to: events, at: s.leader(of: events))) == .noError)
+            #expect(s.replica(of: events, on: 1)?.logEndOffset == 3)
+        }
+    }
+
     @Test("A shorter log of a later epoch wins over the unacknowledged records of an earlier leader")
     func laterEpoch() throws {
         try Scenario.run(Self.shape) { s in
