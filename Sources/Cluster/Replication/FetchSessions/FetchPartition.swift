@@ -104,6 +104,6 @@ package struct FetchPartitionAnswer: Equatable, Sendable {
         self.isUpToDate = isUpToDate
     }
 
-    /// Otherwise the client ignores the offsets, so the next response must contain the partition too.
+    /// False if the client ignores the offsets. The next response must then contain the partition too.
     var hasUsableOffsets: Bool { self.error == .noError && !self.hasRedirection }
 }

@@ -63,7 +63,7 @@ extension PartitionReplica {
         let endOffset = leader.replicas[index].logEndOffset
         guard endOffset >= self.highWatermark, endOffset >= leader.epochStartOffset else { return }
         // A log that ends at the log start offset may diverge unnoticed. The follower reports that offset as its own
-        // start only after it has checked `mayDivergeUnnoticed`.
+        // start only after it has checked `mayDivergeUnnoticed`, or has deleted those records itself.
         guard endOffset > self.log.startOffset || endOffset <= max(leader.replicas[index].logStartOffset, 0) else {
             return
         }

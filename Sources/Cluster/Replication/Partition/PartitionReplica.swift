@@ -30,7 +30,7 @@ package struct PartitionReplica: Equatable, Sendable {
     package internal(set) var leaderEpoch: LeaderEpoch = .unknown
     /// The latest partition epoch known to this replica; -1 initially.
     package internal(set) var partitionEpoch: PartitionEpoch = -1
-    /// The latest leader epoch in which this replica has processed a fetch response; -1 initially.
+    /// The latest leader epoch in which this replica has taken offsets from the leader or the store; -1 initially.
     var replicatedEpoch: LeaderEpoch = .unknown
     /// The bounds of the log after the last input that contained them.
     package internal(set) var log: LogBounds

@@ -63,6 +63,13 @@ package struct LeaderEpochCache: Hashable, Sendable {
         return self.assign(epoch, at: endOffset)
     }
 
+    /// Adds the ascending epochs of earlier records. The known epochs replace those that contradict them.
+    mutating func prepend(_ earlier: [Entry]) {
+        let known = self.entries
+        self.entries = earlier
+        for entry in known { _ = self.assign(entry.epoch, at: entry.startOffset) }
+    }
+
     /// The largest epoch up to `epoch` with its end offset. The latest epoch ends at `logEndOffset`.
     ///
     /// An epoch before all known ones is returned unchanged, with the start of the first known one as its end.

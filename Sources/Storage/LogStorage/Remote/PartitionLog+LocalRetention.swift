@@ -87,11 +87,10 @@ extension PartitionLog {
         let earlier = manifest.epochCache.entries.filter { entry in
             entry.startOffset < first?.startOffset ?? self.logEndOffset && first.map { entry.epoch <= $0.epoch } ?? true
         }
-        let own = self.epochs.entries.drop { $0.epoch == earlier.last?.epoch }
-        guard !earlier.isEmpty, var epochs = LeaderEpochCache(earlier + own) else { return }
-        _ = epochs.truncate(before: self.logStartOffset)
+        guard !earlier.isEmpty else { return }
         try self.changing { () throws(LogError) in
-            self.epochs = epochs
+            self.epochs.prepend(earlier)
+            _ = self.epochs.truncate(before: self.logStartOffset)
             try self.writeEpochs()
         }
     }

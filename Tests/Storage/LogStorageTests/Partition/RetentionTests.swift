@@ -46,6 +46,22 @@ struct RetentionTests {
         #expect(try fixture.open(recoveryPoint: 9, logStartOffset: 1).epochs == epochs)
     }
 
+    @Test("after an undone deletion, no epoch seems to cover damaged records", arguments: [3, 16])
+    func undoneDeletionOfDamage(position: Int64) throws {
+        let fixture = try self.fixture { $0.indexIntervalBytes = 1 }
+        let log = try fixture.open()
+        try log.append(epoch: 0)
+        let second = log.size
+        for epoch: LeaderEpoch in [2, 3, 3, 5] { try log.append(epoch: epoch) }
+        #expect(try log.rollIfAged(now: Timestamp(.max / 2)))
+        try log.flush()
+        #expect(try log.advanceLogStart(to: 4))
+        let file = try fixture.fileSystem.open(fixture.folder + "/00000000000000000000.log", .readWrite)
+        // These bytes of a header are in the base offset and in the magic.
+        try file.write([0x7F], at: second + position)
+        #expect(try fixture.open(recoveryPoint: 5).epochs == log.epochs)
+    }
+
     @Test("after an undone deletion, an epoch that began in a gap begins at the start of the gap")
     func undoneDeletionInGap() throws {
         let fixture = try self.fixture { $0.cleanupPolicy = [.compact, .delete] }
