@@ -77,8 +77,8 @@ class Member(threading.Thread):
 class Group:
     """Two members that commit automatically. After a rebalance, they may read records again."""
 
-    def __init__(self, settings, protocol, topics):
-        self.name = f"app-{protocol}"
+    def __init__(self, settings, name, protocol, topics):
+        self.name = name
         self.topics = topics
         self.settings = settings | {"group.id": self.name, "group.protocol": protocol, "auto.commit.interval.ms": 500}
         # The values by their offset, in the order of their first arrival.
@@ -179,7 +179,11 @@ class Load:
         self.compacted = compacted
         self.writers = {
             topic: Writer(settings | PRODUCER, topic, len(PARTITIONS), PAUSE, key_of) for topic in [*plain, *compacted]}
-        self.groups = [Group(settings, protocol, plain) for protocol in ("classic", "consumer")]
+        # With 0.2.0, librdkafka can stop or crash if one consumer reads cloud topics and others; see CHANGELOG.md.
+        kinds = {"app": [topic for topic in plain if "-cloud" not in topic],
+                 "app-cloud": [topic for topic in plain if "-cloud" in topic]}
+        self.groups = [Group(settings, f"{prefix}-{protocol}", protocol, topics)
+                       for prefix, topics in kinds.items() if topics for protocol in ("classic", "consumer")]
         self.copier = Copier(settings, plain[0], copies)
 
     def await_progress(self):
@@ -222,7 +226,7 @@ class Load:
             log = stored(self.settings, topic)
             assert writer.without_own_repeats(values(log)) == writer.acknowledged, topic
             for group in self.groups:
-                assert group.seen[topic] == log, (group.name, topic)
+                assert topic not in group.topics or group.seen[topic] == log, (group.name, topic)
         source = values(stored(self.settings, self.copier.source))
         for target in self.copier.targets:
             self.check_copy(target, source)

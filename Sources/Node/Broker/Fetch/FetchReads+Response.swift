@@ -148,7 +148,8 @@ extension FetchReads {
             data.divergingEpoch.epoch = divergence.leaderEpoch
             data.divergingEpoch.endOffset = divergence.endOffset
         }
-        if reply.error == .notLeaderOrFollower || reply.error == .fencedLeaderEpoch {
+        // An epoch without a leader makes librdkafka read uninitialized memory.
+        if reply.error == .notLeaderOrFollower || reply.error == .fencedLeaderEpoch, reply.leader != .none {
             data.currentLeader.leaderId = reply.leader
             data.currentLeader.leaderEpoch = reply.leaderEpoch
         }

@@ -424,7 +424,7 @@ struct ProduceCall {
         outcome.logStartOffset = reply.error == .noError ? reply.logStartOffset : .unknown
         outcome.logAppendTimeMs = reply.logAppendTime.rawValue
         outcome.errorMessage = reply.errorMessage
-        if reply.error == .notLeaderOrFollower {
+        if reply.error == .notLeaderOrFollower, reply.leader != .none {
             outcome.currentLeader.leaderId = reply.leader
             outcome.currentLeader.leaderEpoch = reply.leaderEpoch
         }

@@ -294,4 +294,23 @@ struct FailoverScenarios {
             #expect((s.committedMetadata.partition(events)?.leader == 1) == isShared)
         }
     }
+
+    @Test("A refusal names a leader epoch only together with a leader")
+    func leaderHints() throws {
+        try Scenario.run(.brokers(3)) { s in
+            let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1"])
+            try s.elect(2, for: events)
+            try s.write(to: events)
+            let epoch = s.replica(of: events, on: 2)?.leaderEpoch
+            #expect(try s.leaderHints(of: events, at: 1).allSatisfy { $0?.leader == 2 && $0?.epoch == epoch })
+            try s.inflict(.cut(1, 2))
+            try s.append(to: events)
+            try s.wait(forISR: [2], of: events)
+            try s.inflict(.kill(2))
+            try s.wait(until: "broker 1 knows that there is no leader") {
+                s.replica(of: events, on: 1)?.leaderEpoch != epoch
+            }
+            #expect(try s.leaderHints(of: events, at: 1).allSatisfy { $0?.leader == -1 && $0?.epoch == .unknown })
+        }
+    }
 }

@@ -76,8 +76,31 @@ extension Scenario {
 
     /// Fetches from offset 0 at a broker that need not be the leader. The fetch may wait for ten seconds.
     package func beginRead(of partition: TopicPartition, at broker: NodeID) -> PendingRequest<ErrorCode> {
+        self.fetch(partition, at: broker, epoch: .unknown) { $0?.errorCode ?? .networkException }
+    }
+
+    /// The leader and the epoch that a broker names when it refuses a fetch of epoch 0, and then a write.
+    package func leaderHints(
+        of partition: TopicPartition, at broker: NodeID
+    ) throws(Violation) -> [(leader: NodeID, epoch: LeaderEpoch)?] {
+        let read = self.fetch(partition, at: broker, epoch: 0) {
+            $0.map { (leader: $0.currentLeader.leaderId, epoch: $0.currentLeader.leaderEpoch) }
+        }
+        let request = ProduceRequest(nil, padding: 0, to: partition, at: self.client.host.wallClock)
+        let write = self.send(request, newest: ProduceRequest.versionWithNames, to: broker) {
+            $0?.responses.first?.partitionResponses.first
+                .map { (leader: $0.currentLeader.leaderId, epoch: $0.currentLeader.leaderEpoch) }
+        }
+        return [try self.result(of: read), try self.result(of: write)]
+    }
+
+    private func fetch<Value>(
+        _ partition: TopicPartition, at broker: NodeID, epoch: LeaderEpoch,
+        _ read: @escaping (FetchResponse.PartitionData?) -> Value
+    ) -> PendingRequest<Value> {
         var entry = FetchRequest.FetchPartition()
         entry.partition = partition.partition
+        entry.currentLeaderEpoch = epoch
         entry.partitionMaxBytes = 1 << 20
         var topic = FetchRequest.FetchTopic()
         topic.topic = partition.topic
@@ -87,7 +110,7 @@ extension Scenario {
         request.minBytes = 1
         request.topics = [topic]
         return self.send(request, newest: ProduceRequest.versionWithNames, to: broker) {
-            $0?.responses.first?.partitions.first?.errorCode ?? .networkException
+            read($0?.responses.first?.partitions.first)
         }
     }
 
