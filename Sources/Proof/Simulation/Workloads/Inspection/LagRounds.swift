@@ -9,7 +9,8 @@ import KafkaProtocol
 /// A group that alert rules watch, and that leaves one of its two topics in each round. The records have odd timestamps.
 ///
 /// Transitions: catching up (until inspections see no lag and all findings have ended) -> moving (to one topic, or to none)
-/// -> lagging (until all rules fire) -> catching up -> done (after `windDown` and at least one round).
+/// -> lagging (until all rules fire) -> catching up -> done (after `windDown` and at least one round) -> catching up
+/// (if a rule fires again).
 final class LagRounds: @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
@@ -100,6 +101,11 @@ final class LagRounds: @unchecked Sendable {
             return nil
         }
         self.firingRules.insert(rule.name)
+        // A write that has timed out may be committed after the last round.
+        if self.stage == .done {
+            self.stage = .catchingUp
+            self.proceedLater()
+        }
         guard let round = self.rounds.last(where: { $0.began <= time }) ?? self.rounds.first else {
             return "no record was written"
         }
