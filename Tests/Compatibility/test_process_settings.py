@@ -76,7 +76,8 @@ def test_each_follower_has_its_configured_receive_buffer(apus, tmp_path):
     cluster.start()
     try:
         create_topic(AdminClient({"bootstrap.servers": cluster.plain}), NewTopic("followed", 1, replica_assignment=[[0, 1, 2]]))
-        wait_until(lambda: receive_buffers(f"dport = :{cluster.port + 200}") == set(sizes[1:]), 5, "both followers fetch")
+        # Other connections between the brokers have the default size.
+        wait_until(lambda: receive_buffers(f"dport = :{cluster.port + 200}") >= set(sizes[1:]), 5, "both followers fetch")
     finally:
         for node in range(3):
             cluster.kill(node)
