@@ -10,7 +10,7 @@ import KafkaProtocol
 ///
 /// Transitions: catching up (until inspections see no lag and all findings have ended) -> moving (to one topic, or to none)
 /// -> lagging (until all rules fire) -> catching up -> done (after `windDown` and at least one round) -> catching up
-/// (if a rule fires again).
+/// (if a write that had timed out is committed after all).
 final class LagRounds: @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
@@ -48,6 +48,8 @@ final class LagRounds: @unchecked Sendable {
     private var clean: (count: Int, epoch: LeaderEpoch?) = (0, nil)
     /// Since when that inspector knows that all unread records are new.
     private var witnessedAt: Instant?
+    /// The offsets that the group had committed at the last inspection that saw no lag.
+    private var cleanEnds: [Offset] = []
     private var isWinding = false
 
     private static let group = "moving"
@@ -101,11 +103,6 @@ final class LagRounds: @unchecked Sendable {
             return nil
         }
         self.firingRules.insert(rule.name)
-        // A write that has timed out may be committed after the last round.
-        if self.stage == .done {
-            self.stage = .catchingUp
-            self.proceedLater()
-        }
         guard let round = self.rounds.last(where: { $0.began <= time }) ?? self.rounds.first else {
             return "no record was written"
         }
@@ -148,15 +145,17 @@ final class LagRounds: @unchecked Sendable {
             self.addedRules.count == Self.rules.count && positions.map(\.committed) == self.ends
             && positions.allSatisfy { $0.unread?.records == 0 }
         self.clean.count = isClean ? self.clean.count + 1 : 0
+        if isClean { self.cleanEnds = self.ends }
         if self.clean.count >= Self.cleanInspections { self.witnessedAt = self.witnessedAt ?? self.context.world.now }
     }
 
     private func proceedLater() {
         self.context.world.schedule(after: .milliseconds(100), .client, label: "the moving group goes on") {
             [weak self] in
-            guard let self, self.stage != .done else { return }
+            guard let self else { return }
             self.proceedLater()
-            if self.making.left.isEmpty { self.proceed() }
+            if self.stage == .done, self.ends != self.cleanEnds { (self.stage, self.clean.count) = (.catchingUp, 0) }
+            if self.stage != .done, self.making.left.isEmpty { self.proceed() }
         }
     }
 
