@@ -167,13 +167,11 @@ def test_soft_and_permanent_deletion(registry):
         (f"GET {path}/versions?deleted=true", [1, 3]), (f"GET {path}/versions?offset=1&limit=-1", [3]),
         (f"DELETE {path}", [1, 3]), (f"DELETE {path}", 40404), (f"GET {path}/versions", 40401),
         (f"GET /subjects?subjectPrefix={subject}", []), (f"GET /subjects?subjectPrefix={subject}&deleted=true", [subject]),
-        (f"DELETE {path}/versions/1?permanent=true", 1))
-    # A broker answers reads by id from its copy, which follows the leader.
-    wait_until(lambda: registry.code("GET", f"/schemas/ids/{first}") == 40403, 5, "the first id is gone")
-    registry.check(
+        # A read by id may answer from a broker's old copy, unless another read has updated that.
+        (f"DELETE {path}/versions/1?permanent=true", 1), (f"GET {path}/versions?deleted=true", [3]),
+        (f"GET /schemas/ids/{first}", 40403),
         (f"PUT /config/{subject}", {"compatibility": "FULL"}, 200), (f"DELETE {path}?permanent=true", [3]),
-        (f"GET /config/{subject}", 40408), (f"DELETE {path}?permanent=true", 40401))
-    wait_until(lambda: registry.code("GET", f"/schemas/ids/{second}") == 40403, 5, "the second id is gone")
+        (f"GET /config/{subject}", 40408), (f"GET /schemas/ids/{second}", 40403), (f"DELETE {path}?permanent=true", 40401))
     assert registry.register(subject, two) > second
     assert registry.get(f"{path}/versions") == [1]
 
