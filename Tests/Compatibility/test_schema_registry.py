@@ -167,11 +167,12 @@ def test_soft_and_permanent_deletion(registry):
         (f"GET {path}/versions?deleted=true", [1, 3]), (f"GET {path}/versions?offset=1&limit=-1", [3]),
         (f"DELETE {path}", [1, 3]), (f"DELETE {path}", 40404), (f"GET {path}/versions", 40401),
         (f"GET /subjects?subjectPrefix={subject}", []), (f"GET /subjects?subjectPrefix={subject}&deleted=true", [subject]),
-        # A read by id may answer from a broker's old copy, unless another read has updated that.
+        # A read by id may answer from a broker's old copy. Asking for an unknown id updates that.
         (f"DELETE {path}/versions/1?permanent=true", 1), (f"GET {path}/versions?deleted=true", [3]),
-        (f"GET /schemas/ids/{first}", 40403),
+        ("GET /schemas/ids/999999", 40403), (f"GET /schemas/ids/{first}", 40403),
         (f"PUT /config/{subject}", {"compatibility": "FULL"}, 200), (f"DELETE {path}?permanent=true", [3]),
-        (f"GET /config/{subject}", 40408), (f"GET /schemas/ids/{second}", 40403), (f"DELETE {path}?permanent=true", 40401))
+        (f"GET /config/{subject}", 40408), ("GET /schemas/ids/999999", 40403), (f"GET /schemas/ids/{second}", 40403),
+        (f"DELETE {path}?permanent=true", 40401))
     assert registry.register(subject, two) > second
     assert registry.get(f"{path}/versions") == [1]
 
