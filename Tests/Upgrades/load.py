@@ -179,12 +179,17 @@ class Load:
         self.compacted = compacted
         self.writers = {
             topic: Writer(settings | PRODUCER, topic, len(PARTITIONS), PAUSE, key_of) for topic in [*plain, *compacted]}
+        self.plain = plain
+        self.groups = []
         # With 0.2.0, librdkafka can stop or crash if one consumer reads cloud topics and others; see CHANGELOG.md.
-        kinds = {"app": [topic for topic in plain if "-cloud" not in topic],
-                 "app-cloud": [topic for topic in plain if "-cloud" in topic]}
-        self.groups = [Group(settings, f"{prefix}-{protocol}", protocol, topics)
-                       for prefix, topics in kinds.items() if topics for protocol in ("classic", "consumer")]
+        self.add_groups("app", [topic for topic in plain if "-cloud" not in topic])
+        if cloud := [topic for topic in plain if "-cloud" in topic]:
+            self.add_groups("app-cloud", cloud)
         self.copier = Copier(settings, plain[0], copies)
+
+    def add_groups(self, prefix, topics):
+        """One group of each protocol, which reads `topics` from their start."""
+        self.groups += [Group(self.settings, f"{prefix}-{protocol}", protocol, topics) for protocol in ("classic", "consumer")]
 
     def await_progress(self):
         """Waits until new records have passed through every partition and every client."""

@@ -284,6 +284,7 @@ def test_clients_lose_nothing_and_the_new_features_work_afterwards(cluster):
             await_uploads(cluster)
 
         created = upgrade_all(cluster, load)
+        load.add_groups("app-all", load.plain)
         switch_on(cluster, load)
 
         if has_service(cluster):
