@@ -36,14 +36,11 @@ package struct CopyTicket: Sendable {
             let end = copy.epochs.commonEnd(with: log.epochs, upTo: min(copy.endOffset, log.logEndOffset))
             let isUsable =
                 start < end && copy.logStartOffset <= log.logStartOffset && copy.firstOffset <= log.localStartOffset
-            let context = ProducerStates.ReplayContext(
-                folder: log.folder, fileSystem: log.fileSystem, logStartOffset: log.logStartOffset, now: now,
-                expirationMilliseconds: log.configuration.producerIDExpirationMilliseconds)
             return CopyPiece(
                 original: self.original,
                 content: .comparison(
                     common: isUsable ? (start..<end, try log.byteCount(of: start..<end)) : nil,
-                    producers: try log.producers.load(self.original.firstOffset, context: context)))
+                    producers: try log.producers.load(self.original.firstOffset, context: log.replayContext(now: now))))
         case .read(let read):
             let found = try read?.perform()
             return CopyPiece(

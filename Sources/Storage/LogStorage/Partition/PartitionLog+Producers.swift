@@ -56,12 +56,37 @@ extension PartitionLog {
     func rebuildProducers(now: Timestamp) throws(LogError) {
         let end = self.logEndOffset
         try self.removeProducerSnapshots { $0 > end }
-        try self.producers.rebuild(
-            to: end, segments: self.segments,
-            context: ProducerStates.ReplayContext(
-                folder: self.folder, fileSystem: self.fileSystem, logStartOffset: self.logStartOffset, now: now,
-                expirationMilliseconds: self.configuration.producerIDExpirationMilliseconds))
+        try self.producers.rebuild(to: end, segments: self.segments, context: self.replayContext(now: now))
         // The rebuilt state does not know yet which transactions are stable.
         self.highWatermarkAdvanced(to: min(self.highWatermark, end))
+    }
+
+    /// Writes the producer state before the segments below `start` are deleted, because only a snapshot has it then. That
+    /// survives kill -9 when this returns, and the open transactions of a tiered log also a power loss.
+    ///
+    /// The records of those transactions stay in the store. If the log forgot them, they would be read as committed.
+    func keepProducers(from start: Offset, now: Timestamp) throws(LogError) {
+        let isTiered = self.configuration.storage == .tiered
+        // A segment has no snapshot if a crash came before its flush, or if many waited for one flush.
+        let sufficient = start...(isTiered ? start : self.active.baseOffset)
+        if !self.producers.snapshots.contains(where: sufficient.contains) {
+            do {
+                let context = self.replayContext(now: now)
+                self.producers.addDue(try self.producers.table(at: start, segments: self.segments, context: context))
+            } catch {
+                // Deleting its records is the remedy for a damaged segment.
+                guard error.code == .corruptBatch else { throw error }
+            }
+        }
+        try LogError.storage { () throws(FileSystemError) in
+            try self.producers.writeDue(
+                from: start, flushesTransactions: isTiered, folder: self.folder, self.fileSystem)
+        }
+    }
+
+    func replayContext(now: Timestamp) -> ProducerStates.ReplayContext {
+        ProducerStates.ReplayContext(
+            folder: self.folder, fileSystem: self.fileSystem, logStartOffset: self.logStartOffset, now: now,
+            expirationMilliseconds: self.configuration.producerIDExpirationMilliseconds)
     }
 }

@@ -72,10 +72,7 @@ extension PartitionLog {
             self.closedSegmentChanges += 1
             if count == self.segments.count { try self.roll(at: self.logEndOffset, now: now) }
             let start = self.segments[count].baseOffset
-            // Once the segments are gone, only a snapshot knows the producers that wrote nothing since.
-            try LogError.storage { () throws(FileSystemError) in
-                try self.producers.writeDue(from: start, folder: self.folder, self.fileSystem)
-            }
+            try self.keepProducers(from: start, now: now)
             if start > self.logStartOffset, self.configuration.storage == .local {
                 self.logStartOffset = start
                 self.producers.table.logStartAdvanced(to: start)

@@ -24,7 +24,7 @@ struct ProducerStates: Sendable {
     private static let snapshotBytesMax = 1024 * 1024 * 1024
 
     /// Each snapshot that waits for a flush may hold a table of its own in memory. Older ones than these are not
-    /// written: they would only save time.
+    /// written: their state can be read from the log.
     private static let dueMax = 4
 
     init(table: ProducerStateTable, snapshots: [Offset]) {
@@ -108,6 +108,12 @@ struct ProducerStates: Sendable {
         self.snapshots.removeAll { $0 == dropped }
     }
 
+    /// Like `snapshotDue` for an earlier state, which has no snapshot.
+    mutating func addDue(_ earlier: ProducerStateTable) {
+        self.snapshots = (self.snapshots + [earlier.endOffset]).sorted()
+        self.due = (self.due + [DueSnapshot(earlier)]).sorted { $0.offset < $1.offset }
+    }
+
     /// The snapshots to write with a flush, and their paths. Each is given out once.
     mutating func takeDue(folder: String) -> [(path: String, snapshot: DueSnapshot)] {
         self.taken.removeAll { $0.current == nil }
@@ -127,14 +133,16 @@ struct ProducerStates: Sendable {
     /// states.
     ///
     /// When it returns, they survive kill -9, and a power loss once a flush prepared later has been performed.
+    ///
+    /// - Parameter flushesTransactions: those with an open transaction survive a power loss at once, which blocks on the disk.
     mutating func writeDue(
-        from start: Offset, folder: String, _ fileSystem: FileSystemPort
+        from start: Offset, flushesTransactions: Bool, folder: String, _ fileSystem: FileSystemPort
     ) throws(FileSystemError) {
         for snapshot in self.taken + self.due where snapshot.offset >= start {
             guard let table = snapshot.callOff() else { continue }
             try fileSystem.replaceContents(
                 of: Self.path(snapshot.offset, folder: folder), with: ProducerSnapshotFile.encode(table).array,
-                durable: false)
+                durable: flushesTransactions && table.firstUndecidedOffset != nil)
             self.unsynchronized.append(snapshot.offset)
         }
         self.due.removeAll { $0.offset >= start }
@@ -179,6 +187,19 @@ struct ProducerStates: Sendable {
         }
         try self.table.replay(segments, to: offset)
         self.table.removeExpired(now: context.now, expirationMs: context.expirationMilliseconds)
+    }
+
+    /// The state at `offset`, from the latest valid snapshot and the batches after it. Changes no file.
+    func table(at offset: Offset, segments: [LogSegment], context: ReplayContext) throws(LogError) -> ProducerStateTable
+    {
+        var table = ProducerStateTable(endOffset: segments[0].baseOffset)
+        for snapshot in self.snapshots.reversed() where snapshot <= offset {
+            guard let loaded = try self.load(snapshot, context: context) else { continue }
+            table = loaded
+            break
+        }
+        try table.replay(segments, to: offset)
+        return table
     }
 
     /// Additional information for rebuilding the state.

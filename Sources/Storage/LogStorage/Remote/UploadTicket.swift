@@ -87,17 +87,7 @@ package struct UploadTicket: Sendable {
                 throw LogError(.corruptFile, error.description)
             }
         }
-        let context = ProducerStates.ReplayContext(
-            folder: log.folder, fileSystem: log.fileSystem, logStartOffset: log.logStartOffset, now: now,
-            expirationMilliseconds: log.configuration.producerIDExpirationMilliseconds)
-        var table = ProducerStateTable(endOffset: log.segments[0].baseOffset)
-        for snapshot in log.producers.snapshots.reversed() where snapshot <= start {
-            guard let loaded = try log.producers.load(snapshot, context: context) else { continue }
-            table = loaded
-            break
-        }
-        try table.replay(log.segments, to: start)
-        return table
+        return try log.producers.table(at: start, segments: log.segments, context: log.replayContext(now: now))
     }
 
     /// The offset up to which compaction has left gaps, in this log or in that of an earlier leader.
