@@ -17,6 +17,8 @@ let shortBuild: [SwiftSetting] = [
             "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
             "-Xfrontend", "-enable-single-module-llvm-emission", "-index-ignore-system-modules",
             "-Xfrontend", "-disable-llvm-verify",
+            // The compiler would record what it needs to skip unchanged files, which it cannot do here.
+            "-Xfrontend", "-disable-incremental-imports", "-Xfrontend", "-disable-incremental-llvm-codegen",
             // This pass only optimizes, and takes a twentieth of the compiler's time.
             "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination",
         ], .when(configuration: .debug)),
