@@ -1,4 +1,5 @@
 import ApusCore
+import FileSystem
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
@@ -29,6 +30,7 @@ struct DeletedProducersTests {
     func unwrittenSnapshot(count: Int, isKilled: Bool) throws {
         let tiered = try self.filled(count)
         if isKilled { try self.kill(tiered) }
+        try tiered.abort(9)
         try tiered.upload(to: 5)
         try tiered.dropSegments()
         #expect(tiered.log.localStartOffset == 5)
@@ -39,38 +41,83 @@ struct DeletedProducersTests {
         #expect(tiered.log.abortedTransactions(from: 0, to: 5) == [aborted])
     }
 
-    @Test("A transaction that begins in the store stays open after a power loss")
-    func powerLoss() throws {
-        for seed: UInt64 in 0..<50 {
-            let tiered = try self.filled(5)
-            try tiered.log.flush()
-            try tiered.put()
-            try tiered.upload(to: 5)
-            try tiered.dropSegments()
-            tiered.disk.restartAfterPowerLoss(seed: seed)
-            try tiered.reopen()
-            #expect(tiered.log.producerStates.firstUndecidedOffset == 1, "seed \(seed)")
+    @Test("A transaction stays open after a crash at any point of the deletion of its start", arguments: [false, true])
+    func interruptedDeletion(losesPower: Bool) throws {
+        for operations in 0... {
+            var isComplete = false
+            for seed: UInt64 in 0..<(losesPower ? 10 : 1) {
+                let tiered = try self.filled(5)
+                try tiered.log.flush()
+                for _ in 5..<12 { try tiered.put() }
+                try tiered.upload(to: 10)
+                tiered.disk.crash(afterOperations: operations)
+                isComplete = (try? tiered.dropSegments()) != nil
+                if losesPower { tiered.disk.restartAfterPowerLoss(seed: seed) } else { tiered.disk.restartAfterKill() }
+                try tiered.reopen()
+                #expect(tiered.log.producerStates.firstUndecidedOffset == 1, "after \(operations), seed \(seed)")
+            }
+            if isComplete { return }
         }
     }
 
-    @Test("A local log remembers the producer of deleted records through two crashes")
-    func localLog() throws {
-        let local = try self.filled(7) { $0.storage = .local }
-        try self.kill(local)
+    @Test("A transaction that has ended stays so if a power loss keeps only the snapshot of a deleted segment")
+    func outdatedSnapshot() throws {
+        let tiered = try self.filled(7)
+        try tiered.abort(9)
+        try tiered.log.flush()
+        let path = "/log/\(SegmentFileName.name(5, .producerSnapshot))"
+        let outdated = try #require(tiered.disk.content(of: path))
+        for _ in 8..<12 { try tiered.put() }
+        try tiered.upload(to: 10)
+        try tiered.dropSegments()
+        try tiered.disk.replaceContents(of: path, with: outdated)
+        try tiered.disk.replaceContents(of: "/log/\(SegmentFileName.name(10, .producerSnapshot))", with: [])
+        try self.kill(tiered)
+        #expect(tiered.log.producerStates.firstUndecidedOffset == nil)
+    }
+
+    @Test(
+        "A local log remembers the producer of deleted records, although no flush wrote the snapshot after them",
+        arguments: [(7, true), (32, false)])
+    func localLog(count: Int, isKilled: Bool) throws {
+        let local = try self.filled(count) { $0.storage = .local }
+        if isKilled { try self.kill(local) }
         try local.log.deleteSegments(1, now: TieredLog.now)
         try self.kill(local)
         #expect(local.log.producerStates[9]?.lastSequence == 0)
     }
 
-    @Test("A segment without a snapshot after it can be deleted although it is damaged")
-    func damagedSegment() throws {
-        let local = try self.filled(7) { $0.storage = .local }
-        try self.kill(local)
-        let path = "/log/\(SegmentFileName.name(0, .log))"
-        let size = try #require(local.disk.content(of: path)).count / 5
-        // The length of the third batch.
-        local.disk.corrupt(path, at: 2 * size + 8, flipping: 0x40)
-        try local.log.deleteSegments(1, now: TieredLog.now)
-        #expect(local.log.segmentBaseOffsets == [5])
+    @Test("Crashes between deletions and retrievals change no transaction and no sequence", arguments: 1...100)
+    func randomHistory(seed: UInt64) throws {
+        var random = SeededRandom(seed: seed)
+        let tiered = try TieredLog()
+        // It keeps all its segments.
+        let model = try TieredLog()
+        func state(of log: PartitionLog) -> [String] {
+            let aborted = log.abortedTransactions(from: tiered.log.localStartOffset, to: log.logEndOffset)
+            return aborted.map { "\($0.firstOffset)...\($0.lastOffset)" }
+                + log.producerStates.entries.map {
+                    "\($0) \($1.epoch) \($1.lastSequence) \($1.transactionFirstOffset ?? -1)"
+                }
+        }
+        for step in 0..<150 {
+            let producer = ProducerID(Int64.random(in: 1...4, using: &random))
+            let choice = Int.random(in: 0..<20, using: &random)
+            switch choice {
+            case 0..<5: for log in [tiered, model] { try log.put(producer: producer, isTransactional: true) }
+            case 5..<8: for log in [tiered, model] { try log.end(producer, isAbort: choice > 5) }
+            case 8..<15: for log in [tiered, model] { try log.put() }
+            case 15..<17 where tiered.manifest.endOffset < tiered.log.logEndOffset:
+                try tiered.upload()
+                try tiered.dropSegments()
+            case 17:
+                tiered.log.configuration.storage = .local
+                try tiered.retrieve(countMax: 2)
+                tiered.log.configuration.storage = .tiered
+            default:
+                try self.kill(tiered)
+                try #require(state(of: tiered.log) == state(of: model.log), "step \(step)")
+            }
+        }
     }
 }

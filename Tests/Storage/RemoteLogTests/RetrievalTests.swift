@@ -8,13 +8,14 @@ import Testing
 
 /// A log whose topic has become local takes its records back. A segment has five batches.
 struct RetrievalTests {
-    /// A log with 14 batches, of which those below 10 are only in the store. The batch at 2 aborts that at 1.
+    /// A log with 14 batches, of which those below 10 are only in the store. The batch at 7 aborts that at 1.
     private func local() throws -> TieredLog {
         let tiered = try TieredLog()
         try tiered.put()
         try tiered.put(producer: 9, isTransactional: true)
+        for _ in 2..<7 { try tiered.put() }
         try tiered.abort(9)
-        for _ in 3..<14 { try tiered.put() }
+        for _ in 8..<14 { try tiered.put() }
         try tiered.upload(to: 7)
         try tiered.upload(from: 5, to: 10)
         try tiered.log.noteStored(tiered.manifest, in: KafkaUUID(high: 1, low: 1))

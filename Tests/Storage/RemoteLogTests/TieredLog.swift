@@ -56,13 +56,15 @@ final class TieredLog {
         return try self.append(builder.finish(scratch: CompressionScratch()), epoch: epoch)
     }
 
-    func abort(_ producer: ProducerID) throws {
+    func abort(_ producer: ProducerID) throws { try self.end(producer, isAbort: true) }
+
+    func end(_ producer: ProducerID, isAbort: Bool) throws {
         var options = RecordBatchBuilder.Options()
         (options.producerID, options.producerEpoch, options.isTransactional, options.isControl) = (
             producer, 0, true, true
         )
         var builder = RecordBatchBuilder(options)
-        builder.append(control: .abort, value: ByteSlice([0, 0, 0, 0, 0, 0]), timestamp: Self.now)
+        builder.append(control: isAbort ? .abort : .commit, value: ByteSlice([0, 0, 0, 0, 0, 0]), timestamp: Self.now)
         _ = try self.append(builder.finish(scratch: CompressionScratch()), epoch: 0)
     }
 
@@ -92,15 +94,20 @@ final class TieredLog {
         return entry
     }
 
+    /// Flushes only if the log needs that.
     func dropSegments() throws {
         let count = self.log.droppableSegmentCount(
             manifest: self.manifest, now: Self.now, highWatermark: self.log.logEndOffset)
-        try self.log.deleteSegments(count, now: Self.now)
+        let deleted = try self.log.deleteSegments(count, now: Self.now)
+        guard deleted < count else { return }
+        try self.log.flush()
+        try self.log.deleteSegments(count - deleted, now: Self.now)
     }
 
-    /// Takes back all records that only the store has.
-    func retrieve() throws {
-        while let ticket = self.log.prepareRetrieval(from: self.manifest) {
+    /// Takes back the records that only the store has, from up to `countMax` objects.
+    func retrieve(countMax: Int = .max) throws {
+        for _ in 0..<countMax {
+            guard let ticket = self.log.prepareRetrieval(from: self.manifest) else { return }
             let retrieved = try ticket.perform(try #require(self.objects[ticket.key]))
             try #require(try self.log.prepend(retrieved, of: ticket))
             try self.log.flush()

@@ -162,7 +162,7 @@ package final class Housekeeping: Sendable {
         do {
             let result = try partition.retain(now: self.loop.now, time: self.loop.clock.wall)
             try result.removable?.perform()
-            if result.hasRolled { try self.services.storageWork.flushNow(partition) }
+            if result.needsFlush { try self.services.storageWork.flushNow(partition) }
             if result.deletedSegments > 0 {
                 self.services.log.info(
                     "deleted old log segments",

@@ -60,10 +60,10 @@ extension Partition {
         try self.changeBetweenTruncations { (state, effects) throws(LogError) in
             var result = RetentionResult()
             if mayRoll {
-                result.hasRolled = try state.log.rollIfAged(now: time)
-                if try state.log.rollIfPastLocalRetention(now: time) { result.hasRolled = true }
+                result.needsFlush = try state.log.rollIfAged(now: time)
+                if try state.log.rollIfPastLocalRetention(now: time) { result.needsFlush = true }
             }
-            result.deletedSegments = try state.dropSegments(time: time)
+            try state.dropSegments(time: time, result: &result)
             state.replica.logStartAdvanced(to: state.log.logStartOffset, effects: &effects)
             result.removable = state.log.takeRemovableFiles(now: now)
             return result
@@ -134,6 +134,6 @@ extension Partition {
 /// The result of applying retention to a log.
 package struct RetentionResult: Sendable {
     package var deletedSegments = 0
-    package var hasRolled = false
+    package var needsFlush = false
     package var removable: RemovableFiles?
 }

@@ -297,8 +297,8 @@ extension Partition.State {
         if try self.log.advanceLogStart(to: offset) { self.replica.logStartAdvanced(to: offset, effects: &effects) }
     }
 
-    /// Deletes the segments that the replica no longer needs, and returns their number.
-    mutating func dropSegments(time: Timestamp) throws(LogError) -> Int {
+    /// Deletes the segments that the replica no longer needs.
+    mutating func dropSegments(time: Timestamp, result: inout RetentionResult) throws(LogError) {
         let (log, highWatermark) = (self.log, self.replica.highWatermark)
         // The mark of a cache says that it was served.
         if let remote = self.remote, log.configuration.storage == .tiered || self.leads(in: remote.id.epoch),
@@ -309,13 +309,13 @@ extension Partition.State {
         try log.expireWithoutUpload(now: time, highWatermark: highWatermark)
         let leader = self.replica.leaderRole
         let outOfSync = leader?.replicas.map(\.id).filter { leader?.isr.contains($0) == false } ?? []
-        guard !self.skipping.needSegments(outOfSync: outOfSync, at: time) else { return 0 }
+        guard !self.skipping.needSegments(outOfSync: outOfSync, at: time) else { return }
         let count =
             log.configuration.storage == .local
             ? log.expiredSegmentCount(now: time, highWatermark: highWatermark)
             : log.droppableSegmentCount(manifest: self.remote, now: time, highWatermark: highWatermark)
-        try log.dropSegments(count, now: time)
-        return count
+        result.deletedSegments = try log.dropSegments(count, now: time)
+        if result.deletedSegments < count { result.needsFlush = true }
     }
 
     /// The lowest log start offset that no failure can undo: that of the live replicas, or of a cloud partition's manifest.

@@ -96,10 +96,11 @@ package final class LogCopy {
 
     /// Deletes the segments that the original has deleted, and flushes if that is due. Blocks on the disk.
     package func maintain(now: Timestamp) throws(LogError) {
-        try self.log.deleteSegments(self.log.segmentCountBelowStart(highWatermark: self.keptOffset), now: now)
+        let count = self.log.segmentCountBelowStart(highWatermark: self.keptOffset)
+        let needsFlush = try self.log.deleteSegments(count, now: now) < count
         try self.log.takeRemovableFiles(now: Instant(nanoseconds: 0))?.perform()
         if self.hasRolled { self.log.removeExpiredProducers(now: now) }
-        if self.hasRolled || self.unflushedByteCount >= Self.unflushedByteCountMax { try self.flush() }
+        if needsFlush || self.hasRolled || self.unflushedByteCount >= Self.unflushedByteCountMax { try self.flush() }
     }
 
     /// Blocks on the disk. The copy survives a power loss when this returns.

@@ -76,6 +76,11 @@ struct LogOpener {
         let snapshots = sizes.keys.compactMap { SegmentFileName.parse($0) }
             .filter { $0.kind == .producerSnapshot }.map(\.offset).sorted()
         self.producers = ProducerStates(table: ProducerStateTable(), snapshots: snapshots)
+        // The batches after such a snapshot are gone, so its open transactions would never end.
+        let firstOffset = self.segments.first?.baseOffset ?? 0
+        _ = try LogError.storage { () throws(FileSystemError) in
+            try self.producers.removeSnapshots(folder: self.folder, self.fileSystem) { $0 < firstOffset }
+        }
         try self.recover(damaged: damaged, areEpochsLost: stored == nil)
         let (startOffset, endOffset) = try self.settleBounds()
         try self.restoreEpochs(in: startOffset..<endOffset)

@@ -61,27 +61,33 @@ extension PartitionLog {
         self.highWatermarkAdvanced(to: min(self.highWatermark, end))
     }
 
-    /// Writes the producer state before the segments below `start` are deleted, because only a snapshot has it then. That
-    /// survives kill -9 when this returns, and the open transactions of a tiered log also a power loss.
+    /// Writes the producer state before the `count` oldest segments are deleted, because only a snapshot has it then. That
+    /// survives kill -9 when this returns.
     ///
-    /// The records of those transactions stay in the store. If the log forgot them, they would be read as committed.
-    func keepProducers(from start: Offset, now: Timestamp) throws(LogError) {
+    /// The records of a tiered log stay in the store, and would be read as committed if it forgot their open transaction.
+    /// So it keeps the segments before a snapshot with one until a flush has written that.
+    ///
+    /// - Returns: how many segments can be deleted now.
+    func keepProducers(ofOldest count: Int) throws(LogError) -> Int {
         let isTiered = self.configuration.storage == .tiered
+        // A crash can end the deletion after any segment.
+        let starts = self.segments[(isTiered ? 1 : count)...count].map(\.baseOffset)
         // A segment has no snapshot if a crash came before its flush, or if many waited for one flush.
-        let sufficient = start...(isTiered ? start : self.active.baseOffset)
-        if !self.producers.snapshots.contains(where: sufficient.contains) {
-            do {
-                let context = self.replayContext(now: now)
-                self.producers.addDue(try self.producers.table(at: start, segments: self.segments, context: context))
-            } catch {
-                // Deleting its records is the remedy for a damaged segment.
-                guard error.code == .corruptBatch else { throw error }
-            }
+        for start in Set(starts).subtracting(self.producers.snapshots).sorted() {
+            self.producers.addDue(self.rewoundProducers(to: start))
+            self.isFolderChanged = true
         }
+        let waiting = isTiered ? starts.firstIndex(where: self.producers.unwrittenTransactions.contains) : nil
+        let written = Set(starts[..<(waiting ?? starts.count)])
         try LogError.storage { () throws(FileSystemError) in
-            try self.producers.writeDue(
-                from: start, flushesTransactions: isTiered, folder: self.folder, self.fileSystem)
+            try self.producers.writeDue(at: written, folder: self.folder, self.fileSystem)
         }
+        return waiting ?? count
+    }
+
+    /// See `ProducerStateTable.rewound`.
+    func rewoundProducers(to offset: Offset) -> ProducerStateTable {
+        self.producers.table.rewound(to: offset, aborted: self.abortedTransactions(from: offset, to: offset))
     }
 
     func replayContext(now: Timestamp) -> ProducerStates.ReplayContext {

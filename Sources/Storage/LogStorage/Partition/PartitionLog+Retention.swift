@@ -61,18 +61,22 @@ extension PartitionLog {
     /// When it returns, the files are renamed so that the log ignores them when it is opened. A power loss may restore
     /// the segments, but the log start offset in the checkpoint prevents reading them. `takeRemovableFiles` returns the
     /// files to delete.
-    package func deleteSegments(_ count: Int, now: Timestamp) throws(LogError) {
+    ///
+    /// - Returns: the number of removed segments. A tiered log may need a flush before it can remove the others.
+    @discardableResult
+    package func deleteSegments(_ count: Int, now: Timestamp) throws(LogError) -> Int {
         precondition(count >= 0 && count <= self.segments.count)
-        guard count > 0 else { return }
+        guard count > 0 else { return 0 }
         // With a mark, the deleted records would seem to be in the store after a crash.
         if self.configuration.storage == .local {
             try self.leaveStore(start: self.endOffset(ofSegment: count - 1), keepsUnverified: true)
         }
-        try self.changing { () throws(LogError) in
-            self.closedSegmentChanges += 1
+        return try self.changing { () throws(LogError) in
             if count == self.segments.count { try self.roll(at: self.logEndOffset, now: now) }
+            let count = try self.keepProducers(ofOldest: count)
+            guard count > 0 else { return 0 }
+            self.closedSegmentChanges += 1
             let start = self.segments[count].baseOffset
-            try self.keepProducers(from: start, now: now)
             if start > self.logStartOffset, self.configuration.storage == .local {
                 self.logStartOffset = start
                 self.producers.table.logStartAdvanced(to: start)
@@ -86,6 +90,7 @@ extension PartitionLog {
             }
             self.deletions.append(PendingDeletion(slots: removed, due: nil))
             self.recoveryPoint = max(self.recoveryPoint, min(start, self.logEndOffset))
+            return count
         }
     }
 

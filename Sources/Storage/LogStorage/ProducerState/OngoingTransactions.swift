@@ -16,8 +16,11 @@ struct OngoingTransactions: Hashable, Sendable {
 
     init() {}
 
-    init(_ transactions: [Transaction]) {
-        self.open = Set(transactions)
+    init(of producers: [ProducerID: ProducerEntry]) {
+        self.open = Set(
+            producers.compactMap { id, entry in
+                entry.transactionFirstOffset.map { Transaction(producerID: id, firstOffset: $0) }
+            })
         self.queue = self.open.sorted { ($0.firstOffset, $0.producerID) < ($1.firstOffset, $1.producerID) }[...]
     }
 

@@ -25,13 +25,10 @@ package struct ProducerStateTable: Hashable, Sendable {
         _ entries: [(id: ProducerID, entry: ProducerEntry)], endOffset: Offset, now: Timestamp, expirationMs: Int64
     ) {
         self.endOffset = endOffset
-        var ongoing: [OngoingTransactions.Transaction] = []
         for (id, entry) in entries where !Self.isExpired(entry, now: now, expirationMs: expirationMs) {
             self.producers[id] = entry
-            guard let first = entry.transactionFirstOffset else { continue }
-            ongoing.append(.init(producerID: id, firstOffset: first))
         }
-        self.ongoing = OngoingTransactions(ongoing)
+        self.ongoing = OngoingTransactions(of: self.producers)
     }
 }
 
@@ -47,6 +44,31 @@ extension ProducerStateTable {
     /// All producers, sorted by id.
     package var entries: [(id: ProducerID, entry: ProducerEntry)] {
         self.producers.sorted { $0.key < $1.key }.map { (id: $0.key, entry: $0.value) }
+    }
+
+    /// What can be known of the state at an earlier offset without reading the log: the producers that have written nothing
+    /// since, and the transactions that were open there and are not committed. The later batches supply the rest.
+    ///
+    /// - Parameter aborted: the aborted transactions whose markers are at or after `offset`.
+    func rewound(to offset: Offset, aborted: [AbortedTransaction]) -> ProducerStateTable {
+        var earlier = ProducerStateTable(endOffset: offset)
+        for (id, entry) in self.producers {
+            let first = entry.transactionFirstOffset
+            if max(entry.batches.last?.lastOffset ?? .unknown, first ?? .unknown) < offset {
+                earlier.producers[id] = entry
+            } else if let first, first < offset {
+                earlier.producers[id] = ProducerEntry(epoch: .none, transactionFirstOffset: first)
+            }
+        }
+        for transaction in aborted where transaction.firstOffset < offset {
+            // Without a batch, the epoch may be that of the marker, which it would then refuse.
+            let known = earlier.producers[transaction.producerID].flatMap { $0.batches.isEmpty ? nil : $0 }
+            earlier.producers[transaction.producerID] = ProducerEntry(
+                epoch: known?.epoch ?? .none, batch: known?.batches.last,
+                transactionFirstOffset: transaction.firstOffset)
+        }
+        earlier.ongoing = OngoingTransactions(of: earlier.producers)
+        return earlier
     }
 
     /// The latest epoch of each producer, and the last offset of its latest batch if there is one in this epoch.

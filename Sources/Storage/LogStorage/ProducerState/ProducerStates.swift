@@ -110,8 +110,18 @@ struct ProducerStates: Sendable {
 
     /// Like `snapshotDue` for an earlier state, which has no snapshot.
     mutating func addDue(_ earlier: ProducerStateTable) {
-        self.snapshots = (self.snapshots + [earlier.endOffset]).sorted()
-        self.due = (self.due + [DueSnapshot(earlier)]).sorted { $0.offset < $1.offset }
+        self.noteSnapshot(at: earlier.endOffset)
+        self.due.insert(DueSnapshot(earlier), at: self.due.partitioningIndex { $0.offset > earlier.endOffset })
+    }
+
+    /// Lists a snapshot before the latest one.
+    mutating func noteSnapshot(at offset: Offset) {
+        self.snapshots.insert(offset, at: self.snapshots.partitioningIndex { $0 > offset })
+    }
+
+    /// The offsets of the snapshots that have an open transaction, and that no flush has written yet.
+    var unwrittenTransactions: Set<Offset> {
+        Set((self.taken + self.due).filter { $0.current?.firstUndecidedOffset != nil }.map(\.offset))
     }
 
     /// The snapshots to write with a flush, and their paths. Each is given out once.
@@ -129,23 +139,20 @@ struct ProducerStates: Sendable {
         self.taken = []
     }
 
-    /// Writes the snapshots from `start` on that are on their way, before the part of the log goes that holds the same
-    /// states.
+    /// Writes the snapshots at `offsets` that are on their way, before the part of the log goes that holds the same states.
     ///
     /// When it returns, they survive kill -9, and a power loss once a flush prepared later has been performed.
-    ///
-    /// - Parameter flushesTransactions: those with an open transaction survive a power loss at once, which blocks on the disk.
     mutating func writeDue(
-        from start: Offset, flushesTransactions: Bool, folder: String, _ fileSystem: FileSystemPort
+        at offsets: Set<Offset>, folder: String, _ fileSystem: FileSystemPort
     ) throws(FileSystemError) {
-        for snapshot in self.taken + self.due where snapshot.offset >= start {
+        for snapshot in self.taken + self.due where offsets.contains(snapshot.offset) {
             guard let table = snapshot.callOff() else { continue }
             try fileSystem.replaceContents(
                 of: Self.path(snapshot.offset, folder: folder), with: ProducerSnapshotFile.encode(table).array,
-                durable: flushesTransactions && table.firstUndecidedOffset != nil)
+                durable: false)
             self.unsynchronized.append(snapshot.offset)
         }
-        self.due.removeAll { $0.offset >= start }
+        self.due.removeAll { offsets.contains($0.offset) }
     }
 
     /// The paths of the snapshots that were written without waiting since the last call.
@@ -189,19 +196,6 @@ struct ProducerStates: Sendable {
         self.table.removeExpired(now: context.now, expirationMs: context.expirationMilliseconds)
     }
 
-    /// The state at `offset`, from the latest valid snapshot and the batches after it. Changes no file.
-    func table(at offset: Offset, segments: [LogSegment], context: ReplayContext) throws(LogError) -> ProducerStateTable
-    {
-        var table = ProducerStateTable(endOffset: segments[0].baseOffset)
-        for snapshot in self.snapshots.reversed() where snapshot <= offset {
-            guard let loaded = try self.load(snapshot, context: context) else { continue }
-            table = loaded
-            break
-        }
-        try table.replay(segments, to: offset)
-        return table
-    }
-
     /// Additional information for rebuilding the state.
     struct ReplayContext {
         var folder: String
@@ -216,6 +210,12 @@ struct ProducerStates: Sendable {
         for snapshot in self.taken + self.due where snapshot.offset == offset {
             if let table = snapshot.current { return table }
         }
+        // A read may return wrong data from a correct file, and the first snapshot of a log cannot be rebuilt.
+        if let table = try self.read(offset, context: context) { return table }
+        return try self.read(offset, context: context)
+    }
+
+    private func read(_ offset: Offset, context: ReplayContext) throws(LogError) -> ProducerStateTable? {
         let bytes = try LogError.storage { () throws(FileSystemError) in
             try context.fileSystem.contents(
                 of: Self.path(offset, folder: context.folder), maxBytes: Self.snapshotBytesMax)

@@ -52,14 +52,15 @@ extension PartitionLog {
     }
 
     /// Like `deleteSegments`. A tiered log first notes in its mark which of them are past the local retention.
-    package func dropSegments(_ count: Int, now: Timestamp) throws(LogError) {
+    @discardableResult
+    package func dropSegments(_ count: Int, now: Timestamp) throws(LogError) -> Int {
         let isTiered = count > 0 && self.configuration.storage == .tiered
         let expired = isTiered ? min(count, self.segmentCountPastLocalRetention(now: now)) : 0
         if expired > 0 {
             let end = self.segments[expired].baseOffset
             try self.changeStoreMark { $0.expiredEnd = end }
         }
-        try self.deleteSegments(count, now: now)
+        return try self.deleteSegments(count, now: now)
     }
 
     /// Without uploads, a log expires like a local one as soon as the store has nothing older. Advances the log start offset

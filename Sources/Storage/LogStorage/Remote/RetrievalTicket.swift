@@ -25,6 +25,12 @@ package struct RetrievalTicket: Sendable {
     fileprivate let configuration: LogConfiguration
     fileprivate let cache: OpenFileCache
     fileprivate let truncations: Int
+    /// The producer state at `endOffset`.
+    fileprivate let producers: ProducerStateTable
+
+    fileprivate var snapshotPath: String { ProducerStates.path(self.entry.baseOffset, folder: self.folder) }
+    /// An opening of the log removes files with this suffix.
+    fileprivate var temporarySnapshotPath: String { self.snapshotPath + ".tmp" }
 
     /// Retrievals leave a twentieth of a disk free, but at most this much.
     private static let reserveBytesMax: Int64 = 4 << 30
@@ -48,11 +54,29 @@ package struct RetrievalTicket: Sendable {
             configuration: self.configuration, cache: self.cache, sparesCache: true)
         do throws(LogError) {
             let gaps = try self.copy(batches, to: &writer)
-            for transaction in aborted where transaction.lastOffset < self.endOffset { try writer.add(transaction) }
+            let ended = aborted.filter { $0.lastOffset < self.endOffset }
+            for transaction in ended { try writer.add(transaction) }
+            try self.writeSnapshot(self.producers.rewound(to: self.entry.baseOffset, aborted: ended))
             return Retrieved(segment: try writer.finish(endOffset: self.endOffset), gaps: gaps)
         } catch {
             try writer.removeFiles()
+            try self.removeSnapshot()
             throw error
+        }
+    }
+
+    /// Without it, a recovery or a copy of the segment would not know the transactions that begin in the store.
+    private func writeSnapshot(_ producers: ProducerStateTable) throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            let file = try self.cache.fileSystem.open(self.temporarySnapshotPath, .createOrTruncate)
+            try file.write(ProducerSnapshotFile.encode(producers).array, at: 0)
+            try file.synchronize()
+        }
+    }
+
+    private func removeSnapshot() throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            try self.cache.fileSystem.removeIfPresent(self.temporarySnapshotPath)
         }
     }
 
@@ -64,6 +88,7 @@ package struct RetrievalTicket: Sendable {
                 try self.cache.fileSystem.removeIfPresent(slot.path)
             }
         }
+        try self.removeSnapshot()
     }
 
     private func contents(of object: ByteSlice) throws(LogError) -> (ByteSlice, [AbortedTransaction]) {
@@ -106,7 +131,7 @@ extension PartitionLog {
         return RetrievalTicket(
             key: entry.key(of: manifest.partition), remainingBytes: entries.reduce(0) { $0 + Int64($1.batchBytes) },
             entry: entry, endOffset: end, folder: self.folder, configuration: self.configuration, cache: self.cache,
-            truncations: self.truncations)
+            truncations: self.truncations, producers: self.rewoundProducers(to: end))
     }
 
     /// Whether the log still lacks the records of a ticket, and is in the same directory.
@@ -127,6 +152,10 @@ extension PartitionLog {
         try self.noteCompactedGaps(upTo: retrieved.gaps.end)
         try self.forgetRemovedRanges()
         try self.changing { () throws(LogError) in
+            try LogError.storage { () throws(FileSystemError) in
+                try self.fileSystem.rename(ticket.temporarySnapshotPath, to: ticket.snapshotPath)
+            }
+            self.producers.noteSnapshot(at: retrieved.segment.baseOffset)
             try self.rename(
                 retrieved.segment.files, from: SegmentFileName.cleanedSuffix, to: SegmentFileName.swapSuffix)
             try self.rename(retrieved.segment.files, from: SegmentFileName.swapSuffix, to: "")

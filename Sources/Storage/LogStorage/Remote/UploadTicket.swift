@@ -87,7 +87,15 @@ package struct UploadTicket: Sendable {
                 throw LogError(.corruptFile, error.description)
             }
         }
-        return try log.producers.table(at: start, segments: log.segments, context: log.replayContext(now: now))
+        let context = log.replayContext(now: now)
+        var table = ProducerStateTable(endOffset: log.segments[0].baseOffset)
+        for snapshot in log.producers.snapshots.reversed() where snapshot <= start {
+            guard let loaded = try log.producers.load(snapshot, context: context) else { continue }
+            table = loaded
+            break
+        }
+        try table.replay(log.segments, to: start)
+        return table
     }
 
     /// The offset up to which compaction has left gaps, in this log or in that of an earlier leader.
