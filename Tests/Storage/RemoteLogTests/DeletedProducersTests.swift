@@ -21,6 +21,7 @@ struct DeletedProducersTests {
     private func kill(_ tiered: TieredLog) throws {
         tiered.disk.restartAfterKill()
         try tiered.reopen()
+        tiered.log.highWatermarkAdvanced(to: tiered.log.logEndOffset)
     }
 
     /// The first snapshot is lost with the process, or gives way to later ones that wait for the same flush.
@@ -87,6 +88,64 @@ struct DeletedProducersTests {
         #expect(local.log.producerStates[9]?.lastSequence == 0)
     }
 
+    @Test("A transaction goes on where a truncation has left it, although its start was deleted without a snapshot")
+    func truncatedTransaction() throws {
+        let tiered = try self.filled(6)
+        try tiered.put(producer: 9, isTransactional: true)
+        try tiered.abort(9)
+        try self.kill(tiered)
+        try tiered.upload(to: 5)
+        try tiered.dropSegments()
+        try tiered.truncate(.end(6))
+        let table = tiered.log.producerStates
+        #expect(table.hasTransaction(of: 9, epoch: 0) && table[9]?.lastSequence == 0)
+        #expect(table.hasLateTransaction(now: TieredLog.now + 600_000, transactionTimeoutMaxMs: 0))
+    }
+
+    @Test("A marker that has raised the epoch can be written again after a truncation")
+    func truncatedMarker() throws {
+        let tiered = try self.filled(6)
+        try tiered.end(9, isAbort: true, raisesEpoch: true)
+        try self.kill(tiered)
+        try tiered.upload(to: 5)
+        try tiered.dropSegments()
+        try tiered.truncate(.end(6))
+        let entry = try #require(tiered.log.producerStates[9])
+        #expect(entry.epoch < 1 && entry.transactionFirstOffset == 1)
+    }
+
+    @Test("A segment without a snapshot after it stays while the commit of its transaction is not replicated")
+    func unreplicatedCommit() throws {
+        let tiered = try self.filled(6)
+        try tiered.end(9, isAbort: false)
+        tiered.disk.restartAfterKill()
+        try tiered.reopen()
+        try tiered.upload(to: 5)
+        var starts: [Offset] = []
+        for highWatermark: Offset in [6, 7] {
+            tiered.log.highWatermarkAdvanced(to: highWatermark)
+            try tiered.dropSegments()
+            starts.append(tiered.log.localStartOffset)
+        }
+        #expect(starts == [0, 5])
+    }
+
+    @Test("A later snapshot replaces a first one that is lost, and an empty one is not trusted")
+    func lostSnapshots() throws {
+        let tiered = try self.filled(17)
+        try tiered.log.flush()
+        try tiered.upload(to: 5)
+        try tiered.dropSegments()
+        for offset: Offset in [5, 15] {
+            try tiered.disk.replaceContents(of: "/log/\(SegmentFileName.name(offset, .producerSnapshot))", with: [])
+        }
+        try self.kill(tiered)
+        try tiered.upload(to: 15)
+        try tiered.dropSegments()
+        try self.kill(tiered)
+        #expect(tiered.log.localStartOffset == 15 && tiered.log.producerStates.firstUndecidedOffset == 1)
+    }
+
     @Test("Crashes between deletions and retrievals change no transaction and no sequence", arguments: 1...100)
     func randomHistory(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
@@ -105,7 +164,8 @@ struct DeletedProducersTests {
             let choice = Int.random(in: 0..<20, using: &random)
             switch choice {
             case 0..<5: for log in [tiered, model] { try log.put(producer: producer, isTransactional: true) }
-            case 5..<8: for log in [tiered, model] { try log.end(producer, isAbort: choice > 5) }
+            case 5..<8:
+                for log in [tiered, model] { try log.end(producer, isAbort: choice > 5, raisesEpoch: seed % 2 == 0) }
             case 8..<15: for log in [tiered, model] { try log.put() }
             case 15..<17 where tiered.manifest.endOffset < tiered.log.logEndOffset:
                 try tiered.upload()

@@ -46,7 +46,9 @@ final class TieredLog {
         var options = RecordBatchBuilder.Options()
         if producer != .none {
             let last = self.log.producerStates[producer]?.lastSequence ?? .none
-            (options.producerID, options.producerEpoch, options.isTransactional) = (producer, 0, isTransactional)
+            (options.producerID, options.producerEpoch, options.isTransactional) = (
+                producer, self.epoch(of: producer), isTransactional
+            )
             options.baseSequence = sequence ?? last + 1
         }
         var builder = RecordBatchBuilder(options)
@@ -58,14 +60,19 @@ final class TieredLog {
 
     func abort(_ producer: ProducerID) throws { try self.end(producer, isAbort: true) }
 
-    func end(_ producer: ProducerID, isAbort: Bool) throws {
+    func end(_ producer: ProducerID, isAbort: Bool, raisesEpoch: Bool = false) throws {
+        let epoch = ProducerEpoch(self.epoch(of: producer).rawValue + (raisesEpoch ? 1 : 0))
         var options = RecordBatchBuilder.Options()
         (options.producerID, options.producerEpoch, options.isTransactional, options.isControl) = (
-            producer, 0, true, true
+            producer, epoch, true, true
         )
         var builder = RecordBatchBuilder(options)
         builder.append(control: isAbort ? .abort : .commit, value: ByteSlice([0, 0, 0, 0, 0, 0]), timestamp: Self.now)
         _ = try self.append(builder.finish(scratch: CompressionScratch()), epoch: 0)
+    }
+
+    private func epoch(of producer: ProducerID) -> ProducerEpoch {
+        max(0, self.log.producerStates[producer]?.epoch ?? 0)
     }
 
     private func append(_ bytes: ByteSlice?, epoch: LeaderEpoch) throws -> AppendOutcome {

@@ -187,8 +187,10 @@ extension LogOpener {
     private mutating func prepareTable(for segment: LogSegment) throws(LogError) {
         let base = segment.baseOffset
         // Compaction may have removed the marker of a transaction that is open in an earlier snapshot.
-        let prefersSnapshot =
-            (!self.areGapsRecorded || base <= self.compactedGapsEnd) && self.producers.snapshots.contains(base)
+        let mayLackMarkers = !self.areGapsRecorded || base <= self.compactedGapsEnd
+        // Without an earlier snapshot, the table lacks the producers of deleted segments.
+        let mayLackProducers = self.producers.snapshots.first == base && self.segments[0].baseOffset > 0
+        let prefersSnapshot = mayLackProducers || mayLackMarkers && self.producers.snapshots.contains(base)
         if self.isTableCurrent, !prefersSnapshot {
             // The previous segment may have just been read and end with a gap.
             if self.batchesEnd != nil, self.producers.table.endOffset < base { self.producers.table.advance(to: base) }

@@ -73,14 +73,7 @@ struct LogOpener {
         }
         self.storedEpochs = stored ?? LeaderEpochCache()
         self.epochs = self.storedEpochs
-        let snapshots = sizes.keys.compactMap { SegmentFileName.parse($0) }
-            .filter { $0.kind == .producerSnapshot }.map(\.offset).sorted()
-        self.producers = ProducerStates(table: ProducerStateTable(), snapshots: snapshots)
-        // The batches after such a snapshot are gone, so its open transactions would never end.
-        let firstOffset = self.segments.first?.baseOffset ?? 0
-        _ = try LogError.storage { () throws(FileSystemError) in
-            try self.producers.removeSnapshots(folder: self.folder, self.fileSystem) { $0 < firstOffset }
-        }
+        let snapshots = try self.listSnapshots(sizes: sizes)
         try self.recover(damaged: damaged, areEpochsLost: stored == nil)
         let (startOffset, endOffset) = try self.settleBounds()
         try self.restoreEpochs(in: startOffset..<endOffset)
@@ -110,6 +103,21 @@ struct LogOpener {
         try log.noteLocalPolicy()
         if sizes[CompactedRange.fileName] != nil { try log.forgetRemovedRanges() }
         return log
+    }
+
+    /// Deletes the producer snapshots that are useless, and returns the offsets of all that there were.
+    private mutating func listSnapshots(sizes: [String: Int64]) throws(LogError) -> [Offset] {
+        let snapshots = sizes.keys.compactMap { SegmentFileName.parse($0) }
+            .filter { $0.kind == .producerSnapshot }.map(\.offset).sorted()
+        self.producers = ProducerStates(table: ProducerStateTable(), snapshots: snapshots)
+        // The batches after an earlier one are gone, so its open transactions would never end.
+        let firstOffset = self.segments.first?.baseOffset ?? 0
+        _ = try LogError.storage { () throws(FileSystemError) in
+            try self.producers.removeSnapshots(folder: self.folder, self.fileSystem) {
+                $0 < firstOffset || sizes[SegmentFileName.name($0, .producerSnapshot)] == 0
+            }
+        }
+        return snapshots
     }
 
     /// The log start offset and the log end offset of the recovered segments.

@@ -72,17 +72,31 @@ extension PartitionLog {
         let isTiered = self.configuration.storage == .tiered
         // A crash can end the deletion after any segment.
         let starts = self.segments[(isTiered ? 1 : count)...count].map(\.baseOffset)
-        // A segment has no snapshot if a crash came before its flush, or if many waited for one flush.
-        for start in Set(starts).subtracting(self.producers.snapshots).sorted() {
-            self.producers.addDue(self.rewoundProducers(to: start))
-            self.isFolderChanged = true
-        }
-        let waiting = isTiered ? starts.firstIndex(where: self.producers.unwrittenTransactions.contains) : nil
+        let lacking = self.addMissingSnapshots(at: starts)
+        let unwritten = isTiered ? self.producers.unwrittenTransactions : []
+        let waiting = starts.firstIndex { $0 == lacking || unwritten.contains($0) }
         let written = Set(starts[..<(waiting ?? starts.count)])
         try LogError.storage { () throws(FileSystemError) in
             try self.producers.writeDue(at: written, folder: self.folder, self.fileSystem)
         }
         return waiting ?? count
+    }
+
+    /// A segment has no snapshot if a crash came before its flush, or if many waited for one flush. Returns the first offset
+    /// whose snapshot is left to a later call.
+    private func addMissingSnapshots(at offsets: [Offset]) -> Offset? {
+        // The log's lock is held meanwhile, and each snapshot has a table of its own.
+        let entriesMax = 200_000
+        let countMax = max(1, entriesMax / max(1, self.producers.table.producerCount))
+        // A truncation can still remove the marker of a commit.
+        let isTiered = self.configuration.storage == .tiered
+        let unsettled = isTiered ? self.producers.table.firstUnreplicatedOffset : nil
+        for (index, offset) in Set(offsets).subtracting(self.producers.snapshots).sorted().enumerated() {
+            guard index < countMax, offset <= unsettled ?? offset else { return offset }
+            self.producers.addDue(self.rewoundProducers(to: offset))
+            self.isFolderChanged = true
+        }
+        return nil
     }
 
     /// See `ProducerStateTable.rewound`.

@@ -59,6 +59,20 @@ package struct ProducerEntry: Hashable, Sendable {
         self.batches.first { $0.firstSequence == first && $0.lastSequence == last }
     }
 
+    /// The part of this entry that holds at an earlier offset; nil if none does.
+    ///
+    /// - Parameter transactionFirstOffset: the start of a transaction that has no marker before `offset`.
+    func rewound(to offset: Offset, transactionFirstOffset: Offset?) -> ProducerEntry? {
+        let first = transactionFirstOffset.flatMap { $0 < offset ? $0 : nil }
+        let batch = self.batches.last { $0.lastOffset < offset }
+        // An entry without batches still fences older epochs.
+        guard first != nil || batch != nil || self.batches.isEmpty && self.epoch != .none else { return nil }
+        // With the epoch of its marker, a transaction would refuse that marker. Without an epoch, it takes any sequence.
+        return ProducerEntry(
+            epoch: first != nil && batch == nil ? .none : self.epoch, batch: batch, lastTimestamp: self.lastTimestamp,
+            coordinatorEpoch: self.coordinatorEpoch, transactionFirstOffset: first)
+    }
+
     /// Adds a batch. A new epoch removes the batches of the old one. Returns whether a transaction begins with it.
     mutating func add(_ batch: Batch, epoch: ProducerEpoch, isTransactional: Bool) -> Bool {
         self.begin(epoch)

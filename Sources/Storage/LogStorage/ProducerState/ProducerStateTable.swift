@@ -46,26 +46,20 @@ extension ProducerStateTable {
         self.producers.sorted { $0.key < $1.key }.map { (id: $0.key, entry: $0.value) }
     }
 
-    /// What can be known of the state at an earlier offset without reading the log: the producers that have written nothing
-    /// since, and the transactions that were open there and are not committed. The later batches supply the rest.
+    /// What can be known of the state at an earlier offset without reading the log: the transactions that were open there
+    /// and are not committed, and the producers of which it still has an earlier batch. The later batches supply the rest.
     ///
     /// - Parameter aborted: the aborted transactions whose markers are at or after `offset`.
     func rewound(to offset: Offset, aborted: [AbortedTransaction]) -> ProducerStateTable {
         var earlier = ProducerStateTable(endOffset: offset)
         for (id, entry) in self.producers {
-            let first = entry.transactionFirstOffset
-            if max(entry.batches.last?.lastOffset ?? .unknown, first ?? .unknown) < offset {
-                earlier.producers[id] = entry
-            } else if let first, first < offset {
-                earlier.producers[id] = ProducerEntry(epoch: .none, transactionFirstOffset: first)
-            }
+            earlier.producers[id] = entry.rewound(to: offset, transactionFirstOffset: entry.transactionFirstOffset)
         }
         for transaction in aborted where transaction.firstOffset < offset {
-            // Without a batch, the epoch may be that of the marker, which it would then refuse.
-            let known = earlier.producers[transaction.producerID].flatMap { $0.batches.isEmpty ? nil : $0 }
-            earlier.producers[transaction.producerID] = ProducerEntry(
-                epoch: known?.epoch ?? .none, batch: known?.batches.last,
-                transactionFirstOffset: transaction.firstOffset)
+            earlier.producers[transaction.producerID] = self.producers[
+                transaction.producerID, default: .init(epoch: .none)
+            ]
+            .rewound(to: offset, transactionFirstOffset: transaction.firstOffset)
         }
         earlier.ongoing = OngoingTransactions(of: earlier.producers)
         return earlier
@@ -86,7 +80,10 @@ extension ProducerStateTable {
     /// The start of the first transaction without a marker; nil if there is none.
     package var firstUndecidedOffset: Offset? { self.ongoing.first?.firstOffset }
 
-    /// The producer of that transaction.
+    /// The start of the first transaction whose marker is not replicated; nil if there is none.
+    var firstUnreplicatedOffset: Offset? { self.unreplicated.firstOffset }
+
+    /// The producer of the first transaction without a marker.
     package var firstUndecidedProducer: ProducerID? { self.ongoing.first?.producerID }
 
     /// Whether the oldest transaction has been idle for longer than the maximum timeout plus five minutes, so that its

@@ -114,7 +114,7 @@ struct ProducerStates: Sendable {
         self.due.insert(DueSnapshot(earlier), at: self.due.partitioningIndex { $0.offset > earlier.endOffset })
     }
 
-    /// Lists a snapshot before the latest one.
+    /// Lists a snapshot of an earlier state.
     mutating func noteSnapshot(at offset: Offset) {
         self.snapshots.insert(offset, at: self.snapshots.partitioningIndex { $0 > offset })
     }
