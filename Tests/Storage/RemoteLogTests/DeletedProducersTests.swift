@@ -99,10 +99,11 @@ struct DeletedProducersTests {
         try tiered.truncate(.end(6))
         let table = tiered.log.producerStates
         #expect(table.hasTransaction(of: 9, epoch: 0) && table[9]?.lastSequence == 0)
+        #expect(table[9]?.batches.map(\.timestamp) == [TieredLog.now + 1])
         #expect(table.hasLateTransaction(now: TieredLog.now + 600_000, transactionTimeoutMaxMs: 0))
     }
 
-    @Test("A marker that has raised the epoch can be written again after a truncation")
+    @Test("After the truncation of a marker that has raised the epoch, its transaction is open with a lower one")
     func truncatedMarker() throws {
         let tiered = try self.filled(6)
         try tiered.end(9, isAbort: true, raisesEpoch: true)

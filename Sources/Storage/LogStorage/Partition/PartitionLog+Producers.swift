@@ -67,7 +67,7 @@ extension PartitionLog {
     /// The records of a tiered log stay in the store, and would be read as committed if it forgot their open transaction.
     /// So it keeps the segments before a snapshot with one until a flush has written that.
     ///
-    /// - Returns: how many segments can be deleted now.
+    /// - Returns: how many segments can be deleted now. Some may also wait for `addMissingSnapshots`.
     func keepProducers(ofOldest count: Int) throws(LogError) -> Int {
         let isTiered = self.configuration.storage == .tiered
         // A crash can end the deletion after any segment.
@@ -88,7 +88,7 @@ extension PartitionLog {
         // The log's lock is held meanwhile, and each snapshot has a table of its own.
         let entriesMax = 200_000
         let countMax = max(1, entriesMax / max(1, self.producers.table.producerCount))
-        // A truncation can still remove the marker of a commit.
+        // A truncation can still remove the marker of a commit. The table knows only those after the snapshot it began with.
         let isTiered = self.configuration.storage == .tiered
         let unsettled = isTiered ? self.producers.table.firstUnreplicatedOffset : nil
         for (index, offset) in Set(offsets).subtracting(self.producers.snapshots).sorted().enumerated() {

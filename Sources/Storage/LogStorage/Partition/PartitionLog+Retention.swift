@@ -62,7 +62,7 @@ extension PartitionLog {
     /// the segments, but the log start offset in the checkpoint prevents reading them. `takeRemovableFiles` returns the
     /// files to delete.
     ///
-    /// - Returns: the number of removed segments. A tiered log may need a flush before it can remove the others.
+    /// - Returns: the number of removed segments. If a tiered log removes fewer, flush it and try again later.
     @discardableResult
     package func deleteSegments(_ count: Int, now: Timestamp) throws(LogError) -> Int {
         precondition(count >= 0 && count <= self.segments.count)

@@ -67,10 +67,13 @@ package struct ProducerEntry: Hashable, Sendable {
         let batch = self.batches.last { $0.lastOffset < offset }
         // An entry without batches still fences older epochs.
         guard first != nil || batch != nil || self.batches.isEmpty && self.epoch != .none else { return nil }
-        // With the epoch of its marker, a transaction would refuse that marker. Without an epoch, it takes any sequence.
+        // A snapshot gives its one timestamp to the batch.
+        let time = first == nil && batch == self.batches.last ? nil : batch?.timestamp
+        // Without a batch, the epoch may be that of the transaction's marker, which it would then refuse.
         return ProducerEntry(
-            epoch: first != nil && batch == nil ? .none : self.epoch, batch: batch, lastTimestamp: self.lastTimestamp,
-            coordinatorEpoch: self.coordinatorEpoch, transactionFirstOffset: first)
+            epoch: first != nil && batch == nil ? .none : self.epoch, batch: batch,
+            lastTimestamp: time ?? self.lastTimestamp, coordinatorEpoch: self.coordinatorEpoch,
+            transactionFirstOffset: first)
     }
 
     /// Adds a batch. A new epoch removes the batches of the old one. Returns whether a transaction begins with it.
