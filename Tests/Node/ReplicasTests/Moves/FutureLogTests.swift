@@ -182,7 +182,9 @@ struct FutureLogTests {
         try disks.append(6, to: partition, flushing: true)
         func deleteFirstSegment() throws {
             #expect(partition.deleteRecords(before: 4).error == .noError)
-            try partition.withState { (state) throws(LogError) in try state.log.deleteSegments(1, now: TwoDisks.time) }
+            _ = try partition.withState { (state) throws(LogError) in
+                try state.log.deleteSegments(1, now: TwoDisks.time)
+            }
             #expect(partition.withState { $0.log.segmentBaseOffsets } == [4])
         }
         if losesOriginal { try deleteFirstSegment() }
