@@ -16,7 +16,10 @@ final class RetentionCheck: Check {
     private let isRemote: Bool
     /// The offset of each partition below which records may be removed.
     private var removable: [PartitionIndex: Offset] = [:]
-    /// The latest time that any node's wall clock has shown.
+    /// The nodes that have had a replica. One that is cut off can let records in the store expire, by its own clock and
+    /// without any change of its replica.
+    private var holders: Set<NodeID> = []
+    /// The latest time that the wall clock of any of them has shown.
     private var latestTime = Timestamp(0)
     /// A log could not be observed, so what its retention may remove is unknown.
     private var isBlind = false
@@ -37,11 +40,11 @@ final class RetentionCheck: Check {
     // MARK: - Retention
 
     func check(_ observation: ClusterObservation, in memory: ClusterMemory) throws(Violation) {
-        if case .ended(let node) = observation { self.latestTime = max(self.latestTime, self.time(on: node)) }
+        if case .replica(let node, _, let now) = observation, now.name.topic == self.topic { self.holders.insert(node) }
+        for node in self.holders { self.latestTime = max(self.latestTime, self.time(on: node)) }
         guard case .replica(let node, _, let now) = observation, now.name.topic == self.topic,
             let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id]
         else { return }
-        self.latestTime = max(self.latestTime, self.time(on: node))
         if log.isUnreadable || self.watch.cluster.faultModel.hasDamaged { self.isBlind = true }
         var removable = max(self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches, after: committed))
         while let batch = committed.batch(at: removable), self.hasExpired(batch, at: self.latestTime) {
