@@ -64,7 +64,8 @@ final class GreedyClient: RequestChannelObserver, @unchecked Sendable {
     /// After a failure, the channel opens again.
     private func transfer() {
         let context = self.client.context
-        let isLimited = context.cluster.node(self.broker).node?.metadata.image.clientQuotas != ClientQuotas()
+        let entity = ClientQuotaEntity([.init(type: ClientQuotaEntity.clientType, name: self.client.machine.name)])
+        let isLimited = context.cluster.node(self.broker).node?.metadata.image.clientQuotas[entity] != nil
         let began = isLimited ? context.world.now : nil
         let (version, timeout) = (ProduceRequest.versionWithNames, Interval.seconds(15))
         switch self.direction {
