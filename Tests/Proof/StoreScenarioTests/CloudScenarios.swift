@@ -406,6 +406,25 @@ struct CloudScenarios {
         }
     }
 
+    @Test("Records stay expired after a takeover by a broker whose clock is ahead, although it has never served them")
+    func expiredInTakeover() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud.merging(["retention.ms": "600000"]) { $1 })
+            try s.write(to: events)
+            try s.inflict(.jumpClock(2, milliseconds: 3_600_000))
+            let upload = s.hold(.put, ObjectKeys.topics, of: 2)
+            try s.move(events, to: 2)
+            try s.wait(for: upload)
+            let confirmation = s.hold(.list, ObjectKeys.notices, of: 2)
+            try s.release(upload)
+            try s.wait(until: "the record has expired") { s.manifest(of: events)?.logStartOffset == 1 }
+            try s.move(events, to: 3)
+            try s.write(to: events)
+            #expect(s.replica(of: events, on: 3).map { [$0.logStartOffset, $0.logEndOffset] } == [1, 2])
+            try s.release(confirmation)
+        }
+    }
+
     @Test("A batch that has expired on an owner with a rotten disk is still a duplicate for the next owner")
     func expiredOnRottenOwner() throws {
         try Scenario.run(self.cluster) { s in

@@ -16,10 +16,7 @@ final class RetentionCheck: Check {
     private let isRemote: Bool
     /// The offset of each partition below which records may be removed.
     private var removable: [PartitionIndex: Offset] = [:]
-    /// The nodes that have had a replica. One that is cut off can let records in the store expire, by its own clock and
-    /// without any change of its replica.
-    private var holders: Set<NodeID> = []
-    /// The latest time that the wall clock of any of them has shown.
+    /// The latest time that any node's wall clock has shown.
     private var latestTime = Timestamp(0)
     /// A log could not be observed, so what its retention may remove is unknown.
     private var isBlind = false
@@ -40,11 +37,13 @@ final class RetentionCheck: Check {
     // MARK: - Retention
 
     func check(_ observation: ClusterObservation, in memory: ClusterMemory) throws(Violation) {
-        if case .replica(let node, _, let now) = observation, now.name.topic == self.topic { self.holders.insert(node) }
-        for node in self.holders { self.latestTime = max(self.latestTime, self.time(on: node)) }
+        if case .ended(let node) = observation { self.readClock(of: node) }
+        // A manifest can let records expire by the clock of a broker whose replica is not observed.
+        if self.isRemote { for broker in self.watch.cluster.shape.brokers { self.readClock(of: broker.id) } }
         guard case .replica(let node, _, let now) = observation, now.name.topic == self.topic,
             let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id]
         else { return }
+        self.readClock(of: node)
         if log.isUnreadable || self.watch.cluster.faultModel.hasDamaged { self.isBlind = true }
         var removable = max(self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches, after: committed))
         while let batch = committed.batch(at: removable), self.hasExpired(batch, at: self.latestTime) {
@@ -57,6 +56,8 @@ final class RetentionCheck: Check {
             "\(now.name) on node \(node) starts at \(now.logStartOffset), but the records from \(removable) on have "
                 + "neither expired nor been deleted")
     }
+
+    private func readClock(of node: NodeID) { self.latestTime = max(self.latestTime, self.time(on: node)) }
 
     private func time(on node: NodeID) -> Timestamp {
         self.watch.cluster.node(node).machine.clock.wall(at: self.watch.cluster.world.now)
