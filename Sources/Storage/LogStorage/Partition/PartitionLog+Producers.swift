@@ -67,7 +67,7 @@ extension PartitionLog {
     /// The records of a tiered log stay in the store, and would be read as committed if it forgot their open transaction.
     /// So it keeps the segments before a snapshot with one until a flush has written that.
     ///
-    /// - Returns: how many segments can be deleted now. Some may also wait for `addMissingSnapshots`.
+    /// - Returns: how many segments can be deleted now. The others wait for that flush or for `addMissingSnapshots`.
     func keepProducers(ofOldest count: Int) throws(LogError) -> Int {
         let isTiered = self.configuration.storage == .tiered
         // A crash can end the deletion after any segment.
