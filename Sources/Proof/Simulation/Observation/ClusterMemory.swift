@@ -57,6 +57,11 @@ package final class ClusterMemory {
     /// The end of the committed records of a partition.
     package func committedEnd(_ partition: TopicIDPartition) -> Offset { self.committed[partition]?.endOffset ?? 0 }
 
+    /// Nil if the topic does not exist.
+    func id(of partition: TopicPartition) -> TopicIDPartition? {
+        self.metadata.topicIDs[partition.topic].map { TopicIDPartition(topicID: $0, partition: partition.partition) }
+    }
+
     /// Whether the replicas of a partition may have compacted their logs. In most simulations, logs are too small for that.
     package func isCompacted(_ partition: TopicIDPartition) -> Bool {
         guard let name = self.metadata.topic(id: partition.topicID)?.name,

@@ -178,7 +178,8 @@ final class ClassicGroupMember: GroupMember, @unchecked Sendable {
     private func commit(in generation: Int32) {
         var commits: [GroupLedger.Commit] = []
         for key in self.positions.keys.sorted() where Bool.random(using: &self.random) {
-            let offset = (self.positions[key] ?? 0) + Int64.random(in: 1...9, using: &self.random)
+            let offset = self.group.position(
+                after: self.positions[key] ?? 0, in: key, catchesUp: self.isWinding, using: &self.random)
             if generation == self.generation { self.positions[key] = offset }
             commits.append(self.group.commit(offset, of: key, in: generation))
         }

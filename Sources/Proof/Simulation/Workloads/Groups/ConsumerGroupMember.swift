@@ -141,8 +141,9 @@ final class ConsumerGroupMember: GroupMember, @unchecked Sendable {
     private func commit(_ partitions: [TopicPartition], then next: @escaping () -> Void) {
         guard !partitions.isEmpty else { return next() }
         let commits = partitions.compactMap { key in
-            let count = Int64.random(in: 1...9, using: &self.random)
-            self.holdings[key]?.position += count
+            let position = self.group.position(
+                after: self.holdings[key]?.position ?? 0, in: key, catchesUp: self.isWinding, using: &self.random)
+            self.holdings[key]?.position = position
             return self.holdings[key].map { self.group.commit($0.position, of: key, in: $0.epoch) }
         }
         self.link.commit(commits, as: self.memberID, in: self.epoch) { reply in

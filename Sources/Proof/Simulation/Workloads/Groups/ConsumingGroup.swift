@@ -32,6 +32,15 @@ final class ConsumingGroup {
         Set(self.assignments.values.joined()).isSuperset(of: self.partitions) && self.application?.isAtRest != false
     }
 
+    /// A member's position after it has read on. In the end it catches up, because the promotion of a mirror waits for that.
+    func position(
+        after position: Offset, in partition: TopicPartition, catchesUp: Bool, using random: inout SeededRandom
+    ) -> Offset {
+        let memory = self.context.watch.memory
+        let end = catchesUp ? memory.id(of: partition).flatMap { memory.claimed[$0] } : nil
+        return max(position + Int64.random(in: 1...9, using: &random), end ?? 0)
+    }
+
     /// Notes that a member sends a commit.
     func commit(_ offset: Offset, of partition: TopicPartition, in generation: Int32) -> GroupLedger.Commit {
         self.ledger.commit(offset, of: partition, in: generation)

@@ -25,12 +25,6 @@ final class SharingGroup {
 
     private var memory: ClusterMemory { self.context.watch.memory }
 
-    private func id(of partition: TopicPartition) -> TopicIDPartition? {
-        self.memory.metadata.topic(named: partition.topic).map {
-            TopicIDPartition(topicID: $0.id, partition: partition.partition)
-        }
-    }
-
     /// Whether nothing can be expected of a partition, because a log that it depends on may have lost records.
     private func isExcused(_ partition: TopicPartition) -> Bool {
         [partition.topic, InternalTopic.shares, InternalTopic.offsets].contains(where: self.mayHaveLost)
@@ -55,7 +49,7 @@ final class SharingGroup {
     func locks(of delivery: ShareDelivery, requestedAt: Instant) -> [ShareLedger.Lock] {
         let epoch = self.epoch(of: delivery, since: requestedAt)
         let now = self.context.world.now
-        guard let id = self.id(of: delivery.partition) else { return [] }
+        guard let id = self.memory.id(of: delivery.partition) else { return [] }
         for batch in delivery.batches where !self.memory.mayCompact(id) {
             self.context.watch.tell(
                 .served(ServedBatch(partition: id, batch: BatchDigest(batch), highWatermark: batch.header.nextOffset)))
@@ -96,7 +90,7 @@ final class SharingGroup {
     /// Returns the leader, if it knows that it leads in the committed epoch.
     @discardableResult
     private func watchLeader(of partition: TopicPartition) -> NodeID? {
-        guard let state = self.memory.metadata.partition(partition), let id = self.id(of: partition),
+        guard let state = self.memory.metadata.partition(partition), let id = self.memory.id(of: partition),
             self.memory.replicas[state.leader]?[id]?.leaderEpoch == state.leaderEpoch
         else { return nil }
         if self.epochs[partition]?.epoch != state.leaderEpoch {
@@ -137,7 +131,7 @@ final class SharingGroup {
     }
 
     private func firstUnhandled(of partition: TopicPartition) -> Offset? {
-        guard let id = self.id(of: partition), let log = self.memory.committed[id] else { return nil }
+        guard let id = self.memory.id(of: partition), let log = self.memory.committed[id] else { return nil }
         // A restart can set the log start back, but not a group that has passed the deleted records.
         var from = max(self.handledEnds[partition] ?? 0, self.memory.claimedStarts[id] ?? 0)
         if self.memory.mayCompact(id) {
