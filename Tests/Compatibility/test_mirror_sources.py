@@ -9,7 +9,7 @@ import zlib
 import lz4.frame
 import pytest
 from cluster import paused, wait_until
-from confluent_kafka import TopicPartition
+from confluent_kafka import Consumer, TopicPartition
 from kafka.codec import gzip_encode, lz4_encode, snappy_encode
 from managed import MANAGEMENT, Client
 from mirrors import (
@@ -332,6 +332,25 @@ def test_a_full_comparison_names_a_quota_that_lets_no_batch_through(apus, tmp_pa
         [difference] = mirror.json("promote", "--verify", "all", code=1)["differences"]
 
         assert "raise the consumer_byte_rate" in difference["reason"]
+
+
+def test_a_group_that_is_still_reading_at_the_source_stops_a_promotion_until_it_has_caught_up(source, target, mirror):
+    topic, group = mirror.topic(), f"{mirror.name}-readers"
+    source.write(topic, numbered("copied", 5))
+    mirror.create()
+    mirror.await_ends(topic)
+    with contextlib.closing(Consumer(source.client | {"group.id": group, "enable.auto.commit": False})) as consumer:
+        consumer.subscribe([topic])
+        wait_until(lambda: consumer.poll(0.1) or consumer.assignment(), 20, "the consumer has joined", pause=0)
+        consumer.commit(offsets=[TopicPartition(topic, 0, 4)], asynchronous=False)
+
+        [difference] = mirror.json("promote", "--wait", 15, code=1)["differences"]
+
+        assert f"group '{group}' is not copied: it still has members at the source" in difference["reason"]
+        assert target.is_read_only(topic)
+        consumer.commit(offsets=[TopicPartition(topic, 0, 5)], asynchronous=False)
+        assert mirror.json("promote")["step"] == "promoted"
+    assert target.committed(group, topic).offset == 5
 
 
 def test_a_source_that_is_gone_stops_a_promotion_but_not_a_failover(apus, tmp_path, target):
