@@ -45,9 +45,8 @@ extension ClusterWatch {
 
     /// Compares what a consumer has read from the start of a partition to `end`.
     func compare(_ found: [KeyedLog.Record], readFrom name: TopicPartition, to end: Offset) {
-        guard let topic = self.memory.metadata.topic(named: name.topic) else { return }
-        let id = TopicIDPartition(topicID: topic.id, partition: name.partition)
-        guard self.memory.committed[id] != nil, let keyed = self.memory.keyed[id] else { return }
+        guard let id = self.memory.id(of: name), self.memory.committed[id] != nil, let keyed = self.memory.keyed[id]
+        else { return }
         self.judge(keyed, found, of: id, from: 0, to: end, "a consumer of \(name)")
     }
 

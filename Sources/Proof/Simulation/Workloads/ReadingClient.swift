@@ -107,8 +107,8 @@ final class ReadingClient: ConsumerHandler, @unchecked Sendable {
     private func chooseStart(_ key: TopicPartition) -> StartPosition {
         guard self.behavior.startsAnywhere, Bool.random(using: &self.random) else { return .earliest }
         if Int.random(in: 0..<4, using: &self.random) == 0 { return .latest }
-        guard let topic = self.context.watch.memory.metadata.topic(named: key.topic) else { return .earliest }
-        let end = self.context.watch.memory.committedEnd(TopicIDPartition(topicID: topic.id, partition: key.partition))
+        guard let id = self.context.watch.memory.id(of: key) else { return .earliest }
+        let end = self.context.watch.memory.committedEnd(id)
         return .offset(Offset(Int64.random(in: 0...max(0, end.rawValue), using: &self.random)))
     }
 

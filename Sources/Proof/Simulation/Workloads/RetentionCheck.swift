@@ -16,7 +16,7 @@ final class RetentionCheck: Check {
     private let isRemote: Bool
     /// The offset of each partition below which records may be removed.
     private var removable: [PartitionIndex: Offset] = [:]
-    /// The latest time that any node's wall clock has shown.
+    /// The latest time that `readClock` has seen.
     private var latestTime = Timestamp(0)
     /// A log could not be observed, so what its retention may remove is unknown.
     private var isBlind = false

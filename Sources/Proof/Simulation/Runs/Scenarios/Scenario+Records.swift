@@ -153,8 +153,7 @@ extension Scenario {
                     context.makeProcess(), from: began, offset == nil ? .info : .ok,
                     .steps([.send(SentValue(key: partition, value: value, offset: offset))]))
             }
-            if let offset, let topic = context.watch.memory.metadata.topic(named: partition.topic) {
-                let id = TopicIDPartition(topicID: topic.id, partition: partition.partition)
+            if let offset, let id = context.watch.memory.id(of: partition) {
                 context.watch.tell(.acknowledged(Acknowledgement(partition: id, baseOffset: offset, recordCount: 1)))
             }
             return result?.errorCode ?? .networkException

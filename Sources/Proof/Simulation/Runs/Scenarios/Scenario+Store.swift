@@ -61,8 +61,7 @@ extension Scenario {
 
     /// The id of an existing partition, for its keys.
     package func id(of partition: TopicPartition) -> TopicIDPartition {
-        let topic = self.context.watch.memory.metadata.topicIDs[partition.topic] ?? .zero
-        return TopicIDPartition(topicID: topic, partition: partition.partition)
+        self.context.watch.memory.id(of: partition) ?? TopicIDPartition(topicID: .zero, partition: partition.partition)
     }
 
     /// The prefix of the write-ahead log of a broker's latest registration.

@@ -121,11 +121,8 @@ final class LagRounds: @unchecked Sendable {
     private var metadata: MetadataImage { self.context.watch.memory.metadata }
 
     private var ends: [Offset] {
-        Self.partitions.map { name in
-            self.metadata.topicIDs[name.topic].flatMap {
-                self.context.watch.memory.claimed[TopicIDPartition(topicID: $0, partition: name.partition)]
-            } ?? 0
-        }
+        let memory = self.context.watch.memory
+        return Self.partitions.map { memory.id(of: $0).flatMap { memory.claimed[$0] } ?? 0 }
     }
 
     private var epochs: Int {

@@ -50,9 +50,7 @@ final class CommittedReader: ConsumerHandler, @unchecked Sendable {
 
     private func committedEnd(of key: TopicPartition) -> Offset? {
         let memory = self.table.context.watch.memory
-        return memory.metadata.topic(named: key.topic).map {
-            memory.committedEnd(TopicIDPartition(topicID: $0.id, partition: key.partition))
-        }
+        return memory.id(of: key).map(memory.committedEnd)
     }
 
     private func openTransactions(of key: TopicPartition) -> [String] {
