@@ -67,7 +67,8 @@ package struct ProducerEntry: Hashable, Sendable {
         let batch = self.batches.last { $0.lastOffset < offset }
         // An entry without batches still fences older epochs.
         guard first != nil || batch != nil || self.batches.isEmpty && self.epoch != .none else { return nil }
-        // A snapshot gives its one timestamp to the batch. An entry that loses nothing keeps its own, for its expiry.
+        // A snapshot gives its one timestamp to the batch. With its last batch and no transaction, the entry keeps
+        // its own, which decides its expiry.
         let time = first == nil && batch == self.batches.last ? nil : batch?.timestamp
         // Without a batch, the epoch may be that of the transaction's marker, which it would then refuse.
         return ProducerEntry(
