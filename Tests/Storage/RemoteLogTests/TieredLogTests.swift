@@ -1,4 +1,5 @@
 import ApusCore
+import FileSystem
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
@@ -217,6 +218,29 @@ struct TieredLogTests {
             guard case .success = result else { continue }
             #expect(end == 12)
             return
+        }
+    }
+
+    @Test("A new replica that has skipped records keeps its directory in a power loss", arguments: [false, true])
+    func newFolder(fromStore: Bool) throws {
+        let leader = try self.filled(8)
+        try leader.upload()
+        let beginning = try leader.manifest.beginning(now: TieredLog.now)
+        for seed: UInt64 in 0..<10 {
+            let (disk, file) = (SimulatedFileSystem(), "/log/\(PartitionMetadata.name)")
+            func open() throws -> PartitionLog {
+                try PartitionLog.open(
+                    PartitionLog.Origin(folder: "/log", configuration: leader.log.configuration, logStartOffset: 0),
+                    cache: OpenFileCache(fileSystem: disk, capacity: 8), now: TieredLog.now)
+            }
+            try disk.createDirectory("/log")
+            try disk.replaceContents(of: file, with: [1, 2, 3], durable: false)
+            let log = try open()
+            try log.completeTruncation(log.prepareTruncation(fromStore ? .beginning(beginning) : .restart(8)).perform())
+            disk.restartAfterPowerLoss(seed: seed)
+            let contents = try disk.contents(of: file, maxBytes: 3)
+            try #require(contents?.array == [1, 2, 3])
+            #expect(try open().logEndOffset == 8)
         }
     }
 

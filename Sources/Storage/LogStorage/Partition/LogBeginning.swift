@@ -21,6 +21,7 @@ extension PartitionLog {
     func restart(at beginning: LogBeginning) throws(LogError) {
         let (end, isDurable) = (beginning.endOffset, self.configuration.storage != .cloud)
         let hadRecords = self.size > 0
+        if isDurable { try self.synchronizeIdentity() }
         // A cache has a mark only while it is served.
         try self.setStoreMark(isDurable ? self.storeMark ?? StoreMark() : nil)
         try self.changing { () throws(LogError) in

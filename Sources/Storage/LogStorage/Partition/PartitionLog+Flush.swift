@@ -102,6 +102,17 @@ extension PartitionLog {
         }
     }
 
+    /// For a log that skips records: it can join the ISR before its first flush. The directory and the contents of its
+    /// `partition.metadata` survive a power loss when this returns; the caller synchronizes the names in the directory.
+    func synchronizeIdentity() throws(LogError) {
+        // Also without `isFolderNew`, because the flush that has reset it may still be running.
+        let flush = PartitionFlush(
+            endOffset: self.logEndOffset, truncations: self.truncations, files: [],
+            paths: ["\(self.folder)/\(PartitionMetadata.name)"], snapshots: [], transactionIndexes: nil, folder: nil,
+            parent: FileSystemPort.parent(of: self.folder), fileSystem: self.fileSystem)
+        try self.changing { () throws(LogError) in try flush.perform() }
+    }
+
     /// Only closed segments and those of a closed log need to be listed, and closing either changes the directory.
     private func takeTransactionIndexes() -> (path: String, list: [ListedTransactionIndex])? {
         guard self.isFolderChanged, self.hasUnlistedTransactionIndexes else { return nil }

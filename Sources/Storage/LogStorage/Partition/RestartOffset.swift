@@ -22,6 +22,7 @@ enum RestartOffset {
 extension PartitionLog {
     /// Like `truncateFully`. The new log start offset survives a power loss also if the log is tiered.
     func restart(atLeaderStart offset: Offset) throws(LogError) {
+        try self.synchronizeIdentity()
         try self.writeRestartOffset(offset)
         try self.truncateFully(startingAt: offset)
         try self.forgetEpochs()
