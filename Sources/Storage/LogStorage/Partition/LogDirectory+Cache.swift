@@ -6,7 +6,7 @@ extension LogDirectory {
     /// The name of the file.
     package static let cacheMarkName = "cloud.cache"
 
-    /// The mark survives a power loss when this returns.
+    /// When this returns, the mark survives a power loss if its directory does.
     package func markAsCache(_ folder: PartitionFolder) throws(LogError) {
         try LogError.storage { () throws(FileSystemError) in
             _ = try self.fileSystem.open("\(self.path(of: folder))/\(Self.cacheMarkName)", .createNew)

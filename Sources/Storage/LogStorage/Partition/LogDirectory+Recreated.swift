@@ -5,7 +5,7 @@ import FileSystem
 extension LogDirectory {
     package static let recreatedMarkName = "replica.recreated"
 
-    /// The mark survives a power loss when this returns.
+    /// When this returns, the mark survives a power loss if its directory does.
     package func markAsRecreated(_ folder: PartitionFolder) throws(LogError) {
         guard try !self.isRecreated(folder) else { return }
         try LogError.storage { () throws(FileSystemError) in

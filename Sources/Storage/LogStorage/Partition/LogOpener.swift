@@ -170,8 +170,9 @@ struct LogOpener {
             _ = try LogError.storage { () throws(FileSystemError) in try segment.log.create() }
             self.segments = [segment]
         }
-        _ = self.epochs.truncate(to: endOffset)
+        // In this order, a log without records has no epoch, even if a crash has left the file of its earlier records.
         _ = self.epochs.truncate(before: startOffset)
+        _ = self.epochs.truncate(to: endOffset)
         let log = PartitionLog(
             folder: self.folder, configuration: self.origin.configuration, cache: self.cache,
             segments: self.segments, logStartOffset: startOffset, logEndOffset: endOffset,

@@ -10,7 +10,7 @@ package struct LogTruncation: Sendable {
     package enum Target: Hashable, Sendable {
         /// See `PartitionLog.truncate(to:)`.
         case end(Offset)
-        /// See `PartitionLog.truncateFully(startingAt:now:)`.
+        /// See `PartitionLog.restart(atLeaderStart:)`.
         case restart(Offset)
         /// See `PartitionLog.restart(at:)`.
         case beginning(LogBeginning)

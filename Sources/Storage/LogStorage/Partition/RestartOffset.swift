@@ -40,7 +40,7 @@ extension PartitionLog {
     }
 
     /// For a log that has skipped records: its last epoch would seem to last until the new start, and contradict the leader
-    /// and the object store.
+    /// and the object store. Changes the file only in the page cache, because an empty log is opened without epochs.
     func forgetEpochs() throws(LogError) {
         guard self.epochs.latest != nil else { return }
         try self.changing { () throws(LogError) in

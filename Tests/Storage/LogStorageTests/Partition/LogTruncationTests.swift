@@ -17,6 +17,26 @@ struct LogTruncationTests {
     }
 
     @Test(
+        "that skips records leaves no epoch of the old ones, in a crash at any disk operation or after the last",
+        arguments: CrashTests.Ending.allCases)
+    func skipping(ending: CrashTests.Ending) throws {
+        var isCrashed = true
+        var operations = 0
+        while isCrashed {
+            let disk = SimulatedFileSystem()
+            let log = try self.filled(disk).1
+            disk.crash(afterOperations: operations)
+            do { try log.restart(atLeaderStart: 20) } catch { #expect(disk.isCrashed) }
+            isCrashed = disk.isCrashed
+            ending.restart(disk, seed: UInt64(operations))
+            let found = try LogFixture(disk).open()
+            #expect((found.epochs.latest == nil) == (found.size == 0), "after \(operations) operations")
+            #expect(isCrashed || found.logEndOffset == 20)
+            operations += 1
+        }
+    }
+
+    @Test(
         "uses files only in between, and leaves the same log as one with the lock",
         arguments: [.end(9), .end(8), .end(2), .end(0), .restart(20)] as [LogTruncation.Target])
     func same(target: LogTruncation.Target) throws {
