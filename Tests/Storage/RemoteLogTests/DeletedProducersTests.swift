@@ -5,6 +5,7 @@ import KafkaRecords
 import LogStorage
 import SimulatedStorage
 import StoredObjects
+import TestSupport
 import Testing
 
 /// What a log knows of the producers in its deleted segments. A segment has five batches with one small record each.
@@ -147,7 +148,9 @@ struct DeletedProducersTests {
         #expect(tiered.log.localStartOffset == 15 && tiered.log.producerStates.firstUndecidedOffset == 1)
     }
 
-    @Test("Crashes between deletions and retrievals change no transaction and no sequence", arguments: 1...100)
+    @Test(
+        "Crashes between deletions and retrievals change no transaction and no sequence",
+        arguments: 1...scaled(20, thorough: 100))
     func randomHistory(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let tiered = try TieredLog()
