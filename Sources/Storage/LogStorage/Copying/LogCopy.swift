@@ -118,10 +118,8 @@ package final class LogCopy {
     /// Starts without records. The producer state is durable before any batch is appended.
     private func restart(at offset: Offset, producers: ProducerStateTable?, now: Timestamp) throws(LogError) {
         let log = self.log
-        if log.size > 0 || log.segmentBaseOffsets != [offset] || !log.producers.snapshots.isEmpty {
-            try log.truncateFully(startingAt: offset, now: now)
-        }
-        try log.forgetEpochs()
+        let hasHistory = log.size > 0 || !log.producers.snapshots.isEmpty || log.epochs.latest != nil
+        if hasHistory || log.segmentBaseOffsets != [offset] { try log.truncateFully(startingAt: offset, now: now) }
         guard let producers else { return }
         log.producers.table = producers
         log.producers.snapshotDue(at: offset)

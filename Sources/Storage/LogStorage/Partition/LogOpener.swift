@@ -74,8 +74,11 @@ struct LogOpener {
         self.storedEpochs = stored ?? LeaderEpochCache()
         self.epochs = self.storedEpochs
         let snapshots = try self.listSnapshots(sizes: sizes)
+        let startOffset = try self.startOffset()
+        // A crash can leave the file of a log that has since skipped records. The recovery then replaces its last epoch.
+        _ = self.epochs.truncate(before: startOffset)
         try self.recover(damaged: damaged, areEpochsLost: stored == nil)
-        let (startOffset, endOffset) = try self.settleBounds()
+        let endOffset = try self.settleEnd(start: startOffset)
         try self.restoreEpochs(in: startOffset..<endOffset)
         if let last = self.segments.last {
             try last.checkChangeable()
@@ -120,31 +123,34 @@ struct LogOpener {
         return snapshots
     }
 
-    /// The log start offset and the log end offset of the recovered segments.
-    private mutating func settleBounds() throws(LogError) -> (start: Offset, end: Offset) {
-        var end = try self.endOffset()
-        if let last = self.segments.last, last.hasIndexEntry(atOrAfter: end) {
-            self.batchesEnd = nil
-            _ = try self.recover(last)
-            end = try self.endOffset()
-        }
+    private func startOffset() throws(LogError) -> Offset {
         let first = self.segments.first?.baseOffset ?? self.origin.logStartOffset
         let isLocal = self.origin.configuration.storage == .local
         let floor = isLocal ? self.storeMark?.startAsLocal(self.origin.configuration) ?? first : 0
         let known = try LogError.storage { [folder, fileSystem] () throws(FileSystemError) in
             floor >= first ? first : min(first, max(floor, try RestartOffset.read(folder: folder, fileSystem)))
         }
-        let start = max(self.origin.logStartOffset, known)
+        return max(self.origin.logStartOffset, known)
+    }
+
+    /// The log end offset of the recovered segments.
+    private mutating func settleEnd(start: Offset) throws(LogError) -> Offset {
+        var end = try self.endOffset()
+        if let last = self.segments.last, last.hasIndexEntry(atOrAfter: end) {
+            self.batchesEnd = nil
+            _ = try self.recover(last)
+            end = try self.endOffset()
+        }
         if max(start, end) < self.origin.recoveryPoint, self.origin.recoveryPoint.rawValue < .max {
             self.origin.report(
                 RecoveryNotice(
                     .missesRecords, [], cause: "the log ends before the offset up to which it was flushed",
                     firstOffset: max(start, end), lastOffset: self.origin.recoveryPoint - 1))
         }
-        guard end < start else { return (start, end) }
+        guard end < start else { return end }
         // The records above the log start offset were lost, so there is nothing left to keep.
         try self.removeSegments(from: 0, .removesRecords, cause: "they are below the log start offset \(start)")
-        return (start, start)
+        return start
     }
 
     private func endOffset() throws(LogError) -> Offset {
@@ -170,7 +176,7 @@ struct LogOpener {
             _ = try LogError.storage { () throws(FileSystemError) in try segment.log.create() }
             self.segments = [segment]
         }
-        // In this order, a log without records has no epoch, even if a crash has left the file of its earlier records.
+        // In this order, a log that starts at its end has no epoch.
         _ = self.epochs.truncate(before: startOffset)
         _ = self.epochs.truncate(to: endOffset)
         let log = PartitionLog(

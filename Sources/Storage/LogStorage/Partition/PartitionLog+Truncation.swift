@@ -55,10 +55,11 @@ extension PartitionLog {
         self.deletions.append(PendingDeletion(slots: removed, due: nil))
     }
 
-    /// Removes all records and starts at `offset`. A follower does this if it is too far behind, and the metadata log
-    /// when a snapshot replaces it.
+    /// Removes all records and leader epochs, and starts at `offset`. A follower does this if it is too far behind, and the
+    /// metadata log when a snapshot replaces it.
     ///
-    /// The old segments are deleted durably and the new one exists when this returns. The call blocks on the disk.
+    /// The old segments are deleted durably and the new one exists when this returns. The epoch file changes only in the page
+    /// cache, because an opening drops the epochs that have no records. The call blocks on the disk.
     package func truncateFully(startingAt offset: Offset, now: Timestamp = .none) throws(LogError) {
         precondition(offset >= 0)
         try self.changing { () throws(LogError) in
@@ -72,6 +73,11 @@ extension PartitionLog {
             }
             self.logStartOffset = offset
             self.logEndOffset = offset
+            // The last old epoch would seem to last until the new start, and hide a lower one of the next records.
+            if self.epochs.latest != nil {
+                self.epochs.removeAll()
+                try self.writeEpochs()
+            }
             try self.truncated()
         }
     }

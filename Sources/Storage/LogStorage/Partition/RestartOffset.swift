@@ -25,7 +25,6 @@ extension PartitionLog {
         try self.synchronizeIdentity()
         try self.writeRestartOffset(offset)
         try self.truncateFully(startingAt: offset)
-        try self.forgetEpochs()
     }
 
     /// Survives a power loss when it returns. A local log needs no file, because it starts with its first segment.
@@ -36,16 +35,6 @@ extension PartitionLog {
                 try self.fileSystem.replaceContents(
                     of: "\(self.folder)/\(RestartOffset.name)", with: CheckpointText.encode(["\(offset)"]))
             }
-        }
-    }
-
-    /// For a log that has skipped records: its last epoch would seem to last until the new start, and contradict the leader
-    /// and the object store. Changes the file only in the page cache, because an empty log is opened without epochs.
-    func forgetEpochs() throws(LogError) {
-        guard self.epochs.latest != nil else { return }
-        try self.changing { () throws(LogError) in
-            self.epochs.removeAll()
-            try self.writeEpochs()
         }
     }
 }

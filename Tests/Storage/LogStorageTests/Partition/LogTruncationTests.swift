@@ -36,6 +36,19 @@ struct LogTruncationTests {
         }
     }
 
+    @Test("that skips records leaves the next ones their epoch, also if a power loss restores the epoch file")
+    func skippingToEarlierEpoch() throws {
+        let disk = SimulatedFileSystem()
+        let fixture = try LogFixture(disk)
+        let (log, path) = (try fixture.open(), "\(fixture.folder)/\(LeaderEpochCheckpoint.name)")
+        try log.append(epoch: 5)
+        let old = try #require(disk.content(of: path))
+        try log.restart(atLeaderStart: 20)
+        try log.append(epoch: 3)
+        try disk.replaceContents(of: path, with: old)
+        #expect(try LogFixture(disk).open().epochs.latest == 3)
+    }
+
     @Test(
         "uses files only in between, and leaves the same log as one with the lock",
         arguments: [.end(9), .end(8), .end(2), .end(0), .restart(20)] as [LogTruncation.Target])

@@ -103,6 +103,21 @@ struct MetadataLogTests {
         #expect(try again.log.everything() == [BatchSummary(base: 500, last: 500, epoch: 3)])
     }
 
+    @Test("records after a snapshot keep their epoch, although the replaced log had a later one")
+    func installOverLaterEpoch() throws {
+        let log = try self.open()
+        try log.log.append(5, epoch: 5)
+        let id = SnapshotID(offset: 20, epoch: 3)
+        try self.write(id, log)
+        try log.install(id, now: 0)
+        let batch = BatchMaker.bytes(BatchMaker.batch(count: 1, valueSize: 1, timestamp: 0), at: 20, epoch: 3)
+        _ = try log.log.appendAsFollower(ByteSlice(batch), now: 0)
+        try log.log.flush()
+        #expect(log.log.epochs.latest == 3)
+        self.fileSystem.restartAfterKill()
+        #expect(try self.open().log.epochs.latest == 3)
+    }
+
     @Test("the quorum state file has Kafka's JSON format in both versions")
     func quorumState() throws {
         let log = try self.open()
