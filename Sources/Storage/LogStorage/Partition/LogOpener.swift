@@ -75,7 +75,7 @@ struct LogOpener {
         self.epochs = self.storedEpochs
         let snapshots = try self.listSnapshots(sizes: sizes)
         let startOffset = try self.startOffset()
-        // A crash can leave the file of a log that has since skipped records. The recovery then replaces its last epoch.
+        // The file may be from before the log skipped records. Uncut, its last epoch would hide a lower one in the batches.
         _ = self.epochs.truncate(before: startOffset)
         try self.recover(damaged: damaged, areEpochsLost: stored == nil)
         let endOffset = try self.settleEnd(start: startOffset)

@@ -59,7 +59,7 @@ extension PartitionLog {
     /// metadata log when a snapshot replaces it.
     ///
     /// The old segments are deleted durably and the new one exists when this returns. The epoch file changes only in the page
-    /// cache, because an opening drops the epochs that have no records. The call blocks on the disk.
+    /// cache, because an opening drops the epochs before the log start offset. The call blocks on the disk.
     package func truncateFully(startingAt offset: Offset, now: Timestamp = .none) throws(LogError) {
         precondition(offset >= 0)
         try self.changing { () throws(LogError) in
