@@ -530,7 +530,7 @@ let targets: [Target] =
                     "Mirroring", "CTaskHook",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
-            target("LocalCluster", ["CSystem"]),
+            target("LocalCluster", ["ApusCore", "Configuration", "CSystem"]),
             target(
                 "Fuzz",
                 ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "LocalCluster", "MessageSchema"]),

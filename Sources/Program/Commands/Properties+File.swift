@@ -2,6 +2,7 @@ import CommandLineArguments
 import Configuration
 import EventLoop
 import Glibc
+import LocalCluster
 
 extension Properties {
     /// Reads a file or a pipe, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.
@@ -43,7 +44,13 @@ extension Properties {
     }
 
     private static func parse(_ file: String) throws(ConfigurationError) -> Properties {
-        try PropertyFile.parse(try Self.bytes(of: file), file: file, exists: Self.exists)
+        var bytes = try Self.bytes(of: file)
+        do {
+            bytes = try LocalCluster.followingMove(bytes, of: file)
+        } catch {
+            throw ConfigurationError(.unreadableFile, error.message)
+        }
+        return try PropertyFile.parse(bytes, file: file, exists: Self.exists)
     }
 
     private static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }

@@ -11,14 +11,20 @@ struct ClusterDescription: Codable {
     var controllers: Int?
     /// True if the nodes serve the console; nil otherwise.
     var console: Bool?
+    /// True if the nodes serve health and metrics; nil otherwise.
+    var monitoring: Bool?
+    /// The absolute path that the configs of the nodes have for the cluster's directory.
+    var directory: String?
 
-    init(layout: ClusterLayout) {
+    init(layout: ClusterLayout, directory: String) {
+        self.directory = directory
         self.nodes = layout.nodeCount
         self.firstPort = layout.firstPort
         self.clusterID = layout.clusterID
         self.zones = layout.zoneCount == layout.nodeCount ? nil : layout.zoneCount
         self.controllers = layout.controllerCount == layout.nodeCount ? nil : layout.controllerCount
         self.console = layout.hasConsole ? true : nil
+        self.monitoring = layout.hasMonitoring ? true : nil
     }
 
     /// Nil where `json` is not such a file or holds numbers no cluster can have.
@@ -38,6 +44,7 @@ struct ClusterDescription: Codable {
             nodeCount: self.nodes, firstPort: self.firstPort, clusterID: self.clusterID, zoneCount: self.zones)
         layout.controllerCount = self.controllers ?? self.nodes
         layout.hasConsole = self.console ?? false
+        layout.hasMonitoring = self.monitoring ?? false
         return layout
     }
 

@@ -2,7 +2,8 @@
 ///
 /// Node `i` serves clients on `firstPort + i`, the quorum on `firstPort + 100 + i` and other brokers on
 /// `firstPort + 200 + i`. The first three nodes serve the console on the ports that no node can have: `firstPort + 99`,
-/// `firstPort + 199` and `firstPort + 299`.
+/// `firstPort + 199` and `firstPort + 299`. Health and metrics are on `firstPort + 250 + i`. These leave room for 49 nodes,
+/// so further ones add 100 to that port and to the one for brokers.
 package struct ClusterLayout: Equatable, Sendable {
     /// How many nodes there are, 1 to 99.
     package var nodeCount: Int
@@ -17,6 +18,8 @@ package struct ClusterLayout: Equatable, Sendable {
     package var controllerCount: Int
     /// Whether the first nodes serve the console and the management API, and all nodes are inspected.
     package var hasConsole = false
+    /// Whether every node serves health and metrics.
+    package var hasMonitoring = false
 
     /// - Parameter zoneCount: nil for one zone per node.
     package init(
@@ -32,9 +35,10 @@ package struct ClusterLayout: Equatable, Sendable {
         self.extraProperties = extraProperties
     }
 
-    /// For a new cluster: the console, inspection and the schema registry.
+    /// For a new cluster: the console, inspection, health checks and the schema registry.
     package mutating func turnOnServices() {
         self.hasConsole = true
+        self.hasMonitoring = true
         self.extraProperties.insert("apus.schema.registry.enable=true", at: 0)
     }
 
@@ -50,7 +54,12 @@ package struct ClusterLayout: Equatable, Sendable {
 
     package func controllerPort(of node: Int) -> Int { self.firstPort + 100 + node }
 
-    package func brokerPort(of node: Int) -> Int { self.firstPort + 200 + node }
+    package func brokerPort(of node: Int) -> Int {
+        self.firstPort + (self.hasMonitoring && node >= 49 ? 300 : 200) + node
+    }
+
+    /// Nil if the nodes do not serve health and metrics.
+    package func monitoringPort(of node: Int) -> Int? { self.hasMonitoring ? self.brokerPort(of: node) + 50 : nil }
 
     /// Nil for a node that does not serve the console.
     package func consolePort(of node: Int) -> Int? {
@@ -66,7 +75,7 @@ package struct ClusterLayout: Equatable, Sendable {
     package func ports(of node: Int) -> [Int] {
         [self.clientPort(of: node), self.brokerPort(of: node)]
             + (node < self.controllerCount ? [self.controllerPort(of: node)] : [])
-            + (self.consolePort(of: node).map { [$0] } ?? [])
+            + [self.consolePort(of: node), self.monitoringPort(of: node)].compactMap(\.self)
     }
 
     /// What a client is given as `bootstrap.servers`.
@@ -100,6 +109,7 @@ package struct ClusterLayout: Equatable, Sendable {
             "transaction.state.log.min.isr=\(max(1, replicas - 1))",
         ]
         if self.hasConsole { lines.append("apus.inspection.enable=true") }
+        if let port = self.monitoringPort(of: node) { lines.append("apus.http.listener=\(Self.host):\(port)") }
         if let port = self.consolePort(of: node) {
             lines.append("apus.management.listeners=PLAINTEXT://\(Self.host):\(port)")
         }

@@ -1,3 +1,5 @@
+import ApusCore
+import Configuration
 import FoundationEssentials
 import Glibc
 
@@ -12,15 +14,23 @@ package struct LocalCluster: Sendable {
     ///
     /// - Throws: `unknownNode` if there is none, `damagedDescription` if its description is invalid.
     package init(opening folder: String, program: String) throws(LocalClusterError) {
+        self.init(try Self.description(in: folder), in: folder, program: program)
+    }
+
+    init(_ description: ClusterDescription, in folder: String, program: String) {
+        self.folder = folder
+        self.layout = description.layout
+        self.program = program
+    }
+
+    static func description(in folder: String) throws(LocalClusterError) -> ClusterDescription {
         guard let contents = FileManager.default.contents(atPath: "\(folder)/cluster.json") else {
             throw LocalClusterError(.unknownNode, "there is no cluster in \(folder); create one with 'apus cluster up'")
         }
         guard let description = ClusterDescription(json: contents) else {
             throw LocalClusterError(.damagedDescription, "\(folder)/cluster.json is invalid")
         }
-        self.folder = folder
-        self.layout = description.layout
-        self.program = program
+        return description
     }
 
     /// Creates the description of a new cluster in `folder` and formats its nodes, except those that are already
@@ -41,11 +51,11 @@ package struct LocalCluster: Sendable {
                 let text = layout.properties(of: node, dataFolder: "\(self.path(of: node))/data")
                 try text.write(toFile: self.propertiesFile(of: node), atomically: true, encoding: .utf8)
             }
-            try ClusterDescription(layout: layout).json.write(to: URL(fileURLWithPath: "\(folder)/cluster.json"))
         } catch {
             throw LocalClusterError(
                 .folder, "cannot write the directory of the cluster \(folder): \(FileFailure.reason(error))")
         }
+        try self.describe()
         let new = self.nodes.filter { !FileManager.default.fileExists(atPath: "\(self.path(of: $0))/data") }
         do throws(LocalClusterError) {
             for node in self.nodes { try self.format(node) }
@@ -77,6 +87,7 @@ package struct LocalCluster: Sendable {
     /// next call continues with the directories that exist.
     package mutating func grow(to count: Int, extraProperties: [String]) throws(LocalClusterError) {
         precondition((self.layout.nodeCount...99).contains(count))
+        try self.followMove()
         guard let first = FileManager.default.contents(atPath: self.propertiesFile(of: 0)) else {
             throw LocalClusterError(.folder, "cannot read \(self.propertiesFile(of: 0)), whose configs new nodes get")
         }
@@ -96,18 +107,29 @@ package struct LocalCluster: Sendable {
             }
             try grown.format(node)
         }
-        do {
-            try ClusterDescription(layout: grown.layout).json
-                .write(to: URL(fileURLWithPath: "\(self.folder)/cluster.json"), options: .atomic)
-        } catch {
-            throw LocalClusterError(.folder, "cannot write \(self.folder)/cluster.json: \(FileFailure.reason(error))")
-        }
+        try grown.describe()
         self = grown
+    }
+
+    /// Writes `cluster.json`.
+    func describe() throws(LocalClusterError) {
+        let description = ClusterDescription(layout: self.layout, directory: self.folder)
+        try Self.replace("\(self.folder)/cluster.json", with: try description.json)
+    }
+
+    /// After kill -9 or a power loss, the file has its old contents or the new ones.
+    static func replace(_ file: String, with contents: @autoclosure () throws -> Data) throws(LocalClusterError) {
+        do {
+            try contents().write(to: URL(fileURLWithPath: file), options: .atomic)
+        } catch {
+            throw LocalClusterError(.folder, "cannot write \(file): \(FileFailure.reason(error))")
+        }
     }
 
     /// Deletes the data of a stopped node and formats it again.
     package func replaceDisk(of node: Int) throws(LocalClusterError) {
         precondition(self.process(of: node) == nil, "the node is running")
+        try self.followMove()
         try self.remove(["\(self.path(of: node))/data"])
         try self.format(node)
     }
@@ -130,13 +152,26 @@ package struct LocalCluster: Sendable {
 
     package func logFile(of node: Int) -> String { "\(self.path(of: node))/server.log" }
 
+    /// The value of a config in the file of a node; nil if the file does not set it.
+    package func config(_ key: String, of node: Int) -> String? {
+        FolderMove.properties(FolderMove.bytes(self.propertiesFile(of: node)))[key]?.value.trimmed
+    }
+
     /// The process of a node, or nil if it is not running.
     package func process(of node: Int) -> NodeProcess? {
         guard let contents = FileManager.default.contents(atPath: "\(self.path(of: node))/process") else { return nil }
         let words = String(decoding: contents, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         guard words.count == 2, let pid = Int32(words[0]), let start = UInt64(words[1]) else { return nil }
         let process = NodeProcess(pid: pid, startTicks: start)
-        return process.isRunning ? process : nil
+        return process.isRunning && !self.belongsToOriginal(process, node) ? process : nil
+    }
+
+    /// The copy of a running cluster has the `process` files of the original.
+    private func belongsToOriginal(_ process: NodeProcess, _ node: Int) -> Bool {
+        process.arguments.contains { file in
+            file.hasSuffix("/\(node)/server.properties") && FileManager.default.fileExists(atPath: file)
+                && FolderMove.resolved(file) != FolderMove.resolved(self.propertiesFile(of: node))
+        }
     }
 
     /// Starts a stopped node. It may not accept connections yet when this returns.
@@ -146,6 +181,7 @@ package struct LocalCluster: Sendable {
     package func start(_ node: Int) throws(LocalClusterError) -> NodeProcess {
         try self.checkKnown(node)
         if let running = self.process(of: node) { return running }
+        try self.followMove()
         try self.checkPorts(of: node)
         let process = try NodeProcess.start(
             program: self.program, arguments: ["server", self.propertiesFile(of: node)], logFile: self.logFile(of: node)

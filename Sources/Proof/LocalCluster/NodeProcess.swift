@@ -93,6 +93,12 @@ package struct NodeProcess: Equatable, Sendable {
 
     package var isRunning: Bool { self.usage != nil }
 
+    /// The program and its arguments; empty after the process has ended.
+    var arguments: [String] {
+        (FileManager.default.contents(atPath: "/proc/\(self.pid)/cmdline") ?? Data()).split(separator: 0)
+            .map { String(decoding: $0, as: UTF8.self) }
+    }
+
     /// Sends `signal` if the process is running.
     package func send(signal: Int32) {
         if self.isRunning { kill(self.pid, signal) }

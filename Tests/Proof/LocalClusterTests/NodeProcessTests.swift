@@ -65,6 +65,14 @@ struct NodeProcessTests {
         #expect(properties.contains("default.replication.factor=3\nmin.insync.replicas=2\n"))
     }
 
+    @Test("no two listeners of the largest cluster have the same port")
+    func distinctPorts() {
+        var layout = ClusterLayout(nodeCount: 99, firstPort: 19_092, clusterID: "x")
+        layout.turnOnServices()
+        let ports = (0..<99).flatMap(layout.ports(of:))
+        #expect((ports.count, Set(ports).count) == (99 * 4 + 3, 99 * 4 + 3))
+    }
+
     @Test("nodes are distributed over the zones")
     func zones() {
         let layout = ClusterLayout(nodeCount: 6, firstPort: 19_092, clusterID: "x", zoneCount: 3)

@@ -50,7 +50,7 @@ package enum FileText {
     }
 
     /// `text` with an escape of a properties file for each character that is not visible ASCII.
-    static func escaped(_ text: String) -> String {
+    package static func escaped(_ text: String) -> String {
         text.utf16.map { unit in
             guard !(0x20..<0x7F).contains(unit) else { return String(decoding: [unit], as: UTF16.self) }
             return "\\u" + unit.padded(to: 4, radix: 16)

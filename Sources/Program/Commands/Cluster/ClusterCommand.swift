@@ -14,7 +14,8 @@ enum ClusterCommand {
                 "cluster", "Run a cluster on this machine, or show the state of any cluster.",
                 discussion: """
                     Each node of a local cluster is a process. Its configuration, logs and data are in the cluster's \
-                    directory and are kept when the cluster is stopped.
+                    directory and are kept when the cluster is stopped. You can copy or move the directory of a stopped \
+                    cluster.
                     """,
                 examples: [
                     "apus cluster up --nodes 3", "apus cluster kill 1", "apus cluster restart 1",
@@ -35,7 +36,7 @@ enum ClusterCommand {
         "--program", value: "FILE", completion: .files,
         "The program of the nodes; default: this one. It must support 'storage format' and 'server'.")
 
-    private static let directoryOption = OptionDeclaration(
+    static let directoryOption = OptionDeclaration(
         "--dir", short: "-d", value: "DIR", completion: .directories,
         "The directory of the cluster; default: \(ClusterCommand.directory).")
 
@@ -52,8 +53,9 @@ enum ClusterCommand {
             OptionDeclaration("--nodes", short: "-n", value: "COUNT", "The number of nodes; default: 3 if new."),
             OptionDeclaration(
                 "--port", value: "PORT",
-                "The first port of a new cluster; default: 19092. Node i uses PORT + i, PORT + 100 + i "
-                    + "and PORT + 200 + i. The first three serve the console on PORT + 99, 199 and 299."),
+                "The first port of a new cluster; default: 19092. Node i uses PORT + i, PORT + 100 + i, "
+                    + "PORT + 200 + i, and PORT + 250 + i for health and metrics. The first three serve the console "
+                    + "on PORT + 99, 199 and 299."),
             OptionDeclaration(
                 "--config", short: "-c", value: "NAME=VALUE", repeated: true, "A broker config of the new nodes."),
             ClusterCommand.directoryOption, ClusterCommand.programOption, ClientSession.jsonOption,
@@ -66,7 +68,7 @@ enum ClusterCommand {
     private static let statusDeclaration = CommandDeclaration(
         "status", "Show the nodes of a cluster, and fail if it is down.",
         discussion: """
-            With --bootstrap-server, or if there is no local cluster, it asks the brokers over the network. For a \
+            With --bootstrap-server or --context, or if there is no local cluster, it asks the brokers. For a \
             local cluster it shows the processes. 'At risk' is the number of partitions that would reject acks=all \
             after the loss of the node's zone. The columns of the zones are empty if no broker responds.
 
@@ -77,7 +79,7 @@ enum ClusterCommand {
             ClusterCommand.directoryOption, ClientSession.jsonOption,
             OptionDeclaration("--timeout", value: "SECONDS", "How long to wait for an answer; default: 3."),
         ] + ClientSession.options,
-        exclusive: [["--dir", "--bootstrap-server"]])
+        exclusive: [["--dir", "--bootstrap-server"], ["--dir", "--context"]])
 
     private static let killDeclaration = CommandDeclaration(
         "kill", "Kill a node with kill -9.", options: [ClusterCommand.directoryOption, ClientSession.jsonOption],
@@ -119,32 +121,45 @@ enum ClusterCommand {
         self.absolute(parsed.value("--dir") ?? self.directory)
     }
 
-    private static func open(_ parsed: ParsedCommand) throws -> LocalCluster {
+    static func open(_ parsed: ParsedCommand) throws -> LocalCluster {
         try LocalCluster(opening: self.folder(parsed), program: self.program(parsed))
     }
 
-    private static func exists(_ parsed: ParsedCommand) -> Bool {
+    static func exists(_ parsed: ParsedCommand) -> Bool {
         FileManager.default.fileExists(atPath: "\(self.folder(parsed))/cluster.json")
     }
 
     private static func status(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        guard parsed.isGiven("--dir") || (self.exists(parsed) && !parsed.isGiven("--bootstrap-server")) else {
+        let isRemote = parsed.isGiven("--bootstrap-server") || parsed.isGiven("--context")
+        guard parsed.isGiven("--dir") || (self.exists(parsed) && !isRemote) else {
             return try ClusterStatus.showRemote(parsed, terminal)
         }
         return try ClusterStatus.show(self.open(parsed), parsed, terminal)
     }
 
-    private static func up(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let nodes = try parsed.integer("--nodes", least: 1, most: 99)
-        let port = try parsed.integer("--port", least: 1024, most: 65_000)
-        let configs = try parsed.values("--config").map { text in
+    /// The values of `--config` as `NAME=VALUE`, without units.
+    static func configs(_ parsed: ParsedCommand) throws -> [String] {
+        try parsed.values("--config").map { text in
             guard let (name, value) = try ConfigText.pair(text) else { throw parsed.invalid("--config", "NAME=VALUE") }
             return "\(name)=\(value)"
         }
+    }
+
+    /// Tells the user if the configs of a copied or moved cluster had to change.
+    static func followMove(of cluster: LocalCluster, _ terminal: Terminal) throws {
+        guard let former = try cluster.followMove() else { return }
+        terminal.complain("this cluster was copied or moved from \(former); its nodes now use \(cluster.folder)")
+    }
+
+    private static func up(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let nodes = try parsed.integer("--nodes", least: 1, most: 99)
+        let port = try parsed.integer("--port", least: 1024, most: 65_000)
+        let configs = try self.configs(parsed)
         var cluster: LocalCluster
         var added: [Int] = []
         if self.exists(parsed) {
             cluster = try self.open(parsed)
+            try self.followMove(of: cluster, terminal)
             let count = cluster.layout.nodeCount
             for warning in self.warnings(cluster, nodes: nodes ?? count, port: port, hasConfigs: !configs.isEmpty) {
                 terminal.complain("warning: \(warning)")
@@ -152,6 +167,7 @@ enum ClusterCommand {
             if let nodes, nodes > count {
                 try cluster.grow(to: nodes, extraProperties: configs)
                 added = Array(count..<nodes)
+                for warning in self.limits(ofGrown: cluster) { terminal.complain("warning: \(warning)") }
             }
         } else {
             var layout = ClusterLayout(
@@ -168,7 +184,8 @@ enum ClusterCommand {
                 "new brokers are empty; 'apus balancer set --mode membership' fills them, and "
                     + "'apus balancer plan' shows how")
         }
-        lines.append("\(layout.nodeCount) nodes are running; bootstrap servers: \(layout.bootstrapServers)")
+        let running = layout.nodeCount == 1 ? "1 node is" : "\(layout.nodeCount) nodes are"
+        lines.append("\(running) running; bootstrap servers: \(layout.bootstrapServers)")
         if let line = self.consoleLine(layout.consoleURLs) { lines.append(line) }
         let json = JSONValue.object([
             "nodes": .integer(Int64(layout.nodeCount)), "added": .array(added.map { .integer(Int64($0)) }),
@@ -212,6 +229,27 @@ enum ClusterCommand {
         return warnings
     }
 
+    /// What added brokers do not change in a cluster that was created with fewer than three nodes.
+    private static func limits(ofGrown cluster: LocalCluster) -> [String] {
+        let layout = cluster.layout
+        let wanted = min(layout.nodeCount, 3)
+        var warnings: [String] = []
+        let replicas = cluster.config("default.replication.factor", of: 0).flatMap { Int($0) } ?? 1
+        if replicas < wanted {
+            warnings.append(
+                "new topics still get \(AdminOutput.counted(replicas, "replica")); create them with "
+                    + "--replication-factor \(wanted), or set default.replication.factor=\(wanted) in "
+                    + "\(cluster.folder)/*/server.properties and restart the nodes. For an existing topic, run "
+                    + "'apus reassign execute --topic NAME --replication-factor \(wanted)'")
+        }
+        if layout.controllerCount < 3 {
+            warnings.append(
+                "the cluster still has \(AdminOutput.counted(layout.controllerCount, "controller")), so it does not "
+                    + "survive the loss of node 0; for one that does, run 'apus cluster up --nodes 3' with a new --dir")
+        }
+        return warnings
+    }
+
     private static func down(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let cluster = try self.open(parsed)
         cluster.stop(cluster.nodes)
@@ -232,6 +270,7 @@ enum ClusterCommand {
 
     private static func restart(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let (cluster, node) = (try self.open(parsed), try self.node(parsed))
+        try self.followMove(of: cluster, terminal)
         if cluster.process(of: node) != nil { cluster.stop([node]) }
         try cluster.start(node)
         try ClusterReadiness.wait(for: cluster, started: [node])

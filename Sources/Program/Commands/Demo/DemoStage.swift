@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import Configuration
 import EventLoop
 import FoundationEssentials
 import KafkaClient
@@ -54,6 +55,7 @@ struct DemoStage {
         let cluster: LocalCluster
         if FileManager.default.fileExists(atPath: "\(folder)/cluster.json") {
             cluster = try LocalCluster(opening: folder, program: program)
+            try ClusterCommand.followMove(of: cluster, self.terminal)
             let count = hasStore ? cluster.layout.controllerCount : cluster.layout.nodeCount
             guard count == nodeCount, cluster.layout.zoneCount == zoneCount ?? nodeCount,
                 !hasStore || FileManager.default.fileExists(atPath: store)
@@ -69,7 +71,7 @@ struct DemoStage {
                 nodeCount: nodeCount, firstPort: port + distance, clusterID: RandomUUID.next(), zoneCount: zoneCount)
             if ClusterCommand.canServeConsole(self.parsed) { layout.turnOnServices() }
             layout.extraProperties +=
-                hasStore ? ["apus.cloud.store=\(store)"] : layout.hasConsole || part != nil ? properties : []
+                hasStore ? ["apus.cloud.store=\(FileText.escaped(store))"] : layout.hasConsole || part != nil ? properties : []
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
             if hasStore { try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true) }
         }

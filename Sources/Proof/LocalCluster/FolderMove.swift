@@ -1,0 +1,147 @@
+import ApusCore
+import Configuration
+import FoundationEssentials
+import Glibc
+
+/// The directory of a cluster after it was copied or moved.
+///
+/// The configs of its nodes have absolute paths, so that every tool can read them from any working directory. Until they
+/// are rewritten, they name the data of the original.
+struct FolderMove {
+    /// The paths that the configs have for the directory. There are several if commands have spelled it differently.
+    let formerPaths: [String]
+    private let cluster: LocalCluster
+
+    /// The configs that name where a node writes.
+    private static let dataKeys = ["log.dirs", "log.dir", "metadata.log.dir", "apus.cloud.store"]
+    /// What can stand before and after a path in a properties file.
+    private static let openers = Array("=:, \t\"".utf8)
+    private static let closers = Array("/, \t\"\r\n".utf8)
+
+    /// Nil if the cluster is where its configs say.
+    ///
+    /// - Parameter recorded: the directory in `cluster.json`, which release 0.3.0 did not write.
+    init?(_ cluster: LocalCluster, recorded: String?) {
+        let here = Self.resolved(cluster.folder)
+        if let recorded, Self.resolved(recorded) == here { return nil }
+        let paths = Set(cluster.nodes.flatMap { Self.foldersInConfigs(of: $0, cluster) } + [recorded ?? here])
+        self.formerPaths = paths.filter { Self.resolved($0) != here && Self.resolved($0) != "/" }.sorted()
+        self.cluster = cluster
+        guard !self.formerPaths.isEmpty else { return nil }
+    }
+
+    /// The contents of a node's `server.properties` with the present path of the directory.
+    ///
+    /// - Throws: `folder` if the node would still write to the data of the original.
+    func rewritten(_ bytes: [UInt8], of node: Int) throws(LocalClusterError) -> [UInt8] {
+        try LocalCluster.check(folder: self.cluster.folder)
+        let result = self.replacingPaths(in: bytes)
+        let file = self.cluster.propertiesFile(of: node)
+        for original in self.formerPaths {
+            let taken = self.cluster.nodes.flatMap { Self.dataPaths(in: Self.bytes("\(original)/\($0)/server.properties")) }
+            let isTaken = Set(taken.map { Self.resolved($0.path) }).contains
+            guard let shared = Self.dataPaths(in: result).first(where: { isTaken(Self.resolved($0.path)) }) else {
+                continue
+            }
+            throw LocalClusterError(
+                .folder,
+                "\(self.cluster.folder) is a copy of \(original), and both would write to \(shared.path); copy that "
+                    + "too, and set \(shared.key) to the copy in \(file)")
+        }
+        return result
+    }
+
+    /// Of the directory's old and new paths, the longest one that fits decides, because one may be inside the other.
+    private func replacingPaths(in bytes: [UInt8]) -> [UInt8] {
+        let present = Array(FileText.escaped(self.cluster.folder).utf8)
+        let spellings = (self.formerPaths + [self.cluster.folder])
+            .flatMap { [Array($0.utf8), Array(FileText.escaped($0).utf8)] }.sorted { $0.count > $1.count }
+        var result: [UInt8] = []
+        var rest = bytes[...]
+        while let byte = rest.first {
+            let found = spellings.first { path in
+                result.last.map(Self.openers.contains) == true && rest.starts(with: path)
+                    && rest.dropFirst(path.count).first.map(Self.closers.contains) != false
+            }
+            result += found == nil ? [byte] : present
+            rest = rest.dropFirst(found?.count ?? 1)
+        }
+        return result
+    }
+
+    /// Each DIR of `log.dirs=DIR/NODE/data` that is the directory of a cluster, or has disappeared while the data is here.
+    /// Any other is a disk that the user has chosen.
+    private static func foldersInConfigs(of node: Int, _ cluster: LocalCluster) -> [String] {
+        let exists = FileManager.default.fileExists(atPath:)
+        let suffix = "/\(node)/data"
+        return self.properties(self.bytes(cluster.propertiesFile(of: node))).entries
+            .filter { $0.key == "log.dirs" }.flatMap(self.paths(in:))
+            .filter { $0.hasPrefix("/") && $0.hasSuffix(suffix) }.map { String($0.dropLast(suffix.count)) }
+            .filter { exists("\($0)/cluster.json") || (!exists($0 + suffix) && exists(cluster.folder + suffix)) }
+    }
+
+    private static func dataPaths(in bytes: [UInt8]) -> [(key: String, path: String)] {
+        self.properties(bytes).effective.filter { self.dataKeys.contains($0.key) }
+            .flatMap { property in self.paths(in: property).map { (property.key, $0) } }
+    }
+
+    private static func paths(in property: Property) -> [String] {
+        property.value.split(separator: ",").map(\.trimmed).filter { !$0.isEmpty }
+    }
+
+    /// Empty if the file is missing.
+    static func bytes(_ file: String) -> [UInt8] { Array(FileManager.default.contents(atPath: file) ?? Data()) }
+
+    /// Empty if the file is invalid. Its node does not start then, and says why.
+    static func properties(_ bytes: [UInt8]) -> Properties {
+        do {
+            return try PropertyFile.parse(bytes, file: "server.properties")
+        } catch {
+            return Properties()
+        }
+    }
+
+    /// The path without links and dots; unchanged if it does not exist.
+    static func resolved(_ path: String) -> String {
+        guard let text = realpath(path, nil) else { return path }
+        defer { free(text) }
+        return String(cString: text)
+    }
+}
+
+extension LocalCluster {
+    /// Makes the configs of a copied or moved cluster name its own directory. Returns the former one, or nil if nothing
+    /// had to change.
+    ///
+    /// Each file is replaced atomically, and `cluster.json` last. After kill -9 or a power loss, the next call continues.
+    ///
+    /// - Throws: `folder` if a file cannot be written, or, before any is, if the copy shares data with its original.
+    @discardableResult
+    package func followMove() throws(LocalClusterError) -> String? {
+        let recorded = try Self.description(in: self.folder).directory
+        guard let move = FolderMove(self, recorded: recorded) else { return nil }
+        var contents: [(file: String, bytes: [UInt8])] = []
+        for node in self.nodes {
+            let file = self.propertiesFile(of: node)
+            guard let bytes = FileManager.default.contents(atPath: file) else {
+                throw LocalClusterError(.folder, "cannot read \(file), which may name the data of another directory")
+            }
+            contents.append((file, try move.rewritten(Array(bytes), of: node)))
+        }
+        for (file, bytes) in contents { try Self.replace(file, with: Data(bytes)) }
+        try self.describe()
+        return move.formerPaths.first
+    }
+
+    /// The contents of a properties file as `followMove` would leave them, if it belongs to a node of a local cluster.
+    /// Commands that are given the file of a copy must not work on the original.
+    package static func followingMove(_ bytes: [UInt8], of file: String) throws(LocalClusterError) -> [UInt8] {
+        let parts = FolderMove.resolved(file).split(separator: "/")
+        let folder = "/" + parts.dropLast(2).joined(separator: "/")
+        guard parts.last == "server.properties", let node = parts.dropLast().last.flatMap({ Int($0) }),
+            let description = ClusterDescription(json: Data(FolderMove.bytes("\(folder)/cluster.json"))),
+            let move = FolderMove(LocalCluster(description, in: folder, program: ""), recorded: description.directory)
+        else { return bytes }
+        return try move.rewritten(bytes, of: node)
+    }
+}
