@@ -1,3 +1,4 @@
+import os
 import pathlib
 import shutil
 import sys
@@ -15,6 +16,10 @@ from side_by_side import Side
 
 # Debian's package of the Python clients' Kerberos library. From PyPI, it would have to be compiled.
 sys.path.append("/usr/lib/python3/dist-packages")
+
+# Commands without -b must not find a cluster of the developer.
+for variable in ("APUS_BOOTSTRAP_SERVER", "APUS_CONTEXT"):
+    os.environ.pop(variable, None)
 
 pytest_plugins = ["selection", "outcomes", "proxy"]
 

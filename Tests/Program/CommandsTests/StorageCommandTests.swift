@@ -145,8 +145,9 @@ struct StorageCommandTests {
         #expect(page.split(separator: "\n").allSatisfy { $0.count <= 100 })
     }
 
-    @Test("the version is printed")
+    @Test("the version is printed, and that a debug build is not optimized")
     func version() {
-        #expect(Self.run("--version") == Result(status: 0, output: "apus \(ApusProgram.version)\n", errors: ""))
+        let output = "apus \(ApusProgram.version)\(_isDebugAssertConfiguration() ? " (not optimized)" : "")\n"
+        #expect(Self.run("--version") == Result(status: 0, output: output, errors: ""))
     }
 }

@@ -99,7 +99,9 @@ package final class NodeServer: Sendable {
     }
 
     /// Starts serving requests and returns immediately.
-    package func start() throws(StartError) {
+    ///
+    /// - Parameter endsAtHangUp: whether SIGHUP shuts the node down instead of reloading its certificates.
+    package func start(endsAtHangUp: Bool = false) throws(StartError) {
         do throws(SystemError) {
             try self.controlLoops.start()
             try self.dataLoops.start()
@@ -108,7 +110,7 @@ package final class NodeServer: Sendable {
         } catch {
             throw StartError(.system, "cannot start the node's threads: \(error)")
         }
-        try self.watchSignals()
+        try self.watchSignals(endsAtHangUp: endsAtHangUp)
         self.trimHeap()
         self.node.start()
         let roles = [
@@ -122,6 +124,7 @@ package final class NodeServer: Sendable {
                 "roles": LogValue(roles),
                 "listeners": LogValue(self.configuration.listeners.listeners.map(\.description).joined(separator: ",")),
             ])
+        if !ApusVersion.isOptimized { self.log.info(ApusVersion.slowness) }
     }
 
     private static let heapCheckInterval = Interval.seconds(1)
@@ -143,13 +146,13 @@ package final class NodeServer: Sendable {
         control.execute { check() }
     }
 
-    private func watchSignals() throws(StartError) {
+    private func watchSignals(endsAtHangUp: Bool) throws(StartError) {
         let control = self.controlLoops.loops[0]
         let done = ThreadSignal()
         let failure = Mutex<SystemError?>(nil)
         control.execute {
             do throws(SystemError) {
-                try SignalWatch.begin(on: control) { signal in self.receive(signal) }
+                try SignalWatch.begin(on: control) { self.receive($0, reloads: $0 == .hangUp && !endsAtHangUp) }
             } catch {
                 failure.withLock { $0 = error }
             }
@@ -192,15 +195,13 @@ package final class NodeServer: Sendable {
     /// Why the broker's object store does not work; empty if it does, or if there is none. Thread-safe.
     package var storeProblems: [String] { self.node.storeProblems }
 
-    private func receive(_ signal: ProcessSignal) {
-        switch signal {
-        case .terminate, .interrupt:
-            self.log.info("shutdown requested", ["signal": LogValue("\(signal)")])
+    private func receive(_ signal: ProcessSignal, reloads: Bool) {
+        self.log.info(reloads ? "reload requested" : "shutdown requested", ["signal": LogValue("\(signal)")])
+        if reloads {
+            self.node.reload()
+        } else {
             self.watch.shutdownRequested()
             self.node.requestShutdown()
-        case .hangUp:
-            self.log.info("reload requested", ["signal": LogValue("\(signal)")])
-            self.node.reload()
         }
     }
 }

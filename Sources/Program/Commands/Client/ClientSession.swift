@@ -7,29 +7,12 @@ import KafkaClient
 import KafkaRecords
 import Networking
 
-/// The connection options of all commands that use a cluster.
+/// The connection of a command to a cluster.
 struct ClientSession: Sendable {
     let runtime: ClientRuntime
     let configuration: ClientConfiguration
 
-    static let options: [OptionDeclaration] = [
-        OptionDeclaration(
-            "--bootstrap-server", short: "-b", value: "HOST:PORT,...",
-            "The bootstrap servers; default: localhost:9092."),
-        OptionDeclaration("--client-id", value: "NAME", "The client id, for logs and quotas of the brokers."),
-        OptionDeclaration(
-            "--command-config", value: "FILE", completion: .files,
-            "A file with Kafka's client configs bootstrap.servers, client.id, security.protocol, ssl.* and sasl.*. "
-                + "Options take precedence."),
-        OptionDeclaration(
-            "--command-property", value: "NAME=VALUE", repeated: true, "A client config that replaces the file's."),
-        .flag("--tls", "Use TLS, and trust the certificate authorities of the system."),
-        OptionDeclaration(
-            "--tls-ca", value: "FILE", completion: .files, "Use TLS, and trust the certificates in this PEM file."),
-        OptionDeclaration(
-            "--tls-identity", value: "FILE", completion: .files,
-            "Use TLS with the client certificate and key in this PEM file."),
-    ]
+    static let options = ConnectionOptions.declarations + [ClusterConnection.contextOption]
 
     /// The options of Kafka's console tools for the configs of a `role`: "producer" or "consumer".
     static func options(of role: String, configs: String) -> [OptionDeclaration] {
@@ -43,35 +26,27 @@ struct ClientSession: Sendable {
         ]
     }
 
-    /// Reads the client configs. The file may be a pipe, so a command does it once.
-    static func properties(_ parsed: ParsedCommand, role: String? = nil) throws -> ClientProperties {
-        let file = role.flatMap { parsed.value("--\($0).config") }
-        let assignments = role.map { parsed.values("--\($0)-property") } ?? []
-        return try ClientProperties(
-            file: file ?? parsed.value("--command-config"),
-            assignments: parsed.values("--command-property") + assignments)
-    }
-
-    /// Parses the options and starts the client's thread.
-    init(_ parsed: ParsedCommand, _ properties: ClientProperties? = nil, bootstrapServers: String? = nil) throws {
-        let properties = try properties ?? Self.properties(parsed)
-        let text = bootstrapServers ?? parsed.value("--bootstrap-server") ?? properties["bootstrap.servers"]
-        var configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(text ?? "localhost:9092"))
-        configuration.clientID = parsed.value("--client-id") ?? properties["client.id"] ?? "apus"
+    /// Starts the client's thread.
+    ///
+    /// - Parameter bootstrapServers: those of a local cluster. No context and no variable applies to it.
+    init(_ parsed: ParsedCommand, _ connection: ClusterConnection? = nil, bootstrapServers: String? = nil) throws {
+        let connection = try connection ?? ClusterConnection(parsed, bootstrapServers: bootstrapServers)
+        let options = connection.options
+        let properties = connection.properties
+        var configuration = ClientConfiguration(bootstrapServers: try connection.bootstrapServers())
+        configuration.clientID = options.clientID ?? properties["client.id"] ?? "apus"
         if let timeout = try parsed.interval("--timeout") {
             // A broker that knows the timeout of a request has a second to report it.
             configuration.requestTimeout = min(configuration.requestTimeout, min(timeout, .seconds(3600)) + .seconds(1))
         }
         // The demos kill the nodes of their own clusters.
         if bootstrapServers == nil { configuration.notice = { Terminal.standard.complain($0) } }
-        let authority = parsed.value("--tls-ca")
-        let identity = parsed.value("--tls-identity")
         let told = try properties.tls()
         configuration.login = try properties.login()
-        if told != nil || parsed.has("--tls") || authority != nil || identity != nil {
+        if told != nil || options.usesTLS || options.authority != nil || options.identity != nil {
             var tls = told ?? TLSConfiguration()
-            if let authority { tls.trust = .pemFile(path: authority) }
-            if let identity { tls.identity = .pemFile(path: identity, password: nil) }
+            if let authority = options.authority { tls.trust = .pemFile(path: authority) }
+            if let identity = options.identity { tls.identity = .pemFile(path: identity, password: nil) }
             configuration.tls = try TLSContextSource(tls, side: .client)
         }
         self.configuration = configuration

@@ -79,13 +79,14 @@ enum ConsumeCommand {
         let format = try RecordFormat(properties: parsed.values("--property") + parsed.values("--formatter-property"))
         let limit = try parsed.integer("--max-messages", least: 1)
         let quiet = try parsed.integer("--timeout-ms", least: 1)
-        let configs = try ClientSession.properties(parsed, role: "consumer")
+        let connection = try ClusterConnection(parsed, role: "consumer")
+        let configs = connection.properties
         let start = try self.start(parsed, configs)
         let shareGroup = parsed.value("--share-group")
         let group = shareGroup ?? parsed.value("--group") ?? self.group(in: configs, parsed, terminal)
         // Signals must be blocked before threads are started. A member leaves its group when it is interrupted.
         if group != nil { try ProcessSignal.takeOver() }
-        let session = try ClientSession(parsed, configs)
+        let session = try ClientSession(parsed, connection)
         defer { session.close() }
         var configuration = ConsumerConfiguration()
         configuration.rack = parsed.value("--client-rack") ?? configs["client.rack"] ?? ""
@@ -97,7 +98,7 @@ enum ConsumeCommand {
         // As in Kafka's console consumer, an offset that does not exist means the end.
         configuration.reset = start == .earliest ? .earliest : .latest
         // The loop of the consumer waits for schemas, so they are fetched in a session of their own.
-        let registry = parsed.has("--decode") || parsed.isGiven("--where") ? try ClientSession(parsed, configs) : nil
+        let registry = parsed.has("--decode") || parsed.isGiven("--where") ? try ClientSession(parsed, connection) : nil
         let registryClient = registry?.makeCluster()
         defer {
             registryClient?.close()

@@ -74,12 +74,12 @@ enum PerfCommand {
         ] + sharedOptions)
 
     private static func produce(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let properties = try ClientSession.properties(parsed)
-        var configuration = try ProduceCommand.configuration(parsed, properties)
+        let connection = try ClusterConnection(parsed)
+        var configuration = try ProduceCommand.configuration(parsed, connection.properties)
         if parsed.has("--not-idempotent") { configuration.isIdempotent = false }
         if parsed.has("--idempotent") { configuration.isIdempotent = true }
         configuration.bufferedBytesMax = max(configuration.bufferedBytesMax, 4 * configuration.batchBytesMax)
-        let session = try ClientSession(parsed, properties)
+        let session = try ClientSession(parsed, connection)
         defer { session.close() }
         let topic = parsed.required("--topic")
         let partitionCount = try ProduceCommand.partitionCount(of: topic, session)
@@ -146,6 +146,7 @@ enum PerfCommand {
         report.clientCPUSeconds = Double(clock() - cpuAtStart) / Double(CLOCKS_PER_SEC)
         if !parsed.has("--quiet") { terminal.progress("") }
         terminal.write(parsed.has("--json") ? report.json.text + "\n" : report.text)
+        if !ApusVersion.isOptimized { terminal.complain("warning: \(ApusVersion.slowness)") }
     }
 }
 

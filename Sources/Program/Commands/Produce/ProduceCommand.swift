@@ -45,14 +45,14 @@ enum ProduceCommand {
         ])
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let properties = try ClientSession.properties(parsed, role: "producer")
-        let session = try ClientSession(parsed, properties)
+        let connection = try ClusterConnection(parsed, role: "producer")
+        let session = try ClientSession(parsed, connection)
         defer { session.close() }
         let cluster = session.makeCluster()
         defer { cluster.close() }
         let topic = parsed.required("--topic")
         let format = try self.format(parsed)
-        let configuration = try self.configuration(parsed, properties, linger: 5)
+        let configuration = try self.configuration(parsed, connection.properties, linger: 5)
         let partitionCount = try self.partitionCount(of: topic, session, creating: true)
         let only = try parsed.integer("--partition").map { PartitionIndex(Int32(clamping: $0)) }
         if let only, only.rawValue >= partitionCount {

@@ -6,14 +6,15 @@ import Glibc
 
 /// The program `apus`.
 package enum ApusProgram {
-    /// The output of `apus --version`.
+    /// The version that `apus --version` shows.
     package static let version = ApusVersion.current
 
     /// All commands, in the order of the help.
     package static var commands: [Command] {
         [
-            ServerCommand.command, HealthCommand.command, SettingsCommand.command, StorageCommand.command,
-            ClusterCommand.command, TopCommand.command, InspectCommand.command, ReportCommand.command,
+            ServerCommand.command, DevCommand.command, HealthCommand.command, SettingsCommand.command,
+            StorageCommand.command, ClusterCommand.command, ContextCommand.command,
+            TopCommand.command, InspectCommand.command, ReportCommand.command,
             AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             SchemasCommand.command, MirrorCommand.command,
@@ -33,8 +34,9 @@ package enum ApusProgram {
         CommandDeclaration(
             "apus", "A replicated log broker that speaks the Kafka protocol.",
             discussion: """
-                Format each node once with 'apus storage format'. Its configuration is a server.properties file with \
-                the configs of Apache Kafka.
+                To try it, run 'apus dev' for one node or 'apus cluster up' for three. For 'apus server', format each \
+                node once with 'apus storage format'. Its configuration is a server.properties file with the configs \
+                of Apache Kafka.
                 """,
             options: [.flag("--version", "Show the version.")], commands: self.commands.map(\.declaration),
             examples: [
@@ -76,7 +78,7 @@ package enum ApusProgram {
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         guard !parsed.path.isEmpty else {
             // The parser accepts arguments without a command only if there is --version.
-            terminal.line("apus \(self.version)")
+            terminal.line("apus \(self.version)" + (ApusVersion.isOptimized ? "" : " (not optimized)"))
             return 0
         }
         return try Command.run(parsed.path[...], among: self.commands, parsed, terminal)

@@ -1,9 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import Configuration
-import Monitoring
 import NodeAssembly
-import ServiceAssembly
 import Telemetry
 
 /// `apus server`
@@ -69,42 +67,7 @@ enum ServerCommand {
             throw CommandFailure("--log-format is \(name); expected text or json")
         }
         try image?.format(configuration)
-        let logs = LogSink(levels: levels, format: format)
-        let node = try NodeServer(
-            configuration: configuration, logs: logs, services: ServiceAssembly.components(for:),
-            controllerServices: ServiceAssembly.components(forController:))
-        ProcessMetrics.register(in: node.metrics)
-        let monitoring = try configuration.httpListener.map { address in
-            try MonitoringServer(
-                address, registry: node.metrics, logger: logs.logger("http"),
-                readiness: { Self.report(node.health, problem: node.status.readinessProblem) },
-                health: {
-                    let health = node.health
-                    guard health.isServing else { return Self.report(health, problem: node.status.healthProblem) }
-                    let problems = StoreProblems(node.storeProblems)
-                    var report = Self.report(health, problem: problems.reason)
-                    report.facts += problems.facts
-                    if let warning = node.status.joinProblem {
-                        report.facts.append(JSONValue.Member(name: "warning", value: .string(warning)))
-                    }
-                    return report
-                })
-        }
-        defer { monitoring?.stop() }
-        try node.start()
-        return node.waitUntilEnded()
-    }
-
-    private static func report(_ health: NodeHealth, problem: String?) -> HealthReport {
-        var report = HealthReport(
-            isHealthy: problem == nil,
-            facts: [
-                "node": .integer(Int64(health.nodeID.rawValue)),
-                "controller": .integer(Int64(health.controller.rawValue)),
-                "metadataOffset": .integer(health.metadataOffset.rawValue),
-            ])
-        if let problem { report.facts.append(JSONValue.Member(name: "reason", value: .string(problem))) }
-        return report
+        return try NodeRun.run(configuration, logs: LogSink(levels: levels, format: format))
     }
 }
 

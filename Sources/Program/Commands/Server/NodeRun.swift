@@ -1,0 +1,57 @@
+import ApusCore
+import Configuration
+import Monitoring
+import NodeAssembly
+import ServiceAssembly
+import Telemetry
+
+/// Runs a node in this process, with its listener for metrics and health.
+enum NodeRun {
+    /// Returns the exit status when the node has ended.
+    ///
+    /// - Parameters:
+    ///   - endsAtHangUp: whether SIGHUP shuts the node down instead of reloading its certificates.
+    ///   - started: called once the node runs and handles signals. It may not serve clients yet.
+    static func run(
+        _ configuration: BrokerConfiguration, logs: LogSink, endsAtHangUp: Bool = false, started: () -> Void = {}
+    ) throws -> Int32 {
+        let node = try NodeServer(
+            configuration: configuration, logs: logs, services: ServiceAssembly.components(for:),
+            controllerServices: ServiceAssembly.components(forController:))
+        ProcessMetrics.register(in: node.metrics)
+        let monitoring = try configuration.httpListener.map { address in
+            try MonitoringServer(
+                address, registry: node.metrics, logger: logs.logger("http"),
+                readiness: { Self.report(node.health, problem: node.status.readinessProblem) },
+                health: { Self.health(of: node) })
+        }
+        defer { monitoring?.stop() }
+        try node.start(endsAtHangUp: endsAtHangUp)
+        started()
+        return node.waitUntilEnded()
+    }
+
+    private static func health(of node: NodeServer) -> HealthReport {
+        let health = node.health
+        guard health.isServing else { return self.report(health, problem: node.status.healthProblem) }
+        let problems = StoreProblems(node.storeProblems)
+        var report = self.report(health, problem: problems.reason)
+        report.facts += problems.facts
+        if let warning = node.status.joinProblem {
+            report.facts.append(JSONValue.Member(name: "warning", value: .string(warning)))
+        }
+        return report
+    }
+
+    private static func report(_ health: NodeHealth, problem: String?) -> HealthReport {
+        var report = HealthReport(
+            isHealthy: problem == nil,
+            facts: [
+                "node": .integer(Int64(health.nodeID.rawValue)),
+                "controller": .integer(Int64(health.controller.rawValue)),
+                "metadataOffset": .integer(health.metadataOffset.rawValue),
+            ])
+        if let problem { report.facts.append(JSONValue.Member(name: "reason", value: .string(problem))) }
+        return report
+    }
+}

@@ -1,0 +1,76 @@
+"""The directory of `apus cluster up` can be copied and moved, and the cluster works without an edited file."""
+
+import json
+import shutil
+
+import pytest
+from cluster import free_port
+from command_line import Shell
+
+
+@pytest.fixture
+def local(apus, tmp_path):
+    """Runs commands for the cluster in a directory of `tmp_path`, and stops all these clusters at the end."""
+    yield lambda name: Shell(apus, "--dir", tmp_path / name)
+    for description in tmp_path.rglob("cluster.json"):
+        Shell(apus, "--dir", description.parent).run("cluster down")
+
+
+def forget_directory(folder):
+    """Makes cluster.json one of release 0.3.0."""
+    description = json.loads((folder / "cluster.json").read_text())
+    (folder / "cluster.json").write_text(json.dumps({key: value for key, value in description.items() if key != "directory"}))
+
+
+@pytest.mark.parametrize("is_old", [True, pytest.param(False, marks=pytest.mark.long)])
+def test_a_copy_and_a_moved_directory_have_their_own_data(apus, local, tmp_path, is_old):
+    client = Shell(apus, "-b", local("original").json("cluster up --nodes 1 --port", free_port())["bootstrapServers"])
+    client.run("topics create --topic orders")
+    client.run("produce --topic orders", input="tea\n")
+    local("original").run("cluster down")
+    if is_old:
+        forget_directory(tmp_path / "original")
+    shutil.copytree(tmp_path / "original", tmp_path / "copy")
+
+    info = Shell(apus).run("storage info -c", tmp_path / "copy/0/server.properties").stdout
+    assert f"{tmp_path}/copy/0/data" in info and "original" not in info
+    assert f"copied or moved from {tmp_path}/original" in local("copy").run("cluster up").stderr
+    client.run("topics delete --topic orders")
+    local("copy").run("cluster down")
+
+    (tmp_path / "original").rename(tmp_path / "moved ü")
+    local("moved ü").run("cluster up")
+    assert client.run("consume --topic orders --from-beginning -n 1").stdout == "tea\n"
+    assert not (tmp_path / "original").exists()
+
+
+def test_the_copy_of_a_running_cluster_leaves_its_processes_and_its_store_alone(local, tmp_path):
+    (tmp_path / "store").mkdir()
+    local("original").run(f"cluster up --nodes 1 --config apus.cloud.store={tmp_path}/store --port", free_port())
+    shutil.copytree(tmp_path / "original", tmp_path / "copy", ignore=shutil.ignore_patterns("data"))
+    local("copy").run("cluster down")
+    local("original").run("health")
+    assert f"both would write to {tmp_path}/store" in local("copy").error("cluster up")
+
+
+def test_growth_says_what_stays_and_health_asks_every_node(local):
+    shell = local("cluster")
+    assert shell.run("cluster up --nodes 1 --port", free_port()).stdout.startswith("1 node is running; ")
+    warnings = shell.run("cluster up --nodes 3").stderr
+    assert "new topics still get 1 replica; create them with --replication-factor 3" in warnings
+    assert "still has 1 controller" in warnings
+    answers = map(json.loads, shell.run("health").stdout.splitlines())
+    assert [(answer["node"], answer["status"]) for answer in answers] == [(0, "ok"), (1, "ok"), (2, "ok")]
+    shell.run("cluster kill 2")
+    assert shell.error("health").startswith("node 2: it is down; 'apus cluster restart 2 --dir ")
+
+
+def test_a_program_that_is_not_optimized_says_so(apus, local, tmp_path):
+    client = Shell(apus, "-b", local("cluster").json("cluster up --nodes 1 --port", free_port())["bootstrapServers"])
+    client.run("topics create --topic load")
+    texts = [Shell(apus).run("--version").stdout, (tmp_path / "cluster/0/server.log").read_text(),
+             client.run("perf produce --topic load --num-records 10").stderr, client.run("perf consume --topic load").stderr]
+    # Only a debug build loads Swift's runtime.
+    with open(apus, "rb") as program:
+        is_debug = b"libswiftCore.so" in program.read()
+    assert ["not optimized" in text for text in texts] == [is_debug] * 4
