@@ -12,7 +12,7 @@ PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
 .PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-mirror demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
-.PHONY: soak setup-build setup-verify install uninstall deb image test-packaging verify
+.PHONY: program soak setup-build setup-verify install uninstall deb image test-packaging verify
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
@@ -29,9 +29,13 @@ setup-verify: setup-build
 
 ## make build    build everything for development
 build:
-	$(SWIFT) build --build-tests
+	SWIFT=$(SWIFT) scripts/build.sh --build-tests
 
-## make release  build .build/release/apus, which needs only packages of the distribution and no Swift
+## make program  build only .build/debug/apus, which is quick to build and not optimized
+program: setup-build
+	@SWIFT=$(SWIFT) scripts/build.sh --product apus
+
+## make release  build the optimized .build/release/apus, which needs only packages of the distribution and no Swift
 release: setup-build
 	SWIFT=$(SWIFT) scripts/release.sh apus apus-fault-clock apus-fault-disk apus-source-address
 
@@ -101,8 +105,10 @@ soak: setup release
 	APUS=.build/release/apus PYTHONPATH=Tests/Compatibility .local/venv/bin/python Tests/Soak/soak.py --minutes $${SOAK_MINUTES:-60}
 
 ## make demo     start three nodes on this machine, kill one, and check every record
-demo: release
-	.build/release/apus demo
+demo: program
+	.build/debug/apus demo
+	@echo
+	@echo "This program is not optimized. 'make release' builds the one for production and benchmarks."
 
 ## make chaos    run all scenarios in chaos/ and write reports to .local/chaos; takes 15 minutes
 ## make chaos-secured  the same with TLS, SASL and ACLs on all listeners
@@ -120,20 +126,20 @@ chaos-cloud: release
 	done; done; test -z "$$failed"
 
 ## make demo-cloud  write to a cloud topic, kill a broker and delete its disk, and add another
-demo-cloud: release
-	.build/release/apus demo-cloud
+demo-cloud: program
+	.build/debug/apus demo-cloud
 
 ## make demo-mirror  move a busy cluster to another, and check every record and offset
-demo-mirror: release
-	.build/release/apus demo-mirror
+demo-mirror: program
+	.build/debug/apus demo-mirror
 
 ## make demo-zones  start three zones of two nodes, and kill a zone
-demo-zones: release
-	.build/release/apus demo-zones
+demo-zones: program
+	.build/debug/apus demo-zones
 
 ## make demo-secure  start a cluster with TLS, SASL and ACLs, and print commands to try
-demo-secure: release
-	.build/release/apus demo-secure
+demo-secure: program
+	.build/debug/apus demo-secure
 
 ## make format   format the sources
 format: setup

@@ -4,12 +4,6 @@
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
-if [ ! -e .build/release/apus ] && [ "${1:-}" = apus ]; then
-    # A clean build takes about this many minutes of processor time, and keeps up to four cores busy.
-    minutes=26
-    cores=$(nproc)
-    echo "release: the first build takes about $((minutes / (cores < 4 ? cores : 4) + 1)) minutes on this machine"
-fi
 packaging/link_re2.sh .build/pkgconfig
 for product in "$@"; do
     options=(--static-swift-stdlib --pkg-config-path .build/pkgconfig)
@@ -17,5 +11,5 @@ for product in "$@"; do
     apus) options+=(-Xlinker --strip-all) ;;
     apus-fault-* | apus-source-address) options=() ;;
     esac
-    "${SWIFT:-swift}" build -c release "${options[@]}" --product "$product"
+    scripts/build.sh -c release "${options[@]}" --product "$product"
 done

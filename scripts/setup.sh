@@ -31,7 +31,7 @@ esac
 # Other distributions have other names for the packages. The build names a library that is missing.
 [ -n "$tools" ] || command -v dpkg-query >/dev/null || exit 0
 missing=()
-for package in pkg-config ca-certificates libsasl2-modules openssl tzdata $libraries $tools; do
+for package in pkg-config libjemalloc2 python3 ca-certificates libsasl2-modules openssl tzdata $libraries $tools; do
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then

@@ -6,7 +6,6 @@
 # parts with their duration and CPU time, and the tests that were skipped. With CI=true, a missing tool is a failure.
 set -uo pipefail
 CDPATH='' cd "$(dirname "$0")/.." || exit
-swift=${SWIFT:-swift}
 scratch=$(mktemp -d)
 background=
 beside=
@@ -117,9 +116,7 @@ row "" seconds processor ""
 trap finish EXIT
 
 # The build needs none of the tools that the setup installs, and leaves a core idle at times.
-# Huge pages and larger caches of malloc make the compiler a tenth faster.
-malloc=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.tcache_count=1000
-begin build part "build" env GLIBC_TUNABLES=$malloc "$swift" build --build-tests
+begin build part "build" scripts/build.sh --build-tests
 
 part "setup" scripts/setup.sh
 part "tests of scripts" .local/venv/bin/python -m pytest -q -p no:cacheprovider Tests/Scripts

@@ -76,7 +76,10 @@ def parts(sources: str) -> dict[str, Part]:
     first = int(sources[:10], 16)
     # Not simulate.sh, whose record of progress would also count the seeds that have run on other sources.
     simulate = "scripts/release.sh apus-simulate && .build/release/apus-simulate --failures .local/verify/seeds/failures.jsonl"
+    # Other ports than those of `make demo`, whose cluster may still run.
+    demo = f"rm -rf .local/verify/demo && {PROGRAM} demo --stop --port 10092 --dir .local/verify/demo"
     return {
+        "release": Part({"optimized": f"{PROGRAM} --version | grep -x 'apus [0-9.]*'", "demo": demo}),
         "seeds": Part({
             f"from-{start}": f"{simulate} --seeds {start}..{start + 249}" for start in range(first, first + SEEDS, 250)}),
         "clients": Part({"gate": f"{clients} --gate"} | {

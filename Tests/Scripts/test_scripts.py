@@ -28,7 +28,7 @@ def repository(tmp_path):
     repository = Repository(tmp_path)
     for name, commands in STAND_INS.items():
         repository.stand_in(name, commands)
-    for name in ("scripts/test.sh", "scripts/quick.py", "scripts/lint.py", "ruff.toml"):
+    for name in ("scripts/test.sh", "scripts/build.sh", "scripts/build_progress.py", "scripts/quick.py", "scripts/lint.py", "ruff.toml"):
         shutil.copy(ROOT / name, tmp_path / name)
     repository.write(".gitignore", "/.local/\n")
     repository.write("targets.json", json.dumps({"targets": [

@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# build.sh OPTION...: `swift build` with a faster memory allocator for the compiler, and with the progress of a first build.
+set -euo pipefail
+CDPATH='' cd "$(dirname "$0")/.."
+
+# jemalloc with huge pages makes the compiler a quarter faster. Without it, the same settings of glibc gain half of that.
+if [ -z "$(LD_PRELOAD=libjemalloc.so.2 env true 2>&1)" ]; then
+    allocator=(LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always)
+else
+    allocator=(GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.tcache_count=1000)
+fi
+build=(env "${allocator[@]}" "${SWIFT:-swift}" build "$@")
+command -v python3 >/dev/null || exec "${build[@]}"
+exec python3 scripts/build_progress.py "${build[@]}"
