@@ -26,7 +26,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connections, failover, figures, groups, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
-from harness import caches, mirror, schemas, shares, silence, slow_store, storage  # noqa: E402
+from harness import building, caches, mirror, schemas, shares, silence, slow_store, storage  # noqa: E402
 from harness.cluster import Cluster, touch_memory  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 
@@ -45,7 +45,7 @@ SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
          "overload", "watch-idle", "share-growth", *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS,
-         *mirror.MEASUREMENTS]
+         *mirror.MEASUREMENTS, "builds"]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency"}, {"neighbour"},
@@ -54,9 +54,11 @@ STEPS = [{"start"}, {"idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loa
          *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", *caches.MEASUREMENTS, *changes.MEASUREMENTS,
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
                                  *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *schemas.MEASUREMENTS,
-                                 *mirror.MEASUREMENTS, *SLOW])]
+                                 *mirror.MEASUREMENTS, "builds", *SLOW])]
 #: A step that takes longer has hung.
 STEP_SECONDS_MAX = {"quick": 600, "short": 1800, "full": 3600}
+#: The same for the step that builds and tests two commits.
+BUILDS_SECONDS_MAX = 4 * 3600
 
 
 def say(text):
@@ -74,7 +76,7 @@ def measure_all(kind, make, plan, wanted, found, failures):
         # The disk may still be busy with the files of the step before.
         os.sync()
         # It repeats, because the step may catch the error or hang again while it cleans up.
-        signal.setitimer(signal.ITIMER_REAL, STEP_SECONDS_MAX[plan.size], 60)
+        signal.setitimer(signal.ITIMER_REAL, BUILDS_SECONDS_MAX if "builds" in step else STEP_SECONDS_MAX[plan.size], 60)
         try:
             measure(kind, make, plan, step, found)
         except Exception:
@@ -142,7 +144,7 @@ def measure(kind, make, plan, wanted, found):
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
                       | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | caches.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS | silence.MEASUREMENTS
-                      | shares.MEASUREMENTS | schemas.MEASUREMENTS | mirror.MEASUREMENTS).items():
+                      | shares.MEASUREMENTS | schemas.MEASUREMENTS | mirror.MEASUREMENTS | building.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)
     for name in wanted & set(SLOW):

@@ -182,6 +182,9 @@ FIGURES = [
     Figure("remote-read", "time to read {p.stored} GB from the store, compared with no read-ahead", "x", 2, 1 / 5),
     Figure("remote-read-latency", "the same: produce p99, compared with the time before", "x", 2, 1.5),
     Figure("remote-read-memory", "50 consumers read from the store: memory of a node beyond its cache", "MB", 0, 100),
+    Figure("build-demo", "`make demo` in a fresh clone: CPU compared with release 0.3.0", "x", 2, 0.2),
+    Figure("build-both", "the same for `make demo` and then `make test`", "x", 2, 0.55),
+    Figure("build-release", "the same for `make release`", "x", 2, 0.65),
 ]
 
 
