@@ -1,5 +1,6 @@
 import ByteSlices
 package import Configuration
+import EventLoop
 package import FileSystem
 package import Throughput
 import TimeZones
@@ -9,7 +10,8 @@ extension ThroughputPlan {
     package init(_ configuration: ThroughputConfiguration, zonesIn files: FileSystemPort) {
         var zones: [String: TimeZoneRules] = [:]
         for name in Set(configuration.schedules.map(\.zone)).subtracting(["UTC"]).sorted() {
-            guard let path = TimeZoneRules.path(of: name) else { continue }
+            guard let systemPath = TimeZoneRules.path(of: name) else { continue }
+            let path = BundledFiles.fallback(for: systemPath) ?? systemPath
             do {
                 guard let file = try files.contents(of: path, maxBytes: TimeZoneRules.fileBytesMax) else { continue }
                 zones[name] = try TimeZoneRules(file: file.array)

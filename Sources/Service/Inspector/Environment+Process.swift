@@ -35,7 +35,8 @@ extension InspectorParts.Environment {
             .system,
             "apus.inspection.time.zone=\(name): this system has no such time zone; use a name such as Europe/Berlin, and install tzdata"
         )
-        guard let path = TimeZoneRules.path(of: name) else { throw refusal }
+        guard let systemPath = TimeZoneRules.path(of: name) else { throw refusal }
+        let path = BundledFiles.fallback(for: systemPath) ?? systemPath
         do {
             return ReportCalendar(
                 name: name,

@@ -6,6 +6,7 @@
 #include <sasl/saslplug.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 // MARK: Callbacks
 
@@ -52,6 +53,17 @@ static inline int apus_sasl_verify_file(void *context, const char *file, sasl_ve
     const char *name = strrchr(file, '/');
     name = name != NULL ? name + 1 : file;
     return strncmp(name, "libplain.", strlen("libplain.")) == 0 ? SASL_OK : SASL_CONTINUE;
+}
+
+/// Makes the library load the plugin of the tarball or the wheel, if the program is part of one.
+static inline int apus_sasl_prefer_bundled_plugin(void) {
+    static const char suffix[] = "/../lib/apus/sasl2";
+    char path[4096 + sizeof suffix] = {0};
+    if (readlink("/proc/self/exe", path, sizeof path - sizeof suffix) <= 0) return SASL_OK;
+    char *name = strrchr(path, '/');
+    if (name == NULL) return SASL_OK;
+    memcpy(name, suffix, sizeof suffix);
+    return access(path, F_OK) == 0 ? sasl_set_path(SASL_PATH_TYPE_PLUGIN, path) : SASL_OK;
 }
 
 // MARK: Names
@@ -114,7 +126,8 @@ static inline int apus_sasl_begin(void) {
         {SASL_CB_LIST_END, NULL, NULL},
     };
     sasl_set_mutex(apus_sasl_mutex_new, apus_sasl_mutex_lock, apus_sasl_mutex_unlock, apus_sasl_mutex_free);
-    int result = sasl_server_init(callbacks, "apus");
+    int result = apus_sasl_prefer_bundled_plugin();
+    if (result == SASL_OK) result = sasl_server_init(callbacks, "apus");
     if (result == SASL_OK) result = sasl_canonuser_add_plugin("apus", apus_sasl_names_plugin);
     if (result != SASL_OK) return result;
     const char **mechanisms = sasl_global_listmech();

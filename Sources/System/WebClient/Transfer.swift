@@ -1,11 +1,13 @@
 import ApusCore
 import ByteSlices
 import CCurl
+import EventLoop
 
 /// A request in libcurl, with the response so far. Only one thread uses it.
 final class Transfer {
     /// The result of initializing libcurl, which must precede the first handle.
     static let isLibraryReady = apus_http_begin() == 0
+    private static let bundledAuthorities = BundledFiles.authorities
     /// For all headers of a response together.
     private static let headerBytesMax = 100_000
 
@@ -114,7 +116,9 @@ final class Transfer {
 
     private func setAuthorities() throws(TransferError) {
         switch self.request.authorities {
-        case .system: return
+        case .system:
+            guard let path = Self.bundledAuthorities else { return }
+            try self.set([CURLOPT_CAINFO: path])
         case .file(let path): try self.set([CURLOPT_CAINFO: path])
         case .text(var text):
             let code = text.withUTF8 { bytes in

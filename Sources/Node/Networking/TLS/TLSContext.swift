@@ -24,10 +24,15 @@ final class TLSContext: @unchecked Sendable {
     private static let readBufferBytes = 64 * 1024
     /// The maximum size of a key or certificate file.
     private static let fileBytesMax = 16 * 1024 * 1024
+    /// Makes the OpenSSL of a bundle load its own legacy provider. That of the system may be for another version.
+    private static let areProvidersReady: Bool = {
+        guard let directory = BundledFiles.openSSLProviders else { return true }
+        return OSSL_PROVIDER_set_default_search_path(nil, directory) == 1
+    }()
 
     /// Reads the files of `configuration` that `files` lacks, which may block on the disk.
     init(_ configuration: TLSConfiguration, isServer: Bool, files: Files = Files()) throws(TLSError) {
-        guard
+        guard Self.areProvidersReady,
             let raw = apus_tls_context(
                 isServer ? 1 : 0, Self.number(configuration.versionMin), Self.number(configuration.versionMax),
                 Self.groups)
@@ -135,6 +140,11 @@ extension TLSContext {
         case .system:
             guard apus_tls_use_default_trust(self.raw) == 1 else {
                 throw Self.failure("loading the system's trusted certificates")
+            }
+            // These variables replace the system's list, and so also the bundle's.
+            let isReplaced = getenv("SSL_CERT_FILE") != nil || getenv("SSL_CERT_DIR") != nil
+            if !isReplaced, let path = BundledFiles.authorities, SSL_CTX_load_verify_file(self.raw, path) != 1 {
+                throw Self.failure("loading the trusted certificates of \(path)")
             }
         case .pem(let text):
             let bytes = Array(PEMText.lines(of: text).utf8)
