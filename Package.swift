@@ -9,19 +9,18 @@ let isDebuggable = Context.environment["APUS_DEBUG"] != nil
 
 /// These make a clean build much shorter.
 let shortBuild: [SwiftSetting] = [
-    .unsafeFlags(["-Xfrontend", "-gnone"]),
-    // A debug build compiles each target in one piece. With `-num-threads`, the compiler still writes the object file that
-    // the package manager expects for each source file.
+    // Each target is compiled in one piece. With `-num-threads`, the compiler still writes the object file that the package
+    // manager expects for each source file.
+    .unsafeFlags([
+        "-Xfrontend", "-gnone", "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo",
+        "-num-threads", "1", "-Xfrontend", "-enable-single-module-llvm-emission", "-Xfrontend", "-disable-llvm-verify",
+        // The compiler would record what it needs to skip unchanged files, which it cannot do here.
+        "-Xfrontend", "-disable-incremental-imports", "-Xfrontend", "-disable-incremental-llvm-codegen",
+    ]),
+    // This pass only optimizes, and takes a twentieth of the compiler's time.
     .unsafeFlags(
-        [
-            "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
-            "-Xfrontend", "-enable-single-module-llvm-emission", "-index-ignore-system-modules",
-            "-Xfrontend", "-disable-llvm-verify",
-            // The compiler would record what it needs to skip unchanged files, which it cannot do here.
-            "-Xfrontend", "-disable-incremental-imports", "-Xfrontend", "-disable-incremental-llvm-codegen",
-            // This pass only optimizes, and takes a twentieth of the compiler's time.
-            "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination",
-        ], .when(configuration: .debug)),
+        ["-index-ignore-system-modules", "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination"],
+        .when(configuration: .debug)),
 ]
 
 let settings: [SwiftSetting] =
@@ -36,20 +35,33 @@ let settings: [SwiftSetting] =
         .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
     ] + (isDebuggable ? [] : shortBuild)
 
-/// A release build does not optimize these targets, which compiles them five times as fast. A node runs none of their
-/// code for each record, or for each request of a Kafka client.
-let unoptimized: Set = [
-    "Chaos", "Commands", "InspectionAPI", "JavaPatterns", "LocalCluster", "Scaling", "StorageFormat",
-    "MirrorAPI", "QuorumRecovery", "RegistryClient", "StoreAdministration", "ThroughputAPI",
+// The optimizer takes most of the time of a release build, so a target gets as much of it as its work needs.
+
+/// Fully optimized: these handle every record or request of a Kafka client, or every byte that the API sends.
+let hot: Set = [
+    "ApusCore", "ByteSlices", "FileSystem", "EventLoop", "Telemetry", "KafkaPrimitives", "KafkaRecords", "LogStorage",
+    "Replication", "PageCaching", "Networking", "RequestChannels", "Replicas", "Serving", "Broker", "ManagementAPI",
 ]
+
+/// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
+let cold: Set = [
+    "Alerts", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration", "Console",
+    "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns", "KafkaAdmin",
+    "LocalCluster", "MirrorAPI", "NodeAssembly", "QuorumRecovery", "RegistryClient", "Scaling", "ServiceAssembly",
+    "StorageFormat", "StoreAdministration", "StoreKeeping", "ThroughputAPI", "TimeZones",
+]
+
+/// All other targets are optimized for size, and without the slowest pass for loops. That saves a fifth of the time.
+let moderateOptimization = ["-Osize", "-Xllvm", "-sil-disable-pass=loop-invariant-code-motion"]
 
 /// A debug build optimizes these small targets, in which the tests would spend a quarter of their time. Assertions remain.
 let optimizedInDebug: Set = isDebuggable ? [] : ["ApusCore", "EventLoop", "KafkaPrimitives", "Telemetry"]
 
 func optimization(of name: String) -> [SwiftSetting] {
     // Specializing generic functions for callers in other modules saves 6 % of the processor time of a broker.
-    let flags = unoptimized.contains(name) ? ["-Onone", "-assert-config", "Release"] : ["-cross-module-optimization"]
-    let debugFlags = optimizedInDebug.contains(name) ? ["-O", "-assert-config", "Debug"] : []
+    let optimized = ["-cross-module-optimization"] + (hot.contains(name) ? [] : moderateOptimization)
+    let flags = cold.contains(name) ? ["-Onone", "-assert-config", "Release"] : optimized
+    let debugFlags = optimizedInDebug.contains(name) ? moderateOptimization + ["-assert-config", "Debug"] : []
     return [
         .unsafeFlags(flags, .when(configuration: .release)), .unsafeFlags(debugFlags, .when(configuration: .debug)),
     ]
@@ -376,9 +388,15 @@ let targets: [Target] =
             target(
                 "KafkaClient",
                 [
-                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "Authorization",
-                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels", "ClusterMetadata", "Lag", "Shares",
-                ])
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords",
+                    "KafkaStoredMessages", "Networking", "SASL", "RequestChannels", "Shares",
+                ]),
+            target(
+                "KafkaAdmin",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "EventLoop", "KafkaClient", "KafkaPrimitives",
+                    "KafkaProtocol", "KafkaStoredMessages", "Lag", "Networking", "SASL",
+                ]),
         ])
     + room(
         "Service",
@@ -387,11 +405,15 @@ let targets: [Target] =
             target("Console", ["CConsole"], exclude: ["Site", "Types", "deno.json"]),
             target(
                 "Scaling",
-                ["ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient", "KafkaProtocol"]),
+                [
+                    "ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaAdmin", "KafkaClient",
+                    "KafkaProtocol",
+                ]),
             target(
                 "ManagementAPI",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaClient", "KafkaPrimitives", "Networking",
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
+                    "Networking",
                     "Serving", "EventLoop", "KafkaProtocol", "RequestChannels",
                 ]),
             target(
@@ -422,14 +444,16 @@ let targets: [Target] =
             target(
                 "SchemaAPI",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Coordinators", "KafkaClient", "KafkaPrimitives",
+                    "ApusCore", "Authorization", "ClusterMetadata", "Coordinators", "KafkaAdmin", "KafkaClient",
+                    "KafkaPrimitives",
                     "KafkaRecords", "ManagementAPI", "ProtobufFormat", "SchemaCatalog", "SchemaFormats",
                     "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Serving",
                 ]),
             target(
                 "RecordsAPI",
                 [
-                    "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "EventLoop", "KafkaClient",
+                    "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "EventLoop", "KafkaAdmin",
+                    "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "ManagementAPI", "Networking",
                     "RegularExpressions", "Reporting", "Serving", "ClientMetrics", "ProtobufFormat", "SchemaAPI",
                     "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Telemetry",
@@ -438,20 +462,20 @@ let targets: [Target] =
                 "AdministrationAPI",
                 [
                     "ApusCore", "Authorization", "Balancing", "BrokerReports", "ClusterMetadata", "Configuration",
-                    "Inspection", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Reporting", "SASL",
+                    "Inspection", "KafkaAdmin", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Reporting", "SASL",
                     "Scaling", "Serving", "StorageFormat", "Lag", "LossReports",
                 ]),
             target(
                 "ThroughputAPI",
                 [
                     "ApusCore", "Authorization", "Configuration", "Elasticity", "FileSystem",
-                    "KafkaClient", "ManagementAPI", "Metering", "Serving", "Throughput", "Inspector",
+                    "KafkaAdmin", "KafkaClient", "ManagementAPI", "Metering", "Serving", "Throughput", "Inspector",
                 ]),
             target(
                 "InspectionAPI",
                 [
                     "Alerts", "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Inspection",
-                    "Inspector", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Serving",
+                    "Inspector", "KafkaAdmin", "KafkaClient", "KafkaProtocol", "ManagementAPI", "Serving",
                 ]),
             target(
                 "ClientFiles",
@@ -459,14 +483,15 @@ let targets: [Target] =
             target(
                 "RegistryClient",
                 [
-                    "ApusCore", "CommandLineArguments", "KafkaClient", "KafkaPrimitives", "SchemaCatalog",
+                    "ApusCore", "CommandLineArguments", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "SchemaCatalog",
                     "SchemaLanguage", "SchemaRegistry", "Serving",
                 ]),
             target(
                 "MirrorService",
                 [
                     "ApusCore", "Authorization", "BrokerReports", "ClientFiles", "ClusterMetadata", "Configuration",
-                    "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaClient", "KafkaPrimitives",
+                    "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient",
+                    "KafkaPrimitives",
                     "KafkaProtocol", "KafkaRecords", "LogStorage", "MirrorMetadata", "Mirroring", "Networking",
                     "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
                     "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments",
@@ -474,14 +499,16 @@ let targets: [Target] =
             target(
                 "MirrorAPI",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaClient", "ManagementAPI", "MirrorMetadata",
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaAdmin", "KafkaClient", "ManagementAPI",
+                    "MirrorMetadata",
                     "MirrorService", "Mirroring", "Networking", "RegularExpressions",
                 ]),
             target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
-                    "Telemetry", "ApusCore", "Console", "KafkaClient", "Logins", "ManagementAPI", "ManagementServer",
+                    "Telemetry", "ApusCore", "Console", "KafkaAdmin", "KafkaClient", "Logins", "ManagementAPI",
+                    "ManagementServer",
                     "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI", "Coordinators", "Inspection",
                     "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore", "SchemaAPI", "MirrorAPI",
                     "MirrorService",
@@ -523,7 +550,8 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration", "EventLoop",
                     "BrokerReports", "FaultTruth", "Lag", "FileSystem", "SimulatedStorage", "Telemetry", "History",
                     "KafkaRecords", "Raft", "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas",
-                    "KafkaClient", "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels", "Serving",
+                    "KafkaAdmin", "KafkaClient", "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels",
+                    "Serving",
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
@@ -549,7 +577,8 @@ let targets: [Target] =
                 "Chaos",
                 [
                     "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History",
-                    "KafkaProtocol", "KafkaRecords", "KafkaClient", "LocalCluster", "Authorization", "Networking",
+                    "KafkaProtocol", "KafkaRecords", "KafkaAdmin", "KafkaClient", "LocalCluster", "Authorization",
+                    "Networking",
                     "SASL", "Inspection", "Serving", "FaultTruth", "Shares",
                 ]),
         ])
@@ -568,7 +597,8 @@ let targets: [Target] =
                 [
                     "Alerts", "ApusCore", "Authorization", "Balancing", "Chaos", "ClusterMetadata",
                     "CommandLineArguments", "Configuration", "Coordinators", "Elasticity", "EventLoop", "FileSystem",
-                    "Groups", "Inspection", "JavaPatterns", "KafkaClient", "KafkaPrimitives", "KafkaRecords",
+                    "Groups", "Inspection", "JavaPatterns", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
+                    "KafkaRecords",
                     "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering", "Monitoring",
                     "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
                     "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
@@ -734,9 +764,11 @@ let targets: [Target] =
             tests(
                 "KafkaClient",
                 [
+                    "KafkaAdmin",
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "EventLoop", "KafkaRecords", "LocalCluster",
                     "SASL", "TestSupport", "KafkaClientTestSupport",
-                ])
+                ]),
+            tests("KafkaAdmin", ["ApusCore", "KafkaClient"]),
         ])
     + room(
         "Service",
@@ -744,7 +776,7 @@ let targets: [Target] =
             tests(
                 "Scaling",
                 [
-                    "ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaClient",
+                    "ApusCore", "Balancing", "ClusterMetadata", "Configuration", "KafkaAdmin", "KafkaClient",
                     "KafkaClientTestSupport", "KafkaPrimitives", "KafkaProtocol",
                 ]),
             tests(
@@ -758,11 +790,15 @@ let targets: [Target] =
                 "RecordsAPI", ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "ManagementAPI", "SASL"]),
             tests(
                 "ManagementAPI",
-                ["ApusCore", "Authorization", "Configuration", "EventLoop", "KafkaClient", "Serving", "Telemetry"]),
+                [
+                    "ApusCore", "Authorization", "Configuration", "EventLoop", "KafkaAdmin", "KafkaClient", "Serving",
+                    "Telemetry",
+                ]),
             .testTarget(
                 name: "ServiceAssemblyTests",
                 dependencies: [
-                    "ApusCore", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "Networking", "SASL",
+                    "ApusCore", "EventLoop", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
+                    "Networking", "SASL",
                     "KafkaRecords", "Simulation",
                 ], swiftSettings: settings),
             tests(
@@ -812,7 +848,7 @@ let targets: [Target] =
         [
             tests("RecordTools", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests(
-                "Commands", ["ApusCore", "Authorization", "CommandLineArguments", "KafkaClient", "Lag"],
+                "Commands", ["ApusCore", "Authorization", "CommandLineArguments", "KafkaAdmin", "KafkaClient", "Lag"],
                 resources: [.copy("DumpLog/Fixtures")]),
         ])
 

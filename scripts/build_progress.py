@@ -44,9 +44,9 @@ def unbuilt_targets(command: list[str]) -> list[Target]:
         needed = {module, *plan["targetDependencyMap"][module]} if product else set(steps)
         targets = []
         for step in (step for name, step in steps.items() if name in needed):
-            levels = [flag for flag in step["otherArguments"] if flag in ("-O", "-Onone")]
+            levels = [flag for flag in step["otherArguments"] if flag in ("-O", "-Osize", "-Onone")]
             size = sum(Path(source).stat().st_size for source in step["sources"] if Path(source).exists())
-            targets.append(Target(size * (OPTIMIZER_COST if levels[-1:] == ["-O"] else 1), Path(step["objects"][0])))
+            targets.append(Target(size * (1 if levels[-1:] == ["-Onone"] else OPTIMIZER_COST), Path(step["objects"][0])))
     except (OSError, ValueError, LookupError, TypeError):
         return []
     return [target for target in targets if target.weight and not target.object_file.exists()]

@@ -38,7 +38,9 @@ struct FolderMove {
         let result = self.replacingPaths(in: bytes)
         let file = self.cluster.propertiesFile(of: node)
         for original in self.formerPaths {
-            let taken = self.cluster.nodes.flatMap { Self.dataPaths(in: Self.bytes("\(original)/\($0)/server.properties")) }
+            let taken = self.cluster.nodes.flatMap {
+                Self.dataPaths(in: Self.bytes("\(original)/\($0)/server.properties"))
+            }
             let isTaken = Set(taken.map { Self.resolved($0.path) }).contains
             guard let shared = Self.dataPaths(in: result).first(where: { isTaken(Self.resolved($0.path)) }) else {
                 continue

@@ -5,6 +5,7 @@ import ClusterMetadata
 import Configuration
 import Inspection
 import Inspector
+import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
 import ManagementAPI

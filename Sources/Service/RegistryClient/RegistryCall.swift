@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
-package import KafkaClient
+package import KafkaAdmin
+import KafkaClient
 import KafkaPrimitives
 package import SchemaLanguage
 package import Serving

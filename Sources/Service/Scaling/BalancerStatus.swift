@@ -1,6 +1,7 @@
 package import ApusCore
 package import Balancing
 import Configuration
+package import KafkaAdmin
 package import KafkaClient
 
 /// What the balancer is doing, as far as a client can tell.

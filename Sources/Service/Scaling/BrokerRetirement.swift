@@ -1,6 +1,7 @@
 package import ApusCore
 import Balancing
 import ClusterMetadata
+package import KafkaAdmin
 package import KafkaClient
 import KafkaProtocol
 

@@ -1,6 +1,7 @@
 package import ApusCore
 import Balancing
 import Configuration
+import KafkaAdmin
 import KafkaClient
 
 /// How far the replicas of some decommissioned brokers have moved since the first sample.

@@ -1,6 +1,7 @@
 package import ApusCore
 package import Balancing
-package import KafkaClient
+package import KafkaAdmin
+import KafkaClient
 
 extension ScalingSample {
     /// The running reassignments with their obstacles, sorted by partition.

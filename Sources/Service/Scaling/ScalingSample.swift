@@ -2,6 +2,7 @@ package import ApusCore
 package import Balancing
 import ClusterMetadata
 package import Configuration
+package import KafkaAdmin
 package import KafkaClient
 import KafkaProtocol
 

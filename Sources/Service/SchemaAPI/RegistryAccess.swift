@@ -2,6 +2,7 @@ import ApusCore
 package import Authorization
 import ClusterMetadata
 package import Coordinators
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 package import ManagementAPI

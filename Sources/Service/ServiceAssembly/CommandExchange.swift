@@ -1,3 +1,4 @@
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import ManagementAPI

@@ -1,4 +1,5 @@
 import Console
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import ManagementServer

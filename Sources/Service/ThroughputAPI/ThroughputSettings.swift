@@ -2,7 +2,8 @@ package import ApusCore
 package import Configuration
 import Elasticity
 import FileSystem
-package import KafkaClient
+package import KafkaAdmin
+import KafkaClient
 import ManagementAPI
 import Throughput
 

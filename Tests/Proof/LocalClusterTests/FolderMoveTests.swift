@@ -16,7 +16,8 @@ final class FolderMoveTests {
     func rewriting(paths: (old: String, new: String), isOld: Bool) throws {
         let lines = { (name: String) in
             [
-                "apus.cloud.store = \(self.root)/\(name)/store", "ssl.keystore.location=\(self.root)/\(name)-keys/a.pem",
+                "apus.cloud.store = \(self.root)/\(name)/store",
+                "ssl.keystore.location=\(self.root)/\(name)-keys/a.pem",
                 "ssl.truststore.location=/mnt\(self.root)/\(name)/ca.pem",
             ]
         }

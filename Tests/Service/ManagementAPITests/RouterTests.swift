@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import Configuration
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Serving

@@ -1,6 +1,7 @@
 import ApusCore
 import Balancing
 import Configuration
+import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
 import Scaling

@@ -2,6 +2,7 @@ import ApusCore
 import Balancing
 import ClusterMetadata
 import Configuration
+import KafkaAdmin
 import KafkaClient
 import Scaling
 import Testing

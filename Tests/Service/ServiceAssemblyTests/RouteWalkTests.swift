@@ -1,5 +1,6 @@
 import ApusCore
 import Foundation
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol

@@ -66,7 +66,8 @@ package struct ClientMetadata: Equatable, Sendable {
 
     package init() {}
 
-    func sortedTopics(among names: [String]?) -> [TopicMetadata] {
+    /// The known topics with these names, or all if `names` is nil, sorted by name.
+    package func sortedTopics(among names: [String]?) -> [TopicMetadata] {
         (names.map { Set($0).compactMap { self.topics[$0] } } ?? Array(self.topics.values)).sorted { $0.name < $1.name }
     }
 

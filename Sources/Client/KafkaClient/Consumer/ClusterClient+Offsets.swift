@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
@@ -6,15 +6,15 @@ import Networking
 import RequestChannels
 
 /// The response of a leader for one partition.
-struct FoundOffset: Hashable, Sendable {
-    var errorCode: ErrorCode
-    var offset: Offset = .unknown
-    var timestamp: Timestamp = .none
+package struct FoundOffset: Hashable, Sendable {
+    package var errorCode: ErrorCode
+    package var offset: Offset = .unknown
+    package var timestamp: Timestamp = .none
 }
 
 extension ClusterClient {
     /// Sends ListOffsets requests to the leaders once. Partitions without a leader are omitted.
-    func listOffsets(
+    package func listOffsets(
         _ positions: [TopicPartition: StartPosition], readsCommitted: Bool,
         completion: @escaping ([TopicPartition: FoundOffset]) -> Void
     ) {

@@ -20,8 +20,8 @@ package enum GroupConsumerEvent: Hashable, Sendable {
 
 /// What a member shows to commit offsets.
 package struct GroupMemberIdentity: Sendable {
-    let id: String
-    let generation: Int32
+    package let id: String
+    package let generation: Int32
 }
 
 /// Receives the batches and events of a group member on its loop.

@@ -1,5 +1,5 @@
 package import ApusCore
-import KafkaPrimitives
+package import KafkaPrimitives
 package import KafkaProtocol
 import KafkaStoredMessages
 
@@ -44,7 +44,7 @@ extension ConsumerProtocolAssignment {
 
     /// The partitions of an assignment in ascending order, or nil if it cannot be decoded. An assignment without partitions
     /// may be empty.
-    static func partitions(in bytes: ByteSlice) -> [ApusCore.TopicPartition]? {
+    package static func partitions(in bytes: ByteSlice) -> [ApusCore.TopicPartition]? {
         guard bytes.count > 0 else { return [] }
         var reader = ByteReader(bytes)
         do throws(DecodeError) {
@@ -59,8 +59,8 @@ extension ConsumerProtocolAssignment {
 }
 
 extension FindCoordinatorRequest {
-    /// - Parameter group: the group id.
-    init(group: String) {
+    /// Asks for the coordinator of a group.
+    package init(group: String) {
         self.init()
         self.key = group
         self.coordinatorKeys = [group]
@@ -69,7 +69,7 @@ extension FindCoordinatorRequest {
 
 extension FindCoordinatorResponse {
     /// The coordinator of the requested group. Its position depends on the version.
-    var only: Coordinator {
+    package var only: Coordinator {
         if let coordinator = self.coordinators.first { return coordinator }
         var coordinator = Coordinator()
         coordinator.nodeId = self.nodeId
@@ -83,9 +83,10 @@ extension FindCoordinatorResponse {
 
 extension OffsetCommitRequest {
     /// The latest version with topic names. Later versions identify topics by id.
-    static let newestByName: Int16 = 9
+    package static let newestByName: Int16 = 9
 
-    init(group: String, _ offsets: [TopicPartition: Offset], metadata: [TopicPartition: String] = [:]) {
+    /// Commits offsets without a member.
+    package init(group: String, _ offsets: [TopicPartition: Offset], metadata: [TopicPartition: String] = [:]) {
         self.init()
         self.groupId = group
         for partition in offsets.keys.sorted() {
@@ -162,5 +163,6 @@ extension OffsetFetchResponse {
         return commits
     }
 
-    var offsets: [TopicPartition: Offset] { self.commits.mapValues(\.offset) }
+    /// The offsets of `commits`.
+    package var offsets: [TopicPartition: Offset] { self.commits.mapValues(\.offset) }
 }

@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import CommandLineArguments
 import Configuration
+import KafkaAdmin
 import KafkaClient
 
 /// `apus acls`: like Kafka's `kafka-acls`, and explains which ACL applies.

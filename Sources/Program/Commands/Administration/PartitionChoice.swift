@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 
 /// A topic option: `orders`, or `orders:0,3` for some of its partitions.

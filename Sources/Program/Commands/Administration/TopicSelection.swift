@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import JavaPatterns
+import KafkaAdmin
 import KafkaClient
 
 /// The values of an option that takes names of topics or, like Kafka's tools, regular expressions.

@@ -3,6 +3,7 @@ import ClientFiles
 import CommandLineArguments
 import Configuration
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import KafkaRecords
 import Networking

@@ -64,7 +64,9 @@ struct ClusterConnection {
         do {
             if !hasOwnFile { self.properties = try ClientProperties(self.options) }
             // The command's file has only a login, and the context has its servers in a file.
-            if self.servers == nil { self.options.bootstrapServers = try ClientProperties(context)["bootstrap.servers"] }
+            if self.servers == nil {
+                self.options.bootstrapServers = try ClientProperties(context)["bootstrap.servers"]
+            }
         } catch {
             throw CommandFailure("context '\(name)': \(error)")
         }

@@ -84,7 +84,8 @@ struct ContextStore {
     private func file(of name: String) throws(CommandFailure) -> String {
         let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
         guard isPlain, (1...Self.nameBytesMax).contains(name.utf8.count) else {
-            throw CommandFailure("the name of a context has 1 to \(Self.nameBytesMax) letters, digits, '.', '_' and '-'")
+            throw CommandFailure(
+                "the name of a context has 1 to \(Self.nameBytesMax) letters, digits, '.', '_' and '-'")
         }
         return "\(try self.requiredFolder())/\(name).json"
     }

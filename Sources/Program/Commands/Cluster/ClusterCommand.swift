@@ -3,6 +3,7 @@ import CommandLineArguments
 import EventLoop
 import FoundationEssentials
 import Glibc
+import KafkaAdmin
 import KafkaClient
 import LocalCluster
 

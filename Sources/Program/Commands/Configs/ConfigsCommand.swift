@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import Configuration
+import KafkaAdmin
 import KafkaClient
 
 /// `apus configs`: like Kafka's `kafka-configs` for topics, brokers, groups, loggers and client metrics.

@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import Glibc
+import KafkaAdmin
 import KafkaClient
 
 /// Asks the person at a terminal before a change of configs deletes records.

@@ -2,6 +2,7 @@ import ApusCore
 import ClientFiles
 import CommandLineArguments
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import RecordTools
 import RegistryClient

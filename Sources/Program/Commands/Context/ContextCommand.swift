@@ -2,6 +2,7 @@ import ApusCore
 import ClientFiles
 import CommandLineArguments
 import Glibc
+import KafkaAdmin
 import KafkaClient
 
 /// `apus context`: saves connection options under a name.

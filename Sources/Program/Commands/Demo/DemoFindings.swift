@@ -2,6 +2,7 @@ import ApusCore
 import CommandLineArguments
 import EventLoop
 import Inspection
+import KafkaAdmin
 import KafkaClient
 
 /// Shows what the cluster's own inspection makes of the node that a demo kills.

@@ -3,6 +3,7 @@ import CommandLineArguments
 import Configuration
 import EventLoop
 import FoundationEssentials
+import KafkaAdmin
 import KafkaClient
 import LocalCluster
 import RecordTools
@@ -71,7 +72,8 @@ struct DemoStage {
                 nodeCount: nodeCount, firstPort: port + distance, clusterID: RandomUUID.next(), zoneCount: zoneCount)
             if ClusterCommand.canServeConsole(self.parsed) { layout.turnOnServices() }
             layout.extraProperties +=
-                hasStore ? ["apus.cloud.store=\(FileText.escaped(store))"] : layout.hasConsole || part != nil ? properties : []
+                hasStore
+                ? ["apus.cloud.store=\(FileText.escaped(store))"] : layout.hasConsole || part != nil ? properties : []
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
             if hasStore { try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true) }
         }

@@ -3,6 +3,7 @@ import CommandLineArguments
 import EventLoop
 import FoundationEssentials
 import Inspection
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaRecords

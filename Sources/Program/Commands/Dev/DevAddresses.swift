@@ -50,7 +50,9 @@ struct DevAddresses: Sendable {
         self.own = HostPort(host: Self.loopback, port: try ReservedPort.take())
         self.controller = HostPort(host: Self.loopback, port: try ReservedPort.take())
         if let text = parsed.value("--advertise") {
-            guard let address = HostPort(text), address.port != 0 else { throw parsed.invalid("--advertise", "HOST:PORT") }
+            guard let address = HostPort(text), address.port != 0 else {
+                throw parsed.invalid("--advertise", "HOST:PORT")
+            }
             self.advertised = address
         } else {
             self.advertised = HostPort(host: self.webHost, port: self.clients.port)

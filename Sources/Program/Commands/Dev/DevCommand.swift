@@ -5,6 +5,7 @@ import EventLoop
 import FileSystem
 import FoundationEssentials
 import Glibc
+import KafkaAdmin
 import KafkaClient
 import StorageFormat
 import Telemetry
@@ -51,6 +52,8 @@ struct DevCommand: Sendable {
         "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
         "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
         "group.initial.rebalance.delay.ms=0", "apus.inspection.enable=true", "apus.schema.registry.enable=true",
+        // No other node could take over its partitions.
+        "controlled.shutdown.enable=false",
         // The console is as open as the listener for clients, and leaves loopback only with --listen.
         "apus.management.allow.insecure=true",
     ]

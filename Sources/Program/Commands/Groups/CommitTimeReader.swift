@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import Coordinators
 import Groups
+import KafkaAdmin
 import KafkaClient
 import KafkaRecords
 import KafkaStoredMessages

@@ -1,6 +1,7 @@
 package import ApusCore
 import CommandLineArguments
 import Inspection
+import KafkaAdmin
 import KafkaClient
 
 // What `apus groups describe` shows only for share groups and streams groups.

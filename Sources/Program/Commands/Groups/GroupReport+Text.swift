@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 import Lag
 

@@ -1,7 +1,8 @@
 package import ApusCore
 import CommandLineArguments
 import EventLoop
-package import KafkaClient
+package import KafkaAdmin
+import KafkaClient
 package import Lag
 
 /// `apus groups describe`: the partitions of a group with their members and lag, as a table or as JSON.

@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 
 /// `apus groups`: like Kafka's `kafka-consumer-groups`, `kafka-share-groups` and `kafka-streams-groups`.

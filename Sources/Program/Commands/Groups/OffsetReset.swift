@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 
 /// `apus groups reset-offsets`: shows the new offsets of groups, and sets them with `--execute`.

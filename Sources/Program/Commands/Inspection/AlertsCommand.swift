@@ -2,6 +2,7 @@ import Alerts
 import ApusCore
 import CommandLineArguments
 import Inspection
+import KafkaAdmin
 import KafkaClient
 
 /// `apus alerts`: rules on consumer groups, silences and receivers.

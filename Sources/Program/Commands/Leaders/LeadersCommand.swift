@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import Inspection
+import KafkaAdmin
 import KafkaClient
 import LossReports
 

@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 
 /// `apus log-dirs`: shows the log directories of brokers, and moves replicas between them.

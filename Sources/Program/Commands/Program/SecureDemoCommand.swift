@@ -3,6 +3,7 @@ import ClientFiles
 import CommandLineArguments
 import EventLoop
 import Glibc
+import KafkaAdmin
 import KafkaClient
 import Networking
 

@@ -2,6 +2,7 @@ import ApusCore
 import CommandLineArguments
 import Configuration
 import FileSystem
+import KafkaAdmin
 import KafkaClient
 import StorageFormat
 

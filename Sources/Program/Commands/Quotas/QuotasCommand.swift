@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 
 /// `apus quotas`: like `kafka-configs` for users, clients and ips.

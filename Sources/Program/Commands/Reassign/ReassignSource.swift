@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 
 /// Where the plan of `apus reassign` comes from: a file, or options from which it is generated.

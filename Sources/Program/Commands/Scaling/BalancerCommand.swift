@@ -2,6 +2,7 @@ import ApusCore
 import Balancing
 import CommandLineArguments
 import Configuration
+import KafkaAdmin
 import KafkaClient
 import Scaling
 

@@ -1,6 +1,7 @@
 import ApusCore
 import Balancing
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 import Scaling
 import Synchronization

@@ -5,6 +5,7 @@ import Elasticity
 import EventLoop
 import FileSystem
 import Inspection
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Throughput

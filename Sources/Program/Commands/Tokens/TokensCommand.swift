@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 
 /// `apus tokens`: like Kafka's `kafka-delegation-tokens`. Tokens are named by their ids, so that their secrets do not

@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import Synchronization
 

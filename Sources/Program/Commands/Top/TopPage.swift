@@ -1,6 +1,7 @@
 package import ApusCore
 import CommandLineArguments
-package import KafkaClient
+package import KafkaAdmin
+import KafkaClient
 
 /// One report of `apus top`, as lines for a screen, as text or as JSON. Columns keep their width when numbers change.
 package struct TopPage: Sendable {

@@ -1,6 +1,7 @@
 import ApusCore
 import EventLoop
 import Inspection
+import KafkaAdmin
 import KafkaClient
 
 /// Takes the pages of `apus top`.

@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 
 /// `apus topics delete-records`: like Kafka's `kafka-delete-records`.

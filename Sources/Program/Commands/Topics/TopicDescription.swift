@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import CommandLineArguments
+import KafkaAdmin
 import KafkaClient
 
 /// `apus topics describe`: a topic with its configs and partitions, as a table or as JSON.

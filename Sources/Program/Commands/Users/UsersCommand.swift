@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
 import Glibc
+import KafkaAdmin
 import KafkaClient
 import SASL
 

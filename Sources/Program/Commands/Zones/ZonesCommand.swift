@@ -1,6 +1,7 @@
 import ApusCore
 import CommandLineArguments
-package import KafkaClient
+import KafkaAdmin
+import KafkaClient
 
 /// `apus zones`: shows, drains and restores zones.
 enum ZonesCommand {

@@ -1,5 +1,6 @@
 import ApusCore
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 
 /// Injects the faults of a scenario. On the run's thread; `advance` is called every few milliseconds.

@@ -1,5 +1,6 @@
 import ApusCore
 import Balancing
+import KafkaAdmin
 import KafkaClient
 import Scaling
 import Synchronization

@@ -3,6 +3,7 @@ import EventLoop
 import FoundationEssentials
 import History
 import Inspection
+import KafkaAdmin
 import KafkaClient
 
 /// Runs a scenario once: starts a cluster, runs the workload and the faults, reads all records, and always stops the

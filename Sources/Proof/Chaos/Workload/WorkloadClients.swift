@@ -1,6 +1,7 @@
 import ApusCore
 import EventLoop
 import History
+import KafkaAdmin
 import KafkaClient
 import Synchronization
 

@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
 

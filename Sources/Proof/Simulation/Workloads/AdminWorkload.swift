@@ -1,6 +1,7 @@
 package import ApusCore
 import BrokerReports
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import LossReports
 import Serving

@@ -1,5 +1,6 @@
 package import ApusCore
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 
 /// An operator who moves replicas to other brokers, and sometimes cancels it.

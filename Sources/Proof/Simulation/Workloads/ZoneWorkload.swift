@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 
 /// An operator who drains and restores zones, and changes the preferred zones of topics.

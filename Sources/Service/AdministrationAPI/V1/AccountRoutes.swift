@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
 import Configuration
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 

@@ -1,4 +1,5 @@
 import ApusCore
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Scaling

@@ -1,5 +1,6 @@
 import ApusCore
 import Configuration
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 

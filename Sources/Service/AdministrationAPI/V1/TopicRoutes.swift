@@ -3,6 +3,7 @@ import Authorization
 import BrokerReports
 import ClusterMetadata
 package import Inspection
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Reporting

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import SASL

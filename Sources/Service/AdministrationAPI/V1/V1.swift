@@ -1,5 +1,6 @@
 import ApusCore
 import BrokerReports
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 

@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import Configuration
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 

@@ -2,6 +2,7 @@ package import ApusCore
 import Authorization
 package import ClusterMetadata
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 package import KafkaProtocol

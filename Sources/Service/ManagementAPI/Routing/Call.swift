@@ -2,7 +2,8 @@ package import ApusCore
 package import Authorization
 package import ClusterMetadata
 package import EventLoop
-package import KafkaClient
+package import KafkaAdmin
+import KafkaClient
 import Networking
 package import Serving
 import Synchronization

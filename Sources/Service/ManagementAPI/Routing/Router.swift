@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
-package import KafkaClient
+package import KafkaAdmin
+import KafkaClient
 package import Serving
 
 /// Finds the route of a request, checks its input, and runs its handler.

@@ -1,5 +1,6 @@
 package import ApusCore
 import ClusterMetadata
+import KafkaAdmin
 import KafkaClient
 import MirrorMetadata
 package import Mirroring

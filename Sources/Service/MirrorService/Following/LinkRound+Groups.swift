@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
 import MirrorMetadata

@@ -1,6 +1,7 @@
 import ApusCore
 import Authorization
 import ClusterMetadata
+import KafkaAdmin
 import KafkaClient
 import MirrorMetadata
 import Mirroring

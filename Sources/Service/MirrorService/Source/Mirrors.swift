@@ -2,6 +2,7 @@ import ApusCore
 import BrokerReports
 package import ClusterMetadata
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol

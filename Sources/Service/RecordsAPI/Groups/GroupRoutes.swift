@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import BrokerReports
 import ClusterMetadata
+import KafkaAdmin
 import KafkaClient
 import Lag
 import ManagementAPI

@@ -1,6 +1,7 @@
 package import ApusCore
 import Authorization
 package import EventLoop
+import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Networking

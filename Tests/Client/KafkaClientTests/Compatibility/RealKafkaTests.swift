@@ -1,6 +1,7 @@
 import ApusCore
 import EventLoop
 import Foundation
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaRecords

@@ -3,6 +3,7 @@ import Commands
 import Lag
 import Testing
 
+@testable import KafkaAdmin
 @testable import KafkaClient
 
 @Suite("Output of apus groups")

@@ -1,5 +1,6 @@
 import ApusCore
 import Commands
+import KafkaAdmin
 import KafkaClient
 import Testing
 

@@ -1,5 +1,6 @@
 import ApusCore
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import Networking
 import SASL

@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 import ControllerRole
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol

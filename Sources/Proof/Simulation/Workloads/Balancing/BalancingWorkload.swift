@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 
 /// An operator who decommissions and recommissions one broker at a time, and changes the mode of the balancer. It is

@@ -2,6 +2,7 @@ import ApusCore
 import Balancing
 import ClusterMetadata
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
 

@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
 import NodeAssembly

@@ -4,6 +4,7 @@ import ClusterMetadata
 import EventLoop
 import FaultTruth
 import Inspection
+import KafkaAdmin
 import KafkaClient
 
 /// Gives brokers a problem and takes it away again, with a receiver that often fails.

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import EventLoop
 import History
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol

@@ -1,5 +1,6 @@
 import ApusCore
 import FileSystem
+import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import MirrorMetadata

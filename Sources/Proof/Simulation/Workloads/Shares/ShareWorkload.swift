@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import NodeAssembly
 import Serving

@@ -4,6 +4,7 @@ import Authorization
 import ClusterMetadata
 import Inspection
 import Inspector
+import KafkaAdmin
 import KafkaClient
 
 /// In a cluster `withTenants`, an account adds rules and silences until it is refused, each as another sub-account. All its

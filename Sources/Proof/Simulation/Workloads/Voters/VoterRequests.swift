@@ -2,6 +2,7 @@ import ApusCore
 import Configuration
 import ControllerRole
 import EventLoop
+import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
 import NodeAssembly

@@ -1,0 +1,89 @@
+import ApusCore
+package import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+package import SASL
+
+/// A user with SCRAM credentials. The cluster does not publish their salts and keys.
+package struct ScramUser: Hashable, Sendable {
+    package struct Credential: Hashable, Sendable {
+        package var function: ScramFunction
+        package var iterations: Int32
+    }
+
+    package var name: String
+    /// Sorted by mechanism.
+    package var credentials: [Credential]
+
+    /// The iterations that Kafka accepts for a credential.
+    package static let iterations: ClosedRange<Int32> = 4096...16_384
+}
+
+extension Admin {
+    /// All users with SCRAM credentials, sorted by name.
+    package func scramUsers() async throws(ClientError) -> [ScramUser] {
+        var request = DescribeUserScramCredentialsRequest()
+        request.users = nil
+        let response = try await self.cluster.request(request, timeout: self.timeout)
+        guard response.errorCode == .noError else {
+            throw .explained(response.errorCode, response.errorMessage, "listing users")
+        }
+        return response.results.filter { $0.errorCode == .noError }.map { result in
+            let credentials = result.credentialInfos.sorted { $0.mechanism < $1.mechanism }.compactMap { entry in
+                ScramFunction(rawValue: entry.mechanism).map {
+                    ScramUser.Credential(function: $0, iterations: entry.iterations)
+                }
+            }
+            return ScramUser(name: result.user, credentials: credentials)
+        }.sorted { ExactText($0.name) < ExactText($1.name) }
+    }
+
+    /// Creates or replaces a credential with a new salt. The cluster receives the salted password only.
+    ///
+    /// - Throws: `invalidArgument` for an empty password or iterations outside of `ScramUser.iterations`, `refused`, or
+    ///   the errors of `ClusterClient.request`.
+    package func setScramCredential(
+        of user: String, _ function: ScramFunction, password: String, iterations: Int32
+    ) async throws(ClientError) {
+        guard !password.isEmpty else { throw ClientError(.invalidArgument, "the password is empty") }
+        guard ScramUser.iterations.contains(iterations) else {
+            throw ClientError(.invalidArgument, "the iterations must be in \(ScramUser.iterations)")
+        }
+        let salt = ScramNonce.random()
+        var upsertion = AlterUserScramCredentialsRequest.ScramCredentialUpsertion()
+        (upsertion.name, upsertion.mechanism, upsertion.iterations) = (user, function.rawValue, iterations)
+        upsertion.salt = ByteSlice(salt)
+        upsertion.saltedPassword = ByteSlice(function.saltedPassword(password, salt: salt, iterations: iterations))
+        var request = AlterUserScramCredentialsRequest()
+        request.upsertions = [upsertion]
+        try await self.send(request, "setting the \(function.mechanism.rawValue) password of user '\(user)'")
+    }
+
+    /// Deletes credentials of a user, and returns those that existed. Open connections of the user remain.
+    ///
+    /// - Throws: `refused`, or the errors of `ClusterClient.request`. Some credentials may have been deleted.
+    package func deleteScramCredentials(
+        of user: String, _ functions: [ScramFunction]
+    ) async throws(ClientError) -> [ScramFunction] {
+        var deleted: [ScramFunction] = []
+        // A request may contain a user only once.
+        for function in functions {
+            var deletion = AlterUserScramCredentialsRequest.ScramCredentialDeletion()
+            (deletion.name, deletion.mechanism) = (user, function.rawValue)
+            var request = AlterUserScramCredentialsRequest()
+            request.deletions = [deletion]
+            do throws(ClientError) {
+                try await self.send(request, "deleting user '\(user)'")
+                deleted.append(function)
+            } catch {
+                guard error.code == .refused(.resourceNotFound) else { throw error }
+            }
+        }
+        return deleted
+    }
+
+    private func send(_ request: AlterUserScramCredentialsRequest, _ what: String) async throws(ClientError) {
+        let answer = try await self.askController(request) { $0.results.map(\.errorCode) }.results.first
+        try AdminOutcome((), answer?.errorCode, answer?.errorMessage, what, ()).result.get()
+    }
+}

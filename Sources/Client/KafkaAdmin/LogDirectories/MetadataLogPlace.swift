@@ -1,0 +1,43 @@
+package import ApusCore
+package import KafkaClient
+
+/// Where a node that is also a controller keeps its metadata log. No move between log directories takes that log along.
+package struct MetadataLogPlace: Hashable, Sendable {
+    private let broker: NodeID
+    private let path: String
+
+    /// The configs that `init` asks for.
+    static let configNames = ["process.roles", "metadata.log.dir", "log.dirs", "log.dir"]
+
+    /// Nil for a node that is only a broker, which fetches its copy of the metadata again.
+    package init?(of broker: NodeID, config: (String) -> String?) {
+        func entries(_ name: String) -> [String] {
+            (config(name) ?? "").split(separator: ",").map(\.trimmed).filter { !$0.isEmpty }
+        }
+        let paths = entries("metadata.log.dir") + entries("log.dirs") + entries("log.dir")
+        guard entries("process.roles").contains("controller"), let path = paths.first else { return nil }
+        self.broker = broker
+        self.path = path
+    }
+
+    /// - Throws: `invalidArgument` if the metadata log is in this log directory, or in a directory below it.
+    package func checkIsOutside(of directory: String) throws(ClientError) {
+        let (own, other) = (Self.components(of: self.path), Self.components(of: directory))
+        // A broker may report absolute paths for relative ones, whose working directory is unknown.
+        let starts = self.path.hasPrefix("/") ? 0..<1 : other.indices
+        guard starts.contains(where: { own.starts(with: other[$0...]) }) else { return }
+        throw ClientError(
+            .invalidArgument,
+            "\(directory) has the metadata log of controller \(self.broker), which does not move with the replicas. To "
+                + "replace the disk, stop the node, copy the whole directory to the new disk with 'cp -a', and mount that "
+                + "in its place. To move only the replicas and keep the directory, use --keep-metadata-log")
+    }
+
+    private static func components(of path: String) -> [Substring] {
+        var components: [Substring] = []
+        for component in path.split(separator: "/") where component != "." {
+            if component == ".." { _ = components.popLast() } else { components.append(component) }
+        }
+        return components
+    }
+}
