@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient
 pytest.register_assert_rewrite(*(path.stem for path in pathlib.Path(__file__).parent.glob("*.py")
                                  if not path.stem.startswith(("test_", "conftest"))))
 
-from cluster import PROGRAM, Cluster, free_port, guard, wait_until
+from cluster import PROGRAM, ROOT, Cluster, free_port, guard, wait_until
 from side_by_side import Side
 
 # Debian's package of the Python clients' Kerberos library. From PyPI, it would have to be compiled.
@@ -20,6 +20,7 @@ sys.path.append("/usr/lib/python3/dist-packages")
 # Commands without -b must not find a cluster of the developer.
 for variable in ("APUS_BOOTSTRAP_SERVER", "APUS_CONTEXT"):
     os.environ.pop(variable, None)
+os.environ["XDG_CONFIG_HOME"] = str(ROOT / ".local" / "test-config")
 
 pytest_plugins = ["selection", "outcomes", "proxy"]
 

@@ -15,13 +15,16 @@ def shell(apus, tmp_path, monkeypatch):
     return Shell(apus)
 
 
-def test_the_variable_replaces_the_option(shell, cluster, monkeypatch):
+def test_the_variable_replaces_the_option(shell, cluster, tmp_path, monkeypatch):
     topic = new_topic(cluster, 1)
     monkeypatch.setenv("APUS_BOOTSTRAP_SERVER", cluster.plain)
     shell.run("produce --topic", topic, input="tea\n")
     assert shell.run("consume --from-beginning -n 1 --topic", topic).stdout == "tea\n"
     monkeypatch.setenv("APUS_BOOTSTRAP_SERVER", WRONG)
     assert shell.error("topics list") == "APUS_BOOTSTRAP_SERVER: 'nowhere' is not in the format host:port\n"
+    (tmp_path / ".local" / "cluster").mkdir(parents=True)
+    (tmp_path / ".local" / "cluster" / "cluster.json").touch()
+    assert shell.error("cluster status").startswith("APUS_BOOTSTRAP_SERVER: ")
     shell.run("topics list -b", cluster.plain)
     monkeypatch.setenv("APUS_CONTEXT", "other")
     assert "unset one" in shell.error("topics list")
@@ -48,6 +51,19 @@ def test_a_context_has_the_address_and_the_security(shell, cluster, tmp_path, mo
     monkeypatch.setenv("APUS_CONTEXT", "plain")
     shell.run("topics list")
     assert "takes precedence" in shell.run("context use secure").stderr
+
+
+def test_a_commands_own_file_neither_drops_the_security_of_the_context_nor_takes_its_group(shell, cluster, tmp_path):
+    topic = new_topic(cluster, 1)
+    (tmp_path / "saved.properties").write_text(
+        f"security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={cluster.authority}\ngroup.id={topic}\n")
+    shell.run("context set secure --command-config saved.properties -b", cluster.tls)
+    shell.run("context use secure")
+    (tmp_path / "own.properties").write_text("acks=all\n")
+    shell.run("produce --producer.config own.properties --topic", topic, input="tea\n")
+    assert shell.run("consume --consumer.config own.properties --from-beginning -n 1 --topic", topic).stdout == "tea\n"
+    assert topic not in shell.run("groups list").stdout
+    assert "context 'secure' uses TLS" in shell.error("topics list --command-property security.protocol=SASL_PLAINTEXT")
 
 
 def test_contexts_are_private_and_a_deleted_one_is_not_current(shell, tmp_path):

@@ -2,8 +2,8 @@
 ///
 /// Node `i` serves clients on `firstPort + i`, the quorum on `firstPort + 100 + i` and other brokers on
 /// `firstPort + 200 + i`. The first three nodes serve the console on the ports that no node can have: `firstPort + 99`,
-/// `firstPort + 199` and `firstPort + 299`. Health and metrics are on `firstPort + 250 + i`. These leave room for 49 nodes,
-/// so further ones add 100 to that port and to the one for brokers.
+/// `firstPort + 199` and `firstPort + 299`. Health and metrics are on `firstPort + 250 + i`. In a cluster that has
+/// those, the nodes from 49 on serve other brokers on `firstPort + 300 + i`, and health on `firstPort + 350 + i`.
 package struct ClusterLayout: Equatable, Sendable {
     /// How many nodes there are, 1 to 99.
     package var nodeCount: Int

@@ -1,7 +1,6 @@
 import ApusCore
 import Configuration
 import FoundationEssentials
-import Glibc
 
 /// The directory of a cluster after it was copied or moved.
 ///
@@ -22,10 +21,11 @@ struct FolderMove {
     ///
     /// - Parameter recorded: the directory in `cluster.json`, which release 0.3.0 did not write.
     init?(_ cluster: LocalCluster, recorded: String?) {
-        let here = Self.resolved(cluster.folder)
-        if let recorded, Self.resolved(recorded) == here { return nil }
-        let paths = Set(cluster.nodes.flatMap { Self.foldersInConfigs(of: $0, cluster) } + [recorded ?? here])
-        self.formerPaths = paths.filter { Self.resolved($0) != here && Self.resolved($0) != "/" }.sorted()
+        let here = ClusterFiles.resolved(cluster.folder)
+        let isAtHome = recorded.map(ClusterFiles.resolved) == here
+        let found = cluster.nodes.flatMap { Self.foldersInConfigs(of: $0, cluster, isAtHome: isAtHome) }
+        let others = (found + [recorded ?? here]).filter { ![here, "/"].contains(ClusterFiles.resolved($0)) }
+        self.formerPaths = Set(others.flatMap(Self.spellings)).sorted { ($0.count, $0) < ($1.count, $1) }
         self.cluster = cluster
         guard !self.formerPaths.isEmpty else { return nil }
     }
@@ -39,10 +39,11 @@ struct FolderMove {
         let file = self.cluster.propertiesFile(of: node)
         for original in self.formerPaths {
             let taken = self.cluster.nodes.flatMap {
-                Self.dataPaths(in: Self.bytes("\(original)/\($0)/server.properties"))
+                Self.dataPaths(in: ClusterFiles.bytes("\(original)/\($0)/server.properties"))
             }
-            let isTaken = Set(taken.map { Self.resolved($0.path) }).contains
-            guard let shared = Self.dataPaths(in: result).first(where: { isTaken(Self.resolved($0.path)) }) else {
+            let isTaken = Set(taken.map { ClusterFiles.resolved($0.path) }).contains
+            guard let shared = Self.dataPaths(in: result).first(where: { isTaken(ClusterFiles.resolved($0.path)) })
+            else {
                 continue
             }
             throw LocalClusterError(
@@ -51,6 +52,12 @@ struct FolderMove {
                     + "too, and set \(shared.key) to the copy in \(file)")
         }
         return result
+    }
+
+    /// Where a node with these configs writes outside of the directory.
+    func outsidePaths(in bytes: [UInt8]) -> [String] {
+        let inside = ClusterFiles.resolved(self.cluster.folder) + "/"
+        return Self.dataPaths(in: bytes).map(\.path).filter { !(ClusterFiles.resolved($0) + "/").hasPrefix(inside) }
     }
 
     /// Of the directory's old and new paths, the longest one that fits decides, because one may be inside the other.
@@ -71,55 +78,49 @@ struct FolderMove {
         return result
     }
 
+    /// The user's own configs may have a path without the dots, slashes and links that a command was given.
+    private static func spellings(of path: String) -> [String] {
+        var parts: [Substring] = []
+        for part in path.split(separator: "/") where part != "." {
+            if part == ".." { _ = parts.popLast() } else { parts.append(part) }
+        }
+        return [path, ClusterFiles.resolved(path)] + (parts.isEmpty ? [] : ["/" + parts.joined(separator: "/")])
+    }
+
     /// Each DIR of `log.dirs=DIR/NODE/data` that is the directory of a cluster, or has disappeared while the data is here.
     /// Any other is a disk that the user has chosen.
-    private static func foldersInConfigs(of node: Int, _ cluster: LocalCluster) -> [String] {
+    ///
+    /// - Parameter isAtHome: whether the directory has not moved. Single nodes may still come from another one.
+    private static func foldersInConfigs(of node: Int, _ cluster: LocalCluster, isAtHome: Bool) -> [String] {
         let exists = FileManager.default.fileExists(atPath:)
         let suffix = "/\(node)/data"
-        return self.properties(self.bytes(cluster.propertiesFile(of: node))).entries
+        return ClusterFiles.properties(ClusterFiles.bytes(cluster.propertiesFile(of: node))).entries
             .filter { $0.key == "log.dirs" }.flatMap(self.paths(in:))
             .filter { $0.hasPrefix("/") && $0.hasSuffix(suffix) }.map { String($0.dropLast(suffix.count)) }
-            .filter { exists("\($0)/cluster.json") || (!exists($0 + suffix) && exists(cluster.folder + suffix)) }
+            .filter {
+                exists("\($0)/cluster.json") || (!isAtHome && !exists($0 + suffix) && exists(cluster.folder + suffix))
+            }
     }
 
     private static func dataPaths(in bytes: [UInt8]) -> [(key: String, path: String)] {
-        self.properties(bytes).effective.filter { self.dataKeys.contains($0.key) }
+        ClusterFiles.properties(bytes).effective.filter { self.dataKeys.contains($0.key) }
             .flatMap { property in self.paths(in: property).map { (property.key, $0) } }
     }
 
     private static func paths(in property: Property) -> [String] {
         property.value.split(separator: ",").map(\.trimmed).filter { !$0.isEmpty }
     }
-
-    /// Empty if the file is missing.
-    static func bytes(_ file: String) -> [UInt8] { Array(FileManager.default.contents(atPath: file) ?? Data()) }
-
-    /// Empty if the file is invalid. Its node does not start then, and says why.
-    static func properties(_ bytes: [UInt8]) -> Properties {
-        do {
-            return try PropertyFile.parse(bytes, file: "server.properties")
-        } catch {
-            return Properties()
-        }
-    }
-
-    /// The path without links and dots; unchanged if it does not exist.
-    static func resolved(_ path: String) -> String {
-        guard let text = realpath(path, nil) else { return path }
-        defer { free(text) }
-        return String(cString: text)
-    }
 }
 
 extension LocalCluster {
-    /// Makes the configs of a copied or moved cluster name its own directory. Returns the former one, or nil if nothing
-    /// had to change.
+    /// Makes the configs of a copied or moved cluster name its own directory. Returns the former one and the data that
+    /// is outside of the directory, or nil if nothing had to change.
     ///
     /// Each file is replaced atomically, and `cluster.json` last. After kill -9 or a power loss, the next call continues.
     ///
     /// - Throws: `folder` if a file cannot be written, or, before any is, if the copy shares data with its original.
     @discardableResult
-    package func followMove() throws(LocalClusterError) -> String? {
+    package func followMove() throws(LocalClusterError) -> (former: String, outside: [String])? {
         let recorded = try Self.description(in: self.folder).directory
         guard let move = FolderMove(self, recorded: recorded) else { return nil }
         var contents: [(file: String, bytes: [UInt8])] = []
@@ -130,18 +131,18 @@ extension LocalCluster {
             }
             contents.append((file, try move.rewritten(Array(bytes), of: node)))
         }
-        for (file, bytes) in contents { try Self.replace(file, with: Data(bytes)) }
+        for (file, bytes) in contents { try ClusterFiles.replace(file, with: Data(bytes)) }
         try self.describe()
-        return move.formerPaths.first
+        return (move.formerPaths[0], Set(contents.flatMap { move.outsidePaths(in: $0.bytes) }).sorted())
     }
 
     /// The contents of a properties file as `followMove` would leave them, if it belongs to a node of a local cluster.
     /// Commands that are given the file of a copy must not work on the original.
     package static func followingMove(_ bytes: [UInt8], of file: String) throws(LocalClusterError) -> [UInt8] {
-        let parts = FolderMove.resolved(file).split(separator: "/")
+        let parts = ClusterFiles.resolved(file).split(separator: "/")
         let folder = "/" + parts.dropLast(2).joined(separator: "/")
         guard parts.last == "server.properties", let node = parts.dropLast().last.flatMap({ Int($0) }),
-            let description = ClusterDescription(json: Data(FolderMove.bytes("\(folder)/cluster.json"))),
+            let description = ClusterDescription(json: Data(ClusterFiles.bytes("\(folder)/cluster.json"))),
             let move = FolderMove(LocalCluster(description, in: folder, program: ""), recorded: description.directory)
         else { return bytes }
         return try move.rewritten(bytes, of: node)

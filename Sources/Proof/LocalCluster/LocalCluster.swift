@@ -114,16 +114,7 @@ package struct LocalCluster: Sendable {
     /// Writes `cluster.json`.
     func describe() throws(LocalClusterError) {
         let description = ClusterDescription(layout: self.layout, directory: self.folder)
-        try Self.replace("\(self.folder)/cluster.json", with: try description.json)
-    }
-
-    /// After kill -9 or a power loss, the file has its old contents or the new ones.
-    static func replace(_ file: String, with contents: @autoclosure () throws -> Data) throws(LocalClusterError) {
-        do {
-            try contents().write(to: URL(fileURLWithPath: file), options: .atomic)
-        } catch {
-            throw LocalClusterError(.folder, "cannot write \(file): \(FileFailure.reason(error))")
-        }
+        try ClusterFiles.replace("\(self.folder)/cluster.json", with: try description.json)
     }
 
     /// Deletes the data of a stopped node and formats it again.
@@ -154,7 +145,7 @@ package struct LocalCluster: Sendable {
 
     /// The value of a config in the file of a node; nil if the file does not set it.
     package func config(_ key: String, of node: Int) -> String? {
-        FolderMove.properties(FolderMove.bytes(self.propertiesFile(of: node)))[key]?.value.trimmed
+        ClusterFiles.properties(ClusterFiles.bytes(self.propertiesFile(of: node)))[key]?.value.trimmed
     }
 
     /// The process of a node, or nil if it is not running.
@@ -170,7 +161,7 @@ package struct LocalCluster: Sendable {
     private func belongsToOriginal(_ process: NodeProcess, _ node: Int) -> Bool {
         process.arguments.contains { file in
             file.hasSuffix("/\(node)/server.properties") && FileManager.default.fileExists(atPath: file)
-                && FolderMove.resolved(file) != FolderMove.resolved(self.propertiesFile(of: node))
+                && ClusterFiles.resolved(file) != ClusterFiles.resolved(self.propertiesFile(of: node))
         }
     }
 

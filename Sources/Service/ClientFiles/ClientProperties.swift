@@ -14,6 +14,13 @@ package struct ClientProperties {
 
     package init(_ properties: Properties, file: String) { (self.properties, self.file) = (properties, file) }
 
+    /// These configs, and those of `defaults` that they lack, except for one.
+    package func completed(by defaults: ClientProperties, except key: String) -> ClientProperties {
+        let entries = defaults.properties.entries.filter { $0.key != key } + self.properties.entries
+        let files = [self, defaults].filter { !$0.properties.entries.isEmpty }.map(\.file)
+        return ClientProperties(Properties(entries), file: files.isEmpty ? self.file : files.joined(separator: " or "))
+    }
+
     /// The TLS configuration, or nil without TLS.
     package func tls() throws -> TLSConfiguration? {
         guard try self.security().usesTLS else { return nil }
@@ -104,7 +111,8 @@ package struct ClientProperties {
         CommandFailure("\(self.file): \(key) is \(self[key] ?? ""); expected \(expected)")
     }
 
-    private func security() throws -> SecurityProtocol {
+    /// The value of `security.protocol`.
+    package func security() throws -> SecurityProtocol {
         let text = self["security.protocol"] ?? "PLAINTEXT"
         guard let security = SecurityProtocol(name: text) else {
             let names = SecurityProtocol.allCases.map(\.name).joined(separator: ", ")

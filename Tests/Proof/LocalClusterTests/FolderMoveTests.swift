@@ -27,7 +27,7 @@ final class FolderMoveTests {
         let expected =
             ["log.dirs=\(copy.folder)/0/data", lines(paths.new)[0]] + lines(paths.old).dropFirst()
 
-        #expect(try copy.followMove() == "\(self.root)/\(paths.old)")
+        #expect(try copy.followMove()?.former == "\(self.root)/\(paths.old)")
         #expect(try self.pathLines(copy) == expected)
         #expect(try copy.followMove() == nil)
         // As after a crash before the description was replaced.
@@ -47,7 +47,32 @@ final class FolderMoveTests {
         #expect(try self.pathLines(copy) == before)
 
         try FileManager.default.removeItem(atPath: "\(self.root)/a")
-        #expect(try copy.followMove() == "\(self.root)/a")
+        #expect(try copy.followMove()?.outside.last == line.split(separator: "=").last.map(String.init))
+    }
+
+    @Test("is found also if a command has spelled it differently", arguments: ["a/", "./a", "a/../a"])
+    func spelling(given: String) throws {
+        try FileManager.default.createDirectory(atPath: "\(self.root)/a", withIntermediateDirectories: true)
+        try self.create(given, ["metadata.log.dir=\(self.root)/a/metadata"], isOld: false)
+        try FileManager.default.moveItem(atPath: "\(self.root)/a", toPath: "\(self.root)/b")
+        let moved = try LocalCluster(opening: "\(self.root)/b", program: "")
+        try moved.followMove()
+        #expect(
+            try self.pathLines(moved) == ["log.dirs=\(self.root)/b/0/data", "metadata.log.dir=\(self.root)/b/metadata"])
+    }
+
+    @Test("also corrects a node that is copied into it later, and keeps the mode of its file")
+    func refreshedNode() throws {
+        try self.create("a", [], isOld: false)
+        let copy = try self.copy("a", to: "b")
+        try copy.followMove()
+        try FileManager.default.removeItem(atPath: copy.path(of: 0))
+        try FileManager.default.copyItem(atPath: "\(self.root)/a/0", toPath: copy.path(of: 0))
+        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: copy.propertiesFile(of: 0))
+        try copy.followMove()
+        #expect(try self.pathLines(copy) == ["log.dirs=\(copy.folder)/0/data"])
+        let mode = try FileManager.default.attributesOfItem(atPath: copy.propertiesFile(of: 0))[.posixPermissions]
+        #expect(mode as? Int == 0o600)
     }
 
     @Test("is not confused with a link to it, or with a disk that the user has chosen")

@@ -15,8 +15,13 @@ struct ClusterConnection {
     static let contextOption = OptionDeclaration(
         "--context", value: "NAME",
         "Use the options that 'apus context set' has saved; default: APUS_CONTEXT, or the current context.")
-    static let serverVariable = "APUS_BOOTSTRAP_SERVER"
-    static let contextVariable = "APUS_CONTEXT"
+    private static let serverVariable = "APUS_BOOTSTRAP_SERVER"
+    private static let contextVariable = "APUS_CONTEXT"
+
+    /// Those of the two variables that are set.
+    static var variables: [String: String] {
+        ProcessArguments.environment.filter { [self.serverVariable, self.contextVariable].contains($0) && !$1.isEmpty }
+    }
 
     /// Reads the client configs. Their file may be a pipe, so a command does it once.
     ///
@@ -27,19 +32,17 @@ struct ClusterConnection {
         self.options = ConnectionOptions(parsed, role: role)
         if let bootstrapServers { self.options.bootstrapServers = bootstrapServers }
         self.properties = try ClientProperties(self.options)
-        let environment = ProcessArguments.environment.filter { !$0.value.isEmpty }
-        let store = ContextStore(environment: environment)
         if let name = parsed.value("--context") {
-            try self.apply(name, of: store)
+            try self.apply(name)
         } else if self.servers == nil {
-            switch (environment[Self.serverVariable], environment[Self.contextVariable]) {
+            switch (Self.variables[Self.serverVariable], Self.variables[Self.contextVariable]) {
             case (_?, _?):
                 throw CommandFailure("both \(Self.serverVariable) and \(Self.contextVariable) are set; unset one")
             case (let servers?, nil):
                 self.options.bootstrapServers = servers
                 self.source = Self.serverVariable
             case (nil, let name):
-                if let name = try name ?? store.current() { try self.apply(name, of: store) }
+                if let name = try name ?? ContextStore().current() { try self.apply(name) }
             }
         }
     }
@@ -55,20 +58,25 @@ struct ClusterConnection {
 
     private var servers: String? { self.options.bootstrapServers ?? self.properties["bootstrap.servers"] }
 
-    private mutating func apply(_ name: String, of store: ContextStore) throws {
-        let context = try store.options(of: name)
-        let hasOwnFile = self.options.commandConfig != nil
+    /// The command's own options and configs replace those of the context one by one.
+    private mutating func apply(_ name: String) throws {
+        let context = try ContextStore().options(of: name)
+        let source = "context '\(name)'"
+        let saved: ClientProperties
+        do {
+            saved = try ClientProperties(context)
+        } catch {
+            throw CommandFailure("\(source): \(error)")
+        }
         self.options.bootstrapServers = self.servers
         self.options = self.options.completed(by: context)
-        self.source = "context '\(name)'"
-        do {
-            if !hasOwnFile { self.properties = try ClientProperties(self.options) }
-            // The command's file has only a login, and the context has its servers in a file.
-            if self.servers == nil {
-                self.options.bootstrapServers = try ClientProperties(context)["bootstrap.servers"]
-            }
-        } catch {
-            throw CommandFailure("context '\(name)': \(error)")
+        // The context's file may be that of an application, whose offsets must not move.
+        self.properties = self.properties.completed(by: saved, except: "group.id")
+        self.source = source
+        if try saved.security().usesTLS, try !self.properties.security().usesTLS {
+            throw CommandFailure(
+                "\(source) uses TLS, but this command's security.protocol does not; correct it, or name the servers with -b"
+            )
         }
     }
 }

@@ -33,15 +33,15 @@ struct ConnectionOptions: Codable, Equatable, Sendable {
             "Use TLS with the client certificate and key in this PEM file."),
     ]
 
-    /// These options, and those of `context` where there are none. A file replaces all client configs of the context,
-    /// so that two logins are never mixed.
+    /// These options, and those of `context` where there are none. The client configs stay as they are.
     func completed(by context: ConnectionOptions) -> ConnectionOptions {
-        ConnectionOptions(
-            bootstrapServers: self.bootstrapServers ?? context.bootstrapServers,
-            clientID: self.clientID ?? context.clientID, commandConfig: self.commandConfig ?? context.commandConfig,
-            commandProperties: (self.commandConfig == nil ? context.commandProperties : []) + self.commandProperties,
-            usesTLS: self.usesTLS || context.usesTLS, authority: self.authority ?? context.authority,
-            identity: self.identity ?? context.identity)
+        var options = self
+        options.bootstrapServers = self.bootstrapServers ?? context.bootstrapServers
+        options.clientID = self.clientID ?? context.clientID
+        options.usesTLS = self.usesTLS || context.usesTLS
+        options.authority = self.authority ?? context.authority
+        options.identity = self.identity ?? context.identity
+        return options
     }
 }
 

@@ -20,7 +20,8 @@ struct ContextStore {
 
     private static let nameBytesMax = 100
 
-    init(environment: [String: String] = ProcessArguments.environment) {
+    init() {
+        let environment = ProcessArguments.environment
         let homes = [environment["XDG_CONFIG_HOME"], environment["HOME"].map { "\($0)/.config" }]
         self.folder = homes.compactMap(\.self).first { $0.hasPrefix("/") }.map { "\($0)/apus/contexts" }
     }

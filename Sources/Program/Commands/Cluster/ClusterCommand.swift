@@ -69,8 +69,9 @@ enum ClusterCommand {
     private static let statusDeclaration = CommandDeclaration(
         "status", "Show the nodes of a cluster, and fail if it is down.",
         discussion: """
-            With --bootstrap-server or --context, or if there is no local cluster, it asks the brokers. For a \
-            local cluster it shows the processes. 'At risk' is the number of partitions that would reject acks=all \
+            With --bootstrap-server, --context or their variables, or if there is no local cluster, it asks the \
+            brokers. For a local cluster it shows the processes. \
+            'At risk' is the number of partitions that would reject acks=all \
             after the loss of the node's zone. The columns of the zones are empty if no broker responds.
 
             Exits with 1 if no broker responds, no controller is active or no partition has a leader, and with 3 if \
@@ -131,7 +132,8 @@ enum ClusterCommand {
     }
 
     private static func status(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let isRemote = parsed.isGiven("--bootstrap-server") || parsed.isGiven("--context")
+        let isRemote =
+            parsed.isGiven("--bootstrap-server") || parsed.isGiven("--context") || !ClusterConnection.variables.isEmpty
         guard parsed.isGiven("--dir") || (self.exists(parsed) && !isRemote) else {
             return try ClusterStatus.showRemote(parsed, terminal)
         }
@@ -148,8 +150,12 @@ enum ClusterCommand {
 
     /// Tells the user if the configs of a copied or moved cluster had to change.
     static func followMove(of cluster: LocalCluster, _ terminal: Terminal) throws {
-        guard let former = try cluster.followMove() else { return }
+        guard let (former, outside) = try cluster.followMove() else { return }
         terminal.complain("this cluster was copied or moved from \(former); its nodes now use \(cluster.folder)")
+        for path in outside {
+            terminal.complain(
+                "warning: \(path) is not in that directory; if this is a copy, stop it now and give it data of its own")
+        }
     }
 
     private static func up(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {

@@ -120,8 +120,7 @@ enum ContextCommand {
     }
 
     private static func warnOfVariables(_ terminal: Terminal) {
-        for variable in [ClusterConnection.serverVariable, ClusterConnection.contextVariable] {
-            guard let value = ProcessArguments.environment[variable], !value.isEmpty else { continue }
+        for (variable, value) in ClusterConnection.variables.sorted(by: <) {
             terminal.complain("warning: \(variable)=\(value) takes precedence over the current context")
         }
     }

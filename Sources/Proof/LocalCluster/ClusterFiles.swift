@@ -1,0 +1,43 @@
+import Configuration
+import FoundationEssentials
+import Glibc
+
+/// Reads and replaces the small files of a cluster's directory.
+enum ClusterFiles {
+    /// Empty if the file is missing.
+    static func bytes(_ file: String) -> [UInt8] { Array(FileManager.default.contents(atPath: file) ?? Data()) }
+
+    /// Empty if the file is invalid. Its node does not start then, and says why.
+    static func properties(_ bytes: [UInt8]) -> Properties {
+        do {
+            return try PropertyFile.parse(bytes, file: "server.properties")
+        } catch {
+            return Properties()
+        }
+    }
+
+    /// The path without links and dots; unchanged if it does not exist.
+    static func resolved(_ path: String) -> String {
+        guard let text = realpath(path, nil) else { return path }
+        defer { free(text) }
+        return String(cString: text)
+    }
+
+    /// After kill -9 or a power loss, the file has its old contents or the new ones. It keeps its mode, because configs
+    /// may contain passwords.
+    static func replace(_ file: String, with contents: @autoclosure () throws -> Data) throws(LocalClusterError) {
+        let draft = URL(filePath: "\(file).new")
+        do {
+            try Data().write(to: draft)
+            var old = stat()
+            if stat(file, &old) == 0, chmod(draft.path, old.st_mode & 0o777) != 0 { throw self.lastError }
+            // Foundation flushes what it writes.
+            try contents().write(to: draft)
+            guard rename(draft.path, file) == 0 else { throw self.lastError }
+        } catch {
+            throw LocalClusterError(.folder, "cannot write \(file): \(FileFailure.reason(error))")
+        }
+    }
+
+    private static var lastError: LocalClusterError { LocalClusterError(.folder, String(cString: strerror(errno))) }
+}
