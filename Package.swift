@@ -165,7 +165,8 @@ let targets: [Target] =
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
             target("TimeZones", ["ApusCore"]),
-            target("Configuration", ["ApusCore", "JavaPatterns", "TimeZones"]),
+            target("ConfigValues", ["ApusCore", "JavaPatterns", "TimeZones"]),
+            target("Configuration", ["ApusCore", "ConfigValues", "JavaPatterns"]),
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
             target("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])

@@ -3,7 +3,7 @@
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
-# jemalloc with huge pages makes the compiler a quarter faster. Without it, the same settings of glibc gain half of that.
+# jemalloc with huge pages makes the compiler about a tenth faster. Without it, these settings of glibc gain most of that.
 if [ -z "$(LD_PRELOAD=libjemalloc.so.2 env true 2>&1)" ]; then
     allocator=(LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always)
 else

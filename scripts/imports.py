@@ -15,7 +15,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 TOOLCHAIN = {"Swift", "Synchronization", "Glibc", "Foundation", "FoundationEssentials", "Dispatch", "Testing"}
 PURE = {
-    "ApusCore", "Configuration", "StateMachine", "Raft", "Authorization", "ClusterMetadata", "Controller",
+    "ApusCore", "ConfigValues", "Configuration", "StateMachine", "Raft", "Authorization", "ClusterMetadata", "Controller",
     "Replication", "Groups", "Transactions", "Balancing", "Lag", "BrokerReports",
     "TimeZones", "Tiering", "Inspection", "Alerts", "Throughput", "Metering",
     "FaultTruth", "PageCaching", "WriteAhead", "Quotas", "Liveness",

@@ -12,7 +12,7 @@ package enum FileText {
     }
 
     /// One character for each byte: ISO-8859-1.
-    static func latin1(_ bytes: some Sequence<UInt8>) -> String {
+    package static func latin1(_ bytes: some Sequence<UInt8>) -> String {
         String(decoding: bytes.map(UInt16.init), as: UTF16.self)
     }
 

@@ -1,10 +1,10 @@
 /// The conversion at the end of a rule for principal names.
-enum LetterCase: Character, Sendable {
+package enum LetterCase: Character, Sendable {
     case lower = "L"
     case upper = "U"
 
     /// Converts `text` as Java does for English.
-    func applied(to text: String) -> String {
+    package func applied(to text: String) -> String {
         guard self == .lower else { return text.uppercased() }
         var scalars = Array(text.unicodeScalars)
         // A Greek sigma has another form at the end of a word, which Swift does not use.

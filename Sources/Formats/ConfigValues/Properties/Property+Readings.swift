@@ -28,12 +28,4 @@ extension Property {
         key == "super.users" || key.hasPrefix("config.providers.")
             || key.split(separator: ".").contains { ["sasl", "ssl", "password", "secret"].contains($0) }
     }
-
-    /// A warning if the value differs from what an editor shows.
-    var encodingWarning: String? {
-        guard case .unicode(let unicode) = self.otherReading, ConfigTable.broker[self.key]?.isSensitive == false
-        else { return nil }
-        return "\(self.origin): \(self.key) is read as ISO-8859-1, as in Kafka; write \(FileText.escaped(unicode)) "
-            + "to get \(unicode)"
-    }
 }

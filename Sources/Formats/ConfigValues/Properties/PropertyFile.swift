@@ -29,7 +29,7 @@ package enum PropertyFile {
     }
 
     /// Parses the value of `key` as if it were in a file.
-    static func property(
+    package static func property(
         _ key: String, written value: String, origin: PropertyOrigin, exists: (String) -> Bool
     ) throws(ConfigurationError) -> Property {
         // Line breaks that do not continue a line are part of the value.

@@ -6,7 +6,7 @@ package struct ConfigTable: Sendable {
     /// The keys for several configs.
     private let families: [(family: ConfigFamily, index: Int)]
 
-    init(_ keys: [ConfigKey]) {
+    package init(_ keys: [ConfigKey]) {
         self.keys = keys.sorted { $0.name < $1.name }
         self.byName = Dictionary(
             self.keys.enumerated().map { ($0.element.name, $0.offset) },
@@ -37,18 +37,18 @@ package struct ConfigTable: Sendable {
 }
 
 /// Configs whose names differ in one part: `apus.account.*.allow.addresses` has a config for each account.
-struct ConfigFamily: Hashable, Sendable {
+package struct ConfigFamily: Hashable, Sendable {
     private let prefix: Substring
     private let suffix: Substring
 
-    init(_ name: String) {
+    package init(_ name: String) {
         guard let star = name.firstIndex(of: "*") else { preconditionFailure("\(name) has no variable part") }
         self.prefix = name[..<star]
         self.suffix = name[name.index(after: star)...]
     }
 
     /// The variable part of `name`; nil if `name` does not belong to the family.
-    func member(in name: String) -> Substring? {
+    package func member(in name: String) -> Substring? {
         guard name.hasPrefix(self.prefix), name.hasSuffix(self.suffix),
             name.utf8.count > self.prefix.utf8.count + self.suffix.utf8.count
         else { return nil }

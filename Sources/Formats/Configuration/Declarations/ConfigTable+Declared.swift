@@ -1,16 +1,3 @@
-extension ConfigKey {
-    /// Declares a config.
-    init(
-        _ name: String, _ type: ConfigType, _ defaultText: String?, valid validator: ConfigValidator = .any,
-        _ importance: ConfigImportance, update updateMode: ConfigUpdateMode = .readOnly, isInternal: Bool = false,
-        _ documentation: String
-    ) {
-        self.init(
-            name: name, type: type, defaultText: defaultText, validator: validator, importance: importance,
-            updateMode: updateMode, isInternal: isInternal, documentation: documentation)
-    }
-}
-
 extension ConfigTable {
     /// All configs of a node.
     package static let broker = ConfigTable(BrokerConfigs.all)

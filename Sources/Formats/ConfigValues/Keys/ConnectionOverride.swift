@@ -20,7 +20,7 @@ package struct ConnectionOverride: Hashable, Sendable {
     }
 
     /// Whether the entries are well-formed, and have only the characters of host names and addresses.
-    static func isValid(_ text: String) -> Bool {
+    package static func isValid(_ text: String) -> Bool {
         let parts = text.split { $0 == "," || $0 == ":" }.map(\.trimmed)
         return Self.all(in: text) != nil
             && parts.joined().allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "+-%._".contains($0)) }

@@ -176,3 +176,16 @@ package enum ConfigUpdateMode: String, Hashable, Sendable {
     /// At runtime for single brokers and as the default of all brokers.
     case clusterWide = "cluster-wide"
 }
+
+extension ConfigKey {
+    /// Declares a config.
+    package init(
+        _ name: String, _ type: ConfigType, _ defaultText: String?, valid validator: ConfigValidator = .any,
+        _ importance: ConfigImportance, update updateMode: ConfigUpdateMode = .readOnly, isInternal: Bool = false,
+        _ documentation: String
+    ) {
+        self.init(
+            name: name, type: type, defaultText: defaultText, validator: validator, importance: importance,
+            updateMode: updateMode, isInternal: isInternal, documentation: documentation)
+    }
+}

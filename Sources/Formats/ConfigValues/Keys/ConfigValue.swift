@@ -30,7 +30,7 @@ package enum ConfigValue: Hashable, Sendable {
     }
 
     /// The value as shown in Kafka's error messages: lists have brackets.
-    var textInMessage: String {
+    package var textInMessage: String {
         guard case .list(let values) = self else { return self.text ?? "null" }
         return "[" + values.joined(separator: ", ") + "]"
     }

@@ -54,9 +54,9 @@ package struct Property: Hashable, Sendable {
     package var value: String
     package var origin: PropertyOrigin
     /// The reading of a value in UTF-8 that was not chosen; nil if there is only one.
-    var otherReading: Reading?
+    package var otherReading: Reading?
 
-    enum Reading: Hashable, Sendable {
+    package enum Reading: Hashable, Sendable {
         /// As ISO-8859-1.
         case java(String)
         case unicode(String)
