@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # stage.sh PROGRAM DIR PREFIX: creates in DIR the files of an installation that will be at PREFIX. `make install`, the
-# package and the image begin with this. The fault libraries must be beside PROGRAM.
+# package, the bundle and the image begin with this. The fault libraries must be beside PROGRAM.
 set -euo pipefail
 umask 022
 fail() { echo "stage: $*" >&2; exit 1; }
@@ -21,6 +21,7 @@ mkdir -p "$target"/share/{apus,doc/apus,bash-completion/completions,zsh/site-fun
 cp -R --parents chaos cluster-configs scripts/kafka "$target/share/apus"
 cp packaging/systemd/server.properties "$target/share/apus"
 cp -R README.md CHANGELOG.md LICENSE docs "$target/share/doc/apus"
+cp packaging/swift-notice.txt "$target/share/doc/apus/LICENSE.swift"
 # The license of RE2 requires its notice in a program that contains it.
 notice=/usr/share/doc/libre2-dev/copyright
 [ ! -f $notice ] || cp $notice "$target/share/doc/apus/LICENSE.re2"

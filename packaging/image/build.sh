@@ -11,49 +11,34 @@ name=${2:-apus}
 read -ra builder <<<"${BUILDER:-$(command -v buildah podman docker | head -n 1)}"
 [ ${#builder[@]} -gt 0 ] || fail "install buildah, podman or docker"
 here=$(realpath "$(dirname "$0")")
+# shellcheck source=packaging/runtime.sh
+source "$here/../runtime.sh"
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 root=$context/root
 
 "$here/../stage.sh" "$1" "$root/usr" /usr
-version=$("$1" --version)
-version=${version#apus }
+version=$("$1" --version | awk '{ print $2; exit }')
 rm -r "$root"/usr/lib/{systemd,sysusers.d} "$root"/usr/share/{bash-completion,man,zsh,doc/apus/docs}
 
-# Cyrus loads its plugin for PLAIN at run time, and OpenSSL the ciphers of old PKCS #12 stores.
-plugins=("$(pkg-config --variable=libdir libsasl2)/sasl2/libplain.so" "$(pkg-config --variable=modulesdir libcrypto)/legacy.so")
-for plugin in "${plugins[@]}"; do
-    [ -f "$plugin" ] || fail "$plugin does not exist; run 'make setup'"
-done
-loaded=$(ldd "$1" "${plugins[@]}" "$root"/usr/lib/apus/*.so)
-[[ $loaded != *"not found"* ]] || fail "libraries are missing:$(grep 'not found' <<<"$loaded")"
-mapfile -t libraries < <(grep -oP '^\t(\S+ => )?\K/\S+' <<<"$loaded" | sort -u)
+find_libraries "$1" "$root"/usr/lib/apus/*.so
 for library in "${libraries[@]}" "${plugins[@]}"; do install -D "$library" "$root$library"; done
 
 # The licenses of the libraries, and their versions where vulnerability scanners look for them.
 if command -v dpkg-query >/dev/null; then
+    mapfile -t packages < <(owners "${libraries[@]}" "${plugins[@]}")
+    packages+=(ca-certificates tzdata)
+    copy_licenses "$root/usr/share" "${packages[@]}"
     mkdir -p "$root/var/lib/dpkg/status.d"
-    # dpkg knows a file either below /lib or below /usr/lib.
-    paths=$(realpath "${libraries[@]}" "${plugins[@]}" | sed 'p; s|^/usr||')
-    owners=$(xargs dpkg-query --search <<<"$paths" 2>/dev/null | grep -oP '^\S+(?=: /)' | sort -u || true)
-    for owner in $owners ca-certificates tzdata; do
-        package=${owner%:*}
-        dpkg-query --status "$owner" >"$root/var/lib/dpkg/status.d/$package"
-        notice=/usr/share/doc/$package/copyright
-        [ ! -f "$notice" ] || install -D -m 644 "$notice" "$root$notice"
+    for package in "${packages[@]}"; do
+        dpkg-query --status "$package" >"$root/var/lib/dpkg/status.d/${package%:*}"
     done
-    cp -R --parents /usr/share/common-licenses "$root"
     install -D -m 644 /etc/os-release "$root/etc/os-release"
 fi
 
-# Only the public authorities, without those that were added on this machine.
-mkdir -p "$root"/{etc/ssl/certs,usr/lib/ssl,etc/kafka/secrets,mnt/shared/config}
-awk 1 /usr/share/ca-certificates/mozilla/*.crt >"$root/etc/ssl/certs/ca-certificates.crt" ||
-    fail "the certificate authorities are missing; install ca-certificates"
+copy_system_files "$root"
+mkdir -p "$root"/{usr/lib/ssl,etc/kafka/secrets,mnt/shared/config}
 ln -s /etc/ssl/certs/ca-certificates.crt "$root/usr/lib/ssl/cert.pem"
-
-# For schedules and daily reports. Zones have capitals; the other entries are aliases of the whole set, or of this machine.
-cp -R --parents /usr/share/zoneinfo/[A-Z]* "$root" || fail "the time zones are missing; install tzdata"
 
 printf '%s\n' root:x:0:0::/:/nonexistent apus:x:1000:1000::/var/lib/kafka:/nonexistent >"$root/etc/passwd"
 printf '%s\n' root:x:0: apus:x:1000: >"$root/etc/group"
