@@ -11,6 +11,11 @@ import subprocess
 
 from cluster import ROOT, wait_until
 
+# A user without privileges. It has no home directory, and cannot write the working directory.
+GUEST = "65534:65534"
+# A Python program that prints the page at its argument.
+GET = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1]).read().decode())"
+
 
 def succeed(*words, **options):
     """Runs a command on this machine, and returns its output."""

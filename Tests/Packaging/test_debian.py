@@ -5,16 +5,19 @@ import pathlib
 import re
 import shutil
 import signal
+import sys
 
 import pytest
 from cluster import ROOT
-from hosts import Host, succeed
+from hosts import GET, GUEST, Host, succeed
 
 UNIT = dict(re.findall(r"^(\w+)=(.*)$", (ROOT / "packaging/systemd/apus.service").read_text(), re.MULTILINE))
 FORMAT = 'apus storage format -t "$(apus storage random-uuid)" -c /etc/apus/server.properties'
 SERVICE = "apus:apus"
-# It has no home directory, and cannot write the working directory.
-GUEST = "65534:65534"
+FILE = "/etc/apus/server.properties"
+NEW_FILE = (ROOT / "packaging/systemd/server.properties").read_text()
+# That of 0.3.0 has no management listener.
+OLD_FILE = re.sub(r"^apus\.(management|schema|inspection)\..*\n", "", NEW_FILE, flags=re.MULTILINE)
 
 
 @pytest.fixture(scope="module")
@@ -76,6 +79,11 @@ def test_a_node_survives_an_upgrade_and_its_data_a_purge(host):
     ready = ["apus", "health", "--ready", "http://localhost:9404"]
     node.wait_for(lambda: host.attempt(ready)[0] == 0, "the node is ready")
     host.shell("apus topics create --topic orders; echo hello | apus produce --topic orders", user=GUEST)
+    node.wait_for(lambda: host.attempt(["apus", "schemas", "list"])[0] == 0, "the registry answers")
+    node.wait_for(lambda: host.attempt(["apus", "inspect"])[0] == 0, "the cluster inspects itself")
+    assert "<title>" in succeed(*host.enter, sys.executable, "-c", GET, "http://localhost:8081/")
+    listening = re.findall(r"^LISTEN +\d+ +\d+ +(\S+):(\d+)", succeed(*host.enter, "ss", "-ltn"), re.MULTILINE)
+    assert sorted(listening) == [("127.0.0.1", port) for port in ["8081", "9092", "9093", "9404"]]
 
     host.shell(f"test -x {UNIT['ExecReload'].split()[0]}")
     node.send(signal.SIGHUP)
@@ -87,6 +95,52 @@ def test_a_node_survives_an_upgrade_and_its_data_a_purge(host):
     host.shell("dpkg --purge apus; test ! -e /etc/apus; test -s /var/lib/apus/data/orders-0/00000000000000000000.log")
     host.shell("dpkg --install /apus.deb")
     assert host.shell(modes) == "root:apus 640\napus:apus 750\n"
+
+
+@pytest.fixture
+def purged(host):
+    """The host without the package. Afterwards it has a new installation again."""
+    host.shell("dpkg --purge apus")
+    yield host
+    host.shell("dpkg --purge apus; dpkg --install /apus.deb")
+
+
+def install_old_package(host, folder):
+    """Installs a package that treats the file as 0.3.0 does: as a conffile, whose owner dpkg-statoverride sets."""
+    architecture = succeed("dpkg", "--print-architecture").strip()
+    files = {
+        FILE[1:]: OLD_FILE,
+        "DEBIAN/conffiles": f"{FILE}\n",
+        "DEBIAN/control": f"Package: apus\nVersion: 0.3.0\nArchitecture: {architecture}\nMaintainer: a\nDescription: old\n",
+        "DEBIAN/postinst": f"#!/bin/sh\ndpkg-statoverride --update --add root apus 640 {FILE}\n"}
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    (folder / "DEBIAN/postinst").chmod(0o755)
+    succeed("dpkg-deb", "--build", folder, host.root / "old.deb")
+    host.shell("dpkg --install /old.deb")
+
+
+@pytest.mark.parametrize("addition", ["", "# mine\n"], ids=["unedited", "edited"])
+def test_an_upgrade_keeps_the_file_of_an_earlier_package(purged, tmp_path, addition):
+    """dpkg has no input here, so a question would make it fail."""
+    install_old_package(purged, tmp_path)
+    file = purged.root / FILE[1:]
+    file.write_text(OLD_FILE + addition)
+    for step in ["dpkg --install /apus.deb", "dpkg --install /apus.deb", "dpkg --remove apus; dpkg --install /apus.deb"]:
+        assert "warning" not in purged.shell(step)
+        assert file.read_text() == OLD_FILE + addition != NEW_FILE + addition
+        assert purged.shell("stat -c '%n %U:%G %a' /etc/apus/*") == f"{FILE} root:apus 640\n"
+
+    purged.shell(f"dpkg --purge apus; test ! -e /etc/apus; ! dpkg-statoverride --list {FILE}")
+    purged.shell("dpkg --install /apus.deb")
+    assert file.read_text() == NEW_FILE
+
+
+def test_a_first_installation_keeps_a_file_and_an_upgrade_creates_none(purged):
+    purged.shell(f"mkdir /etc/apus; echo '# mine' >{FILE}; chmod 600 {FILE}; dpkg --install /apus.deb")
+    assert purged.shell(f"stat -c %a {FILE}; cat {FILE}") == "600\n# mine\n"
+    purged.shell(f"rm {FILE}; dpkg --install /apus.deb; test ! -e {FILE}")
 
 
 def allowed_calls(group):

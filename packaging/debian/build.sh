@@ -17,20 +17,18 @@ cd "$root"
 needed=$(readelf -d usr/bin/apus)
 [[ $needed != *libswiftCore* ]] || fail "$1 needs the libraries of Swift; build it with 'make release'"
 [[ $needed != *libre2.so* ]] || echo "deb: $1 loads RE2, so the package fits only this release of the distribution" >&2
-version=$(usr/bin/apus --version)
-version=${version#apus }
+version=$(usr/bin/apus --version | awk '{ print $2; exit }')
 architecture=$(dpkg --print-architecture)
 maintainer=${MAINTAINER:-$(git -C "$here" log -1 --format='%an <%ae>' 2>/dev/null || echo "Apus <apus@localhost>")}
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$here" log -1 --format=%ct 2>/dev/null || date +%s)}
 
 # Where Debian's conventions differ from those of /usr/local.
 doc=usr/share/doc/apus
-install -D -m 644 usr/share/apus/server.properties etc/apus/server.properties
-mkdir lib
+mkdir -p etc/apus lib
 mv usr/lib/systemd lib
 mv usr/share/zsh/{site-functions,vendor-completions}
 gzip -9n usr/share/man/man1/*
-cp "$here/copyright" $doc/copyright
+echo | cat "$here/copyright" - $doc/LICENSE.swift >$doc/copyright
 if [ -f $doc/LICENSE.re2 ]; then
     printf '\nThe program contains RE2, which has the following notice.\n\n' | cat - $doc/LICENSE.re2 >>$doc/copyright
 fi
@@ -47,7 +45,6 @@ size=$(du -sk --apparent-size . | cut -f1)
 sums=$(find lib usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum)
 install -D -t DEBIAN "$here"/{postinst,prerm,postrm}
 echo "$sums" >DEBIAN/md5sums
-echo /etc/apus/server.properties >DEBIAN/conffiles
 # dpkg-shlibdeps needs the layout of a source package.
 touch ../control
 libraries=$(cd "$scratch" && dpkg-shlibdeps -O --warnings=0 "$root/usr/bin/apus" "$root"/usr/lib/apus/*.so)
