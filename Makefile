@@ -51,11 +51,23 @@ uninstall:
 deb: $(PACKAGED_BUILD)
 	packaging/debian/build.sh "$(PACKAGED)" .build/packages
 
+## make tarball  build the program with its libraries, for a machine without Swift, in .build/packages
+tarball: setup-bundle $(PACKAGED_BUILD)
+	packaging/tarball.sh "$(PACKAGED)" .build/packages
+
+## make wheel    build the same as a Python wheel with a pytest fixture, in .build/packages
+wheel: setup-bundle $(PACKAGED_BUILD)
+	packaging/python/build.py "$(PACKAGED)" .build/packages
+
+.PHONY: tarball wheel setup-bundle
+setup-bundle:
+	scripts/setup.sh --bundle
+
 ## make image    build the container image IMAGE (apus) with BUILDER (buildah, podman or docker)
 image: $(PACKAGED_BUILD)
 	packaging/image/build.sh "$(PACKAGED)" $(IMAGE)
 
-## make test-packaging  test the package on Debian 12 and 13, the image, the Compose files and the chart; needs root
+## make test-packaging  test the package, the tarball and the wheel on Debian 12 and 13, the image, the Compose files and the chart; needs root
 test-packaging: $(PACKAGED_BUILD)
 	packaging/check.sh "$(PACKAGED)"
 

@@ -2,13 +2,14 @@
 # Installs missing dependencies for building and testing: the C libraries in Package.swift, a few tools, and the Kafka
 # clients of the compatibility tests and the linters in .local/venv.
 # With --build, it installs only what the program needs; with --packaging, also the tools of Tests/Packaging.
+# --bundle adds to --build the tools of `make tarball` and `make wheel`, and --release those of packaging/release.sh.
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
 fail() { echo "setup: $*" >&2; exit 1; }
 
 swift=${SWIFT:-swift}
-if [ "${1:-}" != --packaging ]; then
+if [[ -z ${1:-} || $1 == --build ]]; then
     command -v "$swift" >/dev/null || fail "swift is not on the PATH; install Swift 6.2 or later from https://www.swift.org/install"
     banner=$("$swift" --version 2>&1) || fail "$swift does not start: $banner"
     version=$(sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' <<<"$banner" | head -n 1)
@@ -22,16 +23,21 @@ libraries=$(sed -n 's/^ *library(.*package: "\([^"]*\)".*/\1/p' Package.swift)
 # A KDC for the tests, and what kcat and the Python clients need to log in with Kerberos.
 kerberos="krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi"
 tools="git python3-venv shellcheck kcat groff-base chromium-headless-shell nginx $kerberos prometheus prometheus-alertmanager"
+bundle="binutils patchelf python3"
+release="$bundle buildah dpkg-dev git make"
+packagers=
 case ${1:-} in
 "") ;;
 --build) tools= ;;
---packaging) tools+=" buildah debian-archive-keyring dpkg-dev iproute2 lintian mmdebstrap python3-yaml strace systemd umoci" ;;
-*) fail "usage: setup.sh [--build | --packaging]" ;;
+--bundle) tools="" packagers=$bundle ;;
+--release) tools="" packagers=$release ;;
+--packaging) tools+=" $release debian-archive-keyring golang-go iproute2 lintian mmdebstrap python3-yaml socat strace systemd umoci" ;;
+*) fail "usage: setup.sh [--build | --bundle | --release | --packaging]" ;;
 esac
 # Other distributions have other names for the packages. The build names a library that is missing.
 [ -n "$tools" ] || command -v dpkg-query >/dev/null || exit 0
 missing=()
-for package in pkg-config libjemalloc2 python3 ca-certificates libsasl2-modules openssl tzdata $libraries $tools; do
+for package in pkg-config libjemalloc2 python3 ca-certificates libsasl2-modules openssl tzdata $libraries $tools $packagers; do
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then

@@ -15,6 +15,8 @@ PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md
 ELSEWHERE = {
     ("installing.md", "Installing"): "Compatibility/test_installation.py",
     ("installing.md", "Package"): "Packaging/test_debian.py",
+    ("installing.md", "Tarball"): "Packaging/test_bundles.py",
+    ("installing.md", "Wheel"): "Packaging/test_bundles.py",
     ("installing.md", "Source"): "Compatibility/test_installation.py",
     ("installing.md", "Image"): "Packaging/test_image.py",
     ("installing.md", "Compose"): "Packaging/test_image.py",

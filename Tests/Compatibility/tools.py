@@ -53,6 +53,7 @@ CHROMIUM = program("chromium-headless-shell")
 NGINX = program("/usr/sbin/nginx")
 PROMTOOL = program("promtool")
 ALERTMANAGER = program("prometheus-alertmanager")
+GO = program("go", "install golang-go")
 SS = program("ss", "install iproute2")
 SYSTEMD = program("systemd-analyze", "install systemd")
 SOURCE_ADDRESS = Tool("libapus-source-address.so beside the program", "run `swift build --product apus-source-address`",

@@ -6,11 +6,13 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 
+import guide
 import pytest
 import yaml
-from cluster import ROOT
-from hosts import Host, Network, make, succeed
+from cluster import ROOT, wait_until
+from hosts import GET, Host, Network, make, succeed
 
 VOLUME = "/var/lib/kafka/data"
 
@@ -30,10 +32,11 @@ def bundle(apus, tmp_path_factory):
 class Container(Host):
     """The image with a read-only root and a new volume, as a runtime starts it."""
 
-    def __init__(self, bundle, network, name, variables, *aliases, is_client=False):
+    def __init__(self, bundle, network, name, variables, *aliases, is_client=False, mounts=None):
         folder = network.names.parent
         succeed("cp", "-a", bundle / "rootfs" / VOLUME[1:], folder / name)
-        super().__init__(bundle / "rootfs", folder, name, {VOLUME: folder / name, "/etc/hosts": network.names}, True)
+        mounts = {VOLUME: folder / name, "/etc/hosts": network.names} | (mounts or {})
+        super().__init__(bundle / "rootfs", folder, name, mounts, True)
         self.network, self.names = network, [*aliases, name]
         network.connect(self)
         if is_client:
@@ -103,6 +106,34 @@ def test_it_has_what_is_loaded_at_run_time(bundle, network):
     assert "zone-killed" in container.apus("chaos list")
     assert (bundle / "rootfs/etc/ssl/certs/ca-certificates.crt").read_text().count("-----BEGIN CERTIFICATE-----\n") > 50
     assert (bundle / "rootfs/usr/share/doc/libc6/copyright").exists()
+
+
+def test_the_command_of_the_recipe_for_testcontainers_serves_through_published_ports(apus, bundle, network, tmp_path):
+    """socat stands in for the container engine, which publishes ports of the container under other numbers."""
+    recipe = guide.blocks("java")[-1]
+    command = re.search(r'withCommand\("(.*)" \+ port\)', recipe)[1]
+    ready = re.search(r'forLogMessage\("(.*)", 1\)', recipe)[1]
+    broker, console = re.search(r"withExposedPorts\((\d+), (\d+)\)", recipe).groups()
+    # A container can write its root, which the containers of these tests share.
+    succeed("cp", "-a", bundle / "rootfs" / "tmp", tmp_path / "tmp")
+    container = Container(bundle, network, "dev", {}, mounts={"/tmp": tmp_path / "tmp"})
+    container.arguments[1:] = f"{command}41000".split()
+    container.up()
+    container.node.wait_for(lambda: re.search(ready, container.node.output), "it prints that it is ready")
+
+    machine = Container(bundle, network, "machine", {}, is_client=True)
+    with contextlib.ExitStack() as stack:
+        for published, port in {41000: broker, 41001: console}.items():
+            forwarder = stack.enter_context(subprocess.Popen([
+                *machine.enter, "socat", f"TCP-LISTEN:{published},bind=127.0.0.1,fork", f"TCP:{network.addresses['dev']}:{port}"]))
+            stack.callback(forwarder.terminate)
+        wait_until(lambda: succeed(*machine.enter, "ss", "-Hltn").count("\n") == 2, 30, "the ports are published")
+        access = "--topic orders -b localhost:41000"
+        machine.apus(f"topics create {access}")
+        succeed(*machine.enter, apus, "produce", *access.split(), input="hello\n")
+        assert machine.apus(f"consume --from-beginning --group readers -n 1 {access}").startswith("hello\n")
+        assert succeed(*machine.enter, sys.executable, "-c", GET, "http://localhost:41001/subjects").strip() == "[]"
+    assert container.node.stop() == 0
 
 
 @pytest.mark.parametrize("file", sorted((ROOT / "packaging" / "compose").iterdir()), ids=lambda path: path.stem)

@@ -8,6 +8,12 @@ apus=${APUS:-apus}
 folder=.local/three-zone-secure
 mkdir -p "$folder"
 
+# The tarball and the wheel have this program for a system that lacks it.
+bundled=$here/../../../../lib/apus
+if ! command -v openssl >/dev/null && [ -x "$bundled/bin/openssl" ]; then
+    openssl() { OPENSSL_CONF=$bundled/openssl.cnf "$bundled/bin/openssl" "$@"; }
+fi
+
 key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
 openssl req -x509 "${key[@]}" -days 3650 -subj "/CN=three-zone-secure" -keyout "$folder/ca.key" -out "$folder/ca.pem"
 for node in 1 2 3; do
