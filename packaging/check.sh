@@ -12,10 +12,10 @@ CDPATH='' cd "$(dirname "$0")/.."
 scripts/setup.sh --packaging
 
 tools=${KUBERNETES_TOOLS:-$PWD/.local/kubernetes}
-if [ ! -x "$tools/bin/kube-apiserver" ]; then
-    command -v micromamba >/dev/null || fail "install micromamba, which installs Helm, Kubernetes and Compose"
+if [[ ! -x $tools/bin/kube-apiserver || ! -x $tools/bin/actionlint ]]; then
+    command -v micromamba >/dev/null || fail "install micromamba, which installs Helm, Kubernetes, Compose and actionlint"
     micromamba create --yes --quiet --prefix "$tools" --channel conda-forge \
-        kubernetes-helm kubernetes-server kubernetes-client etcd docker-compose
+        kubernetes-helm kubernetes-server kubernetes-client etcd docker-compose actionlint
 fi
 PATH=$PATH:/usr/sbin KUBERNETES_TOOLS=$tools PYTHONPATH=Tests/Compatibility .local/venv/bin/python -m pytest -q \
     -p no:cacheprovider -W ignore --timeout 1200 --tb short Tests/Packaging "${@:2}"

@@ -20,7 +20,7 @@ def apus():
 
 @pytest.fixture(scope="session")
 def tools():
-    """The directory of helm, kubectl, docker-compose and the servers of Kubernetes."""
+    """The directory of helm, kubectl, docker-compose, actionlint and the servers of Kubernetes."""
     return pathlib.Path(os.environ["KUBERNETES_TOOLS"]) / "bin"
 
 
