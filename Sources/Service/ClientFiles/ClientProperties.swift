@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 package import CommandLineArguments
 package import Configuration
 import Logins

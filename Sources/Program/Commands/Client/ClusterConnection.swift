@@ -1,3 +1,4 @@
+import ApusCore
 import ClientFiles
 import CommandLineArguments
 import KafkaClient

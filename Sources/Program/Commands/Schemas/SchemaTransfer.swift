@@ -96,7 +96,13 @@ enum SchemaTransfer {
             request.headers["Authorization"] = login.map {
                 "Basic " + String(decoding: Base64.encode(Array($0.utf8)), as: UTF8.self)
             }
-            let response = try request.sendAndWait()
+            let response: WebResponse
+            do throws(TransferError) {
+                response = try request.sendAndWait()
+            } catch {
+                let remedy = error.concernsAuthorities ? "; name its certificate authority with --ca-file" : ""
+                throw CommandFailure("cannot read the registry of --from-url: \(error.reason)\(remedy)")
+            }
             guard response.status == 200 || response.status == 404 else {
                 throw CommandFailure("the other registry answers \(path) with status \(response.status)")
             }
