@@ -26,10 +26,10 @@ for library in "${libraries[@]}"; do
     owner=$(owners "$library")
     # The C library must match the system's loader and name services.
     [ "${owner%:*}" != libc6 ] || continue
-    # A debug build loads the runtime of Swift, which LICENSE.swift covers.
-    [[ -n $owner || $library == */lib/swift/linux/* ]] ||
+    [[ $library != */lib/swift/linux/* ]] || fail "$1 needs the libraries of Swift; build it with 'make release'"
+    [ -n "$owner" ] ||
         fail "$library is not from a Debian package, so its license is unknown; unset LD_LIBRARY_PATH, or build with Debian's library"
-    [ -z "$owner" ] || packages+=("$owner")
+    packages+=("$owner")
     install -m 644 -t "$private" "$library"
 done
 for plugin in "${plugins[@]}"; do
@@ -51,6 +51,7 @@ copy_licenses "$licenses" "${packages[@]}"
 {
     echo "The files in lib/apus and share/apus/fallback come from these packages of $(grep -oP '^PRETTY_NAME="\K[^"]*' /etc/os-release)."
     echo "doc/PACKAGE/copyright has the license of each. 'apt-get source SOURCE=VERSION' downloads its source code."
+    echo "Debian's snapshot archive keeps the versions that a later one has replaced."
     echo
     dpkg-query --show --showformat "\${Package} \${source:Package}=\${source:Version}\n" "${packages[@]}" | sort -u
 } >"$licenses/packages.txt"

@@ -37,10 +37,12 @@ esac
 # Other distributions have other names for the packages. The build names a library that is missing.
 [ -n "$tools" ] || command -v dpkg-query >/dev/null || exit 0
 missing=()
-for package in pkg-config libjemalloc2 python3 ca-certificates libsasl2-modules openssl tzdata $libraries $tools $packagers; do
+for package in pkg-config ca-certificates libsasl2-modules openssl tzdata $libraries $tools $packagers; do
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 if [ ${#missing[@]} -gt 0 ]; then
+    # The build is faster and shows its progress with these. It does not need them, so they alone ask for no password.
+    missing+=(libjemalloc2 python3)
     echo "setup: installing ${missing[*]}"
     as_root=
     [ "$(id -u)" -eq 0 ] || as_root=sudo

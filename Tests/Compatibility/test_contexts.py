@@ -4,7 +4,7 @@ import pytest
 from command_line import Shell
 from topics import new_topic
 
-# It is no address, so a command that takes it fails before it connects.
+# This is not an address, so a command that takes it fails before it connects.
 WRONG = "nowhere"
 
 
@@ -64,6 +64,19 @@ def test_a_commands_own_file_neither_drops_the_security_of_the_context_nor_takes
     assert shell.run("consume --consumer.config own.properties --from-beginning -n 1 --topic", topic).stdout == "tea\n"
     assert topic not in shell.run("groups list").stdout
     assert "context 'secure' uses TLS" in shell.error("topics list --command-property security.protocol=SASL_PLAINTEXT")
+
+
+def test_a_commands_own_store_replaces_that_of_the_context(shell, cluster, tmp_path):
+    (tmp_path / "broken.pem").write_text("no certificate")
+    shell.run("context set a --tls-ca broken.pem --tls-identity broken.pem -b", cluster.tls)
+    shell.run("context set b --command-property security.protocol=SSL --command-property ssl.keystore.certificate.chain=broken",
+              "-b", cluster.tls)
+    (tmp_path / "own.properties").write_text(
+        f"security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={cluster.authority}\n"
+        f"ssl.keystore.type=PEM\nssl.keystore.location={cluster.folder}/node.pem\n")
+    for name in "ab":
+        shell.run("topics list --context", name, code=1)
+        shell.run("topics list --command-config own.properties --context", name)
 
 
 def test_contexts_are_private_and_a_deleted_one_is_not_current(shell, tmp_path):

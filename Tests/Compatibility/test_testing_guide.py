@@ -163,14 +163,12 @@ def test_it(apus_cluster):
     assert project.leftovers() == []
 
 
-def test_a_node_outlives_the_thread_that_started_it_but_not_its_process(project):
+def test_a_node_ends_with_the_process_that_started_it(project):
     assert project.run(sys.executable, "-c", """
-import apus, os, threading, urllib.request
+import apus, os
 cluster = apus.Cluster()
-thread = threading.Thread(target=cluster.start)
-thread.start()
-thread.join()
-print(urllib.request.urlopen(cluster.console_url).status, cluster.directory.is_dir(), flush=True)
+cluster.start()
+print(cluster.directory.is_dir(), flush=True)
 os.kill(os.getpid(), 9)
-""", status=-signal.SIGKILL) == "200 True\n"
+""", status=-signal.SIGKILL) == "True\n"
     wait_until(lambda: project.leftovers() == [], 30, "the node has ended and removed its data")

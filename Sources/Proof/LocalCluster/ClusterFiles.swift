@@ -28,12 +28,16 @@ enum ClusterFiles {
     static func replace(_ file: String, with contents: @autoclosure () throws -> Data) throws(LocalClusterError) {
         let draft = URL(filePath: "\(file).new")
         do {
-            try Data().write(to: draft)
             var old = stat()
-            if stat(file, &old) == 0, chmod(draft.path, old.st_mode & 0o777) != 0 { throw self.lastError }
+            let mode = stat(file, &old) == 0 ? old.st_mode & 0o777 : 0o644
+            // A crash may have left one.
+            unlink(draft.path)
+            let descriptor = creat(draft.path, 0o600)
+            guard descriptor >= 0 else { throw self.lastError }
+            close(descriptor)
             // Foundation flushes what it writes.
             try contents().write(to: draft)
-            guard rename(draft.path, file) == 0 else { throw self.lastError }
+            guard chmod(draft.path, mode) == 0, rename(draft.path, file) == 0 else { throw self.lastError }
         } catch {
             throw LocalClusterError(.folder, "cannot write \(file): \(FileFailure.reason(error))")
         }

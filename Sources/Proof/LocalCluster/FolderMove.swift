@@ -54,8 +54,12 @@ struct FolderMove {
         return result
     }
 
-    /// Where a node with these configs writes outside of the directory.
+    /// Where a node with these configs writes outside of the directory. Empty if `rewritten` could compare them with the
+    /// original's.
     func outsidePaths(in bytes: [UInt8]) -> [String] {
+        if self.formerPaths.contains(where: { FileManager.default.fileExists(atPath: "\($0)/cluster.json") }) {
+            return []
+        }
         let inside = ClusterFiles.resolved(self.cluster.folder) + "/"
         return Self.dataPaths(in: bytes).map(\.path).filter { !(ClusterFiles.resolved($0) + "/").hasPrefix(inside) }
     }
@@ -114,7 +118,7 @@ struct FolderMove {
 
 extension LocalCluster {
     /// Makes the configs of a copied or moved cluster name its own directory. Returns the former one and the data that
-    /// is outside of the directory, or nil if nothing had to change.
+    /// it may share with an original elsewhere, or nil if nothing had to change.
     ///
     /// Each file is replaced atomically, and `cluster.json` last. After kill -9 or a power loss, the next call continues.
     ///

@@ -14,9 +14,15 @@ package struct ClientProperties {
 
     package init(_ properties: Properties, file: String) { (self.properties, self.file) = (properties, file) }
 
-    /// These configs, and those of `defaults` that they lack, except for one.
-    package func completed(by defaults: ClientProperties, except key: String) -> ClientProperties {
-        let entries = defaults.properties.entries.filter { $0.key != key } + self.properties.entries
+    /// Whether the name of a config begins with one of `prefixes`.
+    package func hasAny(of prefixes: [String]) -> Bool {
+        self.properties.entries.contains { prefixes.contains(where: $0.key.hasPrefix) }
+    }
+
+    /// These configs, and those of `defaults` that they lack, unless their names begin with one of `prefixes`.
+    package func completed(by defaults: ClientProperties, except prefixes: [String]) -> ClientProperties {
+        let entries =
+            defaults.properties.entries.filter { !prefixes.contains(where: $0.key.hasPrefix) } + self.properties.entries
         let files = [self, defaults].filter { !$0.properties.entries.isEmpty }.map(\.file)
         return ClientProperties(Properties(entries), file: files.isEmpty ? self.file : files.joined(separator: " or "))
     }

@@ -244,7 +244,7 @@ static inline int apus_tls_write_attribute(BIO *out, const X509_NAME_ENTRY *entr
         count = i2d_ASN1_PRINTABLE(value, &bytes);
         for (int index = 0; index < count; index++) BIO_printf(out, "%02x", bytes[index]);
     }
-    OPENSSL_free(bytes);
+    CRYPTO_free(bytes, "", 0);
     return count >= 0;
 }
 
@@ -541,7 +541,7 @@ static inline int apus_verify(
                 && EVP_PKEY_CTX_set_rsa_pss_saltlen(options, RSA_PSS_SALTLEN_DIGEST) == 1))
         && EVP_DigestVerify(context, signature, signature_count, message, count) == 1;
     EVP_MD_CTX_free(context);
-    OPENSSL_free(encoded);
+    CRYPTO_free(encoded, "", 0);
     ERR_clear_error();
     return result;
 }

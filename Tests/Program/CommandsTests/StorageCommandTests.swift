@@ -147,7 +147,11 @@ struct StorageCommandTests {
 
     @Test("the version is printed, and that a debug build is not optimized")
     func version() {
-        let output = "apus \(ApusProgram.version)\(_isDebugAssertConfiguration() ? " (not optimized)" : "")\n"
+        #if DEBUG
+            let output = "apus \(ApusProgram.version) (not optimized)\n"
+        #else
+            let output = "apus \(ApusProgram.version)\n"
+        #endif
         #expect(Self.run("--version") == Result(status: 0, output: output, errors: ""))
     }
 }

@@ -44,7 +44,7 @@ struct ClientSession: Sendable {
         if bootstrapServers == nil { configuration.notice = { Terminal.standard.complain($0) } }
         let told = try properties.tls()
         configuration.login = try properties.login()
-        if told != nil || options.usesTLS || options.authority != nil || options.identity != nil {
+        if told != nil || options.asksForTLS {
             var tls = told ?? TLSConfiguration()
             if let authority = options.authority { tls.trust = .pemFile(path: authority) }
             if let identity = options.identity { tls.identity = .pemFile(path: identity, password: nil) }

@@ -18,6 +18,10 @@ struct ClusterConnection {
         "Use the options that 'apus context set' has saved; default: APUS_CONTEXT, or the current context.")
     private static let serverVariable = "APUS_BOOTSTRAP_SERVER"
     private static let contextVariable = "APUS_CONTEXT"
+    /// The prefixes of client configs that belong together.
+    private static let identityKeys = ["ssl.keystore.", "ssl.key."]
+    private static let trustKeys = ["ssl.truststore."]
+    private static let loginKeys = ["sasl."]
 
     /// Those of the two variables that are set.
     static var variables: [String: String] {
@@ -59,7 +63,8 @@ struct ClusterConnection {
 
     private var servers: String? { self.options.bootstrapServers ?? self.properties["bootstrap.servers"] }
 
-    /// The command's own options and configs replace those of the context one by one.
+    /// The command's own options and configs replace those of the context. A certificate, the trusted
+    /// authorities and a SASL login are each replaced as a whole, so that two users are never mixed.
     private mutating func apply(_ name: String) throws {
         let context = try ContextStore().options(of: name)
         let source = "context '\(name)'"
@@ -69,14 +74,22 @@ struct ClusterConnection {
         } catch {
             throw CommandFailure("\(source): \(error)")
         }
-        self.options.bootstrapServers = self.servers
-        self.options = self.options.completed(by: context)
+        self.options.bootstrapServers = self.servers ?? context.bootstrapServers
+        self.options.clientID = self.options.clientID ?? self.properties["client.id"] ?? context.clientID
+        self.options.usesTLS = self.options.usesTLS || context.asksForTLS
+        if !self.properties.hasAny(of: Self.identityKeys) {
+            self.options.identity = self.options.identity ?? context.identity
+        }
+        if !self.properties.hasAny(of: Self.trustKeys) {
+            self.options.authority = self.options.authority ?? context.authority
+        }
+        let replaced = [Self.identityKeys, Self.trustKeys, Self.loginKeys].filter(self.properties.hasAny(of:))
         // The context's file may be that of an application, whose offsets must not move.
-        self.properties = self.properties.completed(by: saved, except: "group.id")
+        self.properties = self.properties.completed(by: saved, except: replaced.joined() + ["group.id"])
         self.source = source
         if try saved.security().usesTLS, try !self.properties.security().usesTLS {
             throw CommandFailure(
-                "\(source) uses TLS, but this command's security.protocol does not; correct it, or name the servers with -b"
+                "\(source) uses TLS, but this command's security.protocol does not; correct it"
             )
         }
     }

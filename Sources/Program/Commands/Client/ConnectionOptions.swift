@@ -33,16 +33,8 @@ struct ConnectionOptions: Codable, Equatable, Sendable {
             "Use TLS with the client certificate and key in this PEM file."),
     ]
 
-    /// These options, and those of `context` where there are none. The client configs stay as they are.
-    func completed(by context: ConnectionOptions) -> ConnectionOptions {
-        var options = self
-        options.bootstrapServers = self.bootstrapServers ?? context.bootstrapServers
-        options.clientID = self.clientID ?? context.clientID
-        options.usesTLS = self.usesTLS || context.usesTLS
-        options.authority = self.authority ?? context.authority
-        options.identity = self.identity ?? context.identity
-        return options
-    }
+    /// Whether the options turn TLS on, whatever the client configs say.
+    var asksForTLS: Bool { self.usesTLS || self.authority != nil || self.identity != nil }
 }
 
 extension ConnectionOptions {
