@@ -42,7 +42,7 @@ def test_a_context_has_the_address_and_the_security(shell, cluster, tmp_path, mo
         {"name": "plain", "current": False, "bootstrapServers": cluster.plain, "commandConfig": None},
         {"name": "secure", "current": True, "bootstrapServers": None, "commandConfig": str(tmp_path / "client.properties")}]
     (tmp_path / "own.properties").write_text("client.id=own\n")
-    shell.run("topics list --command-config", tmp_path / "own.properties")
+    assert shell.run("topics list --command-config", tmp_path / "own.properties").stderr.startswith("using context 'secure', ")
 
     (tmp_path / "client.properties").unlink()
     assert shell.error("topics list").startswith("context 'secure': ")

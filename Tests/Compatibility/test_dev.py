@@ -119,6 +119,7 @@ def test_clients_are_told_the_advertised_address(apus):
 @pytest.mark.parametrize("options, code, cause", [
     ("--topic a:0", 2, "NAME:PARTITIONS"), ("--topic a/b", 1, "a/b"), ("--config log.dirs=/x", 2, "use --dir"),
     ("--config num.partitions=none", 1, "num.partitions"), ("--listen localhost:1", 2, "without a port"),
+    ("--config offsets.topic.replication.factor=3", 2, "only one node"),
     ("--advertise nowhere", 2, "HOST:PORT"), ("--console-port {taken}", 1, "{taken}")])
 def test_a_failed_start_names_its_cause_and_leaves_nothing(apus, temporary, options, code, cause):
     with socket.create_server(("127.0.0.1", 0)) as other:

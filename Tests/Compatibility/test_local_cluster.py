@@ -2,9 +2,10 @@
 
 import json
 import shutil
+import subprocess
 
 import pytest
-from cluster import free_port
+from cluster import PATIENCE, free_port, is_listening
 from command_line import Shell
 
 
@@ -51,6 +52,46 @@ def test_the_copy_of_a_running_cluster_leaves_its_processes_and_its_store_alone(
     local("copy").run("cluster down")
     local("original").run("health")
     assert f"both would write to {tmp_path}/store" in local("copy").error("cluster up")
+
+
+def test_a_creation_that_is_interrupted_or_run_twice_gives_one_cluster(apus, local, tmp_path):
+    port = free_port()
+    killer = tmp_path / "killer"
+    killer.write_text("#!/bin/sh\nkill -9 $PPID\n")
+    killer.chmod(0o755)
+    local("a").run(f"cluster up --nodes 1 --port {port} --program", killer, code=-9)
+    local("a").run("cluster up")
+    local("a").run("cluster down")
+
+    words = [apus, "cluster", "up", "--nodes", "1", "--port", str(port), "--dir", tmp_path / "b"]
+    assert [process.wait(60 * PATIENCE) for process in [subprocess.Popen(words) for _ in range(2)]] == [0, 0]
+
+
+def test_a_careless_move_is_refused_and_a_node_without_its_file_is_found(local, tmp_path, monkeypatch):
+    port = free_port()
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "a" / "store").mkdir(parents=True)
+    local("a").run("cluster up --nodes 1 --config apus.cloud.store=a/store --port", port)
+    assert "has a local cluster" in local("a").error("dev --port 0")
+    (tmp_path / "a").rename(tmp_path / "b")
+    assert "still run with the path" in local("b").error("cluster up")
+    local("b").run("cluster down")
+
+    local("b").run("cluster up")
+    assert f"\napus.cloud.store={tmp_path}/b/store\n" in (tmp_path / "b/0/server.properties").read_text()
+    (tmp_path / "b/0/process").unlink()
+    local("b").run("cluster down")
+    assert not is_listening(port)
+    (tmp_path / "b/cluster.json").unlink()
+    assert "but no cluster.json" in local("b").error("cluster up --port", port)
+
+
+@pytest.mark.long
+def test_the_cloud_demo_deletes_no_disk_with_a_topic_of_the_user(apus, local):
+    port = free_port()
+    local("demo").run("demo-cloud --records 2000 --rate 1000 --port", port, seconds=120)
+    Shell(apus, "-b", f"127.0.0.1:{port}").run("topics create --topic mine --replica-assignment 3")
+    assert "has your topic mine" in local("demo").error("demo-cloud")
 
 
 def test_growth_says_what_stays_and_health_asks_every_node(local):

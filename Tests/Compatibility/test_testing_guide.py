@@ -157,9 +157,11 @@ import os, pytest
 @pytest.mark.apus(configs={"num.partitons": 2})
 def test_it(apus_cluster):
     os.kill(apus_cluster.pid, 9)
+    os.waitid(os.P_PID, apus_cluster.pid, os.WEXITED | os.WNOWAIT)
     assert False
 """, status=1)
-    assert "num.partitions" in output.split(" Captured Apus log call ")[1]
+    log, warnings = output.split(" Captured Apus log call ")[1].split(" warnings summary ")
+    assert ("num.partitions" in log, "has ended with status -9" in log, "num.partitons" in warnings) == (True, True, True)
     assert project.leftovers() == []
 
 

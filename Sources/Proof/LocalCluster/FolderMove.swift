@@ -48,8 +48,8 @@ struct FolderMove {
             }
             throw LocalClusterError(
                 .folder,
-                "\(self.cluster.folder) is a copy of \(original), and both would write to \(shared.path); copy that "
-                    + "too, and set \(shared.key) to the copy in \(file)")
+                "\(self.cluster.folder) is a copy of \(original), and both would write to \(shared.path); in "
+                    + "\(file), set \(shared.key) to a copy of that data")
         }
         return result
     }
@@ -127,11 +127,17 @@ extension LocalCluster {
     package func followMove() throws(LocalClusterError) -> (former: String, outside: [String])? {
         let recorded = try Self.description(in: self.folder).directory
         guard let move = FolderMove(self, recorded: recorded) else { return nil }
+        guard self.nodes.allSatisfy({ self.process(of: $0) == nil }) else {
+            throw LocalClusterError(
+                .folder,
+                "the nodes of \(self.folder) still run with the path \(move.formerPaths[0]); stop them with "
+                    + "'apus cluster down', and start them again")
+        }
         var contents: [(file: String, bytes: [UInt8])] = []
         for node in self.nodes {
             let file = self.propertiesFile(of: node)
             guard let bytes = FileManager.default.contents(atPath: file) else {
-                throw LocalClusterError(.folder, "cannot read \(file), which may name the data of another directory")
+                throw LocalClusterError(.folder, "cannot read \(file); copy the whole directory of the cluster")
             }
             contents.append((file, try move.rewritten(Array(bytes), of: node)))
         }

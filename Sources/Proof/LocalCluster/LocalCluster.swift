@@ -28,15 +28,17 @@ package struct LocalCluster: Sendable {
             throw LocalClusterError(.unknownNode, "there is no cluster in \(folder); create one with 'apus cluster up'")
         }
         guard let description = ClusterDescription(json: contents) else {
-            throw LocalClusterError(.damagedDescription, "\(folder)/cluster.json is invalid")
+            throw LocalClusterError(
+                .damagedDescription,
+                "\(folder)/cluster.json is invalid; restore it from a copy, or specify a new directory with --dir")
         }
         return description
     }
 
     /// Creates the description of a new cluster in `folder` and formats its nodes, except those that are already
-    /// formatted.
+    /// formatted. If the process is killed meanwhile, `startAll` completes that.
     ///
-    /// - Throws: `folder` if it cannot be written, or if `check(folder:)` refuses it.
+    /// - Throws: `folder` if it cannot be written, has the data of an unknown cluster, or if `check(folder:)` refuses it.
     package init(
         creating layout: ClusterLayout, in folder: String, program: String
     ) throws(LocalClusterError) {
@@ -44,6 +46,14 @@ package struct LocalCluster: Sendable {
         self.folder = folder
         self.layout = layout
         self.program = program
+        let exists = FileManager.default.fileExists(atPath:)
+        if !exists("\(folder)/cluster.json"),
+            self.nodes.contains(where: { exists("\(folder)/\($0)/data/meta.properties") })
+        {
+            throw LocalClusterError(
+                .folder,
+                "\(folder) has the data of nodes, but no cluster.json; restore that file, or specify a new directory")
+        }
         do {
             for node in self.nodes {
                 try FileManager.default.createDirectory(
@@ -51,19 +61,45 @@ package struct LocalCluster: Sendable {
                 let text = layout.properties(of: node, dataFolder: "\(self.path(of: node))/data")
                 try text.write(toFile: self.propertiesFile(of: node), atomically: true, encoding: .utf8)
             }
+            try Data().write(to: URL(filePath: self.creationMarker))
         } catch {
-            throw LocalClusterError(
-                .folder, "cannot write the directory of the cluster \(folder): \(FileFailure.reason(error))")
+            throw Self.unwritable(folder, error)
         }
         try self.describe()
         let new = self.nodes.filter { !FileManager.default.fileExists(atPath: "\(self.path(of: $0))/data") }
         do throws(LocalClusterError) {
-            for node in self.nodes { try self.format(node) }
+            try self.completeCreation()
         } catch {
             // The next command creates the cluster again, with other settings and another cluster id.
             try self.remove(["\(folder)/cluster.json"] + new.map { "\(self.path(of: $0))/data" })
             throw error
         }
+    }
+
+    /// It exists until all nodes of a new cluster are formatted.
+    private var creationMarker: String { "\(self.folder)/creating" }
+
+    private func completeCreation() throws(LocalClusterError) {
+        guard FileManager.default.fileExists(atPath: self.creationMarker) else { return }
+        for node in self.nodes { try self.format(node) }
+        try self.remove([self.creationMarker])
+    }
+
+    /// Creates `folder`, waits until no other command has locked it, and locks it until this process ends.
+    package static func lock(folder: String) throws(LocalClusterError) {
+        try self.check(folder: folder)
+        do {
+            try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        } catch {
+            throw self.unwritable(folder, error)
+        }
+        guard flock(open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), LOCK_EX) == 0 else {
+            throw LocalClusterError(.folder, "cannot lock \(folder): \(String(cString: strerror(errno)))")
+        }
+    }
+
+    private static func unwritable(_ folder: String, _ error: any Error) -> LocalClusterError {
+        LocalClusterError(.folder, "cannot write the directory of the cluster \(folder): \(FileFailure.reason(error))")
     }
 
     /// Whether `log.dirs` can name directories below `path`. A comma separates its entries, and a backslash begins an
@@ -150,7 +186,10 @@ package struct LocalCluster: Sendable {
 
     /// The process of a node, or nil if it is not running.
     package func process(of node: Int) -> NodeProcess? {
-        guard let contents = FileManager.default.contents(atPath: "\(self.path(of: node))/process") else { return nil }
+        guard let contents = FileManager.default.contents(atPath: "\(self.path(of: node))/process") else {
+            let file = ClusterFiles.resolved(self.propertiesFile(of: node))
+            return NodeProcess.find { $0.count == 3 && $0[1] == "server" && ClusterFiles.resolved($0[2]) == file }
+        }
         let words = String(decoding: contents, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         guard words.count == 2, let pid = Int32(words[0]), let start = UInt64(words[1]) else { return nil }
         let process = NodeProcess(pid: pid, startTicks: start)
@@ -192,6 +231,7 @@ package struct LocalCluster: Sendable {
     ///
     /// - Throws: `portInUse` before any node starts, because the others would connect to the process that has the port.
     package func startAll() throws(LocalClusterError) {
+        try self.completeCreation()
         for node in self.nodes where self.process(of: node) == nil { try self.checkPorts(of: node) }
         for node in self.nodes { try self.start(node) }
     }

@@ -99,6 +99,21 @@ package struct NodeProcess: Equatable, Sendable {
             .map { String(decoding: $0, as: UTF8.self) }
     }
 
+    /// A running process whose `arguments` fulfil `condition`.
+    static func find(where condition: ([String]) -> Bool) -> NodeProcess? {
+        guard let directory = opendir("/proc") else { return nil }
+        defer { closedir(directory) }
+        while let entry = readdir(directory) {
+            let name = withUnsafeBytes(of: entry.pointee.d_name) {
+                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+            }
+            guard let pid = Int32(name), let usage = ProcessUsage.read(pid: pid) else { continue }
+            let process = NodeProcess(pid: pid, startTicks: usage.startTicks)
+            if condition(process.arguments) { return process }
+        }
+        return nil
+    }
+
     /// Sends `signal` if the process is running.
     package func send(signal: Int32) {
         if self.isRunning { kill(self.pid, signal) }

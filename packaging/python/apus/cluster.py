@@ -9,11 +9,14 @@ import shutil
 import subprocess
 import tempfile
 import time
+import warnings
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import IO
 
 BUNDLED_PROGRAM = Path(__file__).resolve().parent / "bundle" / "bin" / "apus"
+# A day. The system's waits take no infinite time.
+_TIMEOUT_MAX = 86_400
 
 
 class ClusterError(RuntimeError):
@@ -40,6 +43,8 @@ class Cluster:
         program: str | os.PathLike[str] | None = None,
         timeout: float = 60,
     ) -> None:
+        if not isinstance(timeout, (int, float)) or not 0 < timeout <= _TIMEOUT_MAX:
+            raise ValueError(f"timeout is {timeout!r}; expected a number of seconds above 0, up to {_TIMEOUT_MAX}")
         self._command = [os.fspath(program or os.environ.get("APUS") or BUNDLED_PROGRAM)]
         self._command += ["dev", "--port", "0", "--json", "--exit-with-parent"]
         for name, partitions in partitions_by_topic(topics).items():
@@ -86,7 +91,9 @@ class Cluster:
         if self._log_file is None:
             return self._last_log
         descriptor = self._log_file.fileno()
-        return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace")
+        text = os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace")
+        status = self._process.poll() if self._process and self._addresses else None
+        return text if status is None else f"{text}The node has ended with status {status}.\n"
 
     def start(self) -> Cluster:
         """Returns when the node is ready and the topics exist. Raises `ClusterError` with the node's log otherwise."""
@@ -94,6 +101,10 @@ class Cluster:
             raise ClusterError("the cluster is already running; call stop() first, or create another Cluster")
         try:
             self._addresses = self._read_addresses(self._spawn())
+            # A misspelled config would otherwise go unnoticed in a test that passes.
+            for line in self.log.splitlines():
+                if line.startswith("warning: "):
+                    warnings.warn(f"Apus: {line.removeprefix('warning: ')}", stacklevel=2)
         except BaseException:
             self.stop()
             raise

@@ -47,7 +47,13 @@ struct ClusterConnection {
                 self.options.bootstrapServers = servers
                 self.source = Self.serverVariable
             case (nil, let name):
-                if let name = try name ?? ContextStore().current() { try self.apply(name) }
+                if let name = try name ?? ContextStore().current() {
+                    try self.apply(name)
+                    // The user may have meant the file to name the servers.
+                    if let file = self.options.commandConfig {
+                        Terminal.standard.complain("using context '\(name)', because \(file) has no bootstrap.servers")
+                    }
+                }
             }
         }
     }

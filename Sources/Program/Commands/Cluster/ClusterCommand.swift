@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import Configuration
 import EventLoop
 import FoundationEssentials
 import Glibc
@@ -148,6 +149,16 @@ enum ClusterCommand {
         }
     }
 
+    /// A relative store would depend on the directory in which a later command starts a node.
+    private static func withAbsoluteStore(_ config: String) -> String {
+        let prefix = "apus.cloud.store="
+        let store = String(config.dropFirst(prefix.count))
+        guard config.hasPrefix(prefix), !store.isEmpty, !store.contains(":"), !store.hasPrefix("$") else {
+            return config
+        }
+        return prefix + FileText.escaped(self.absolute(store))
+    }
+
     /// Tells the user if the configs of a copied or moved cluster had to change.
     static func followMove(of cluster: LocalCluster, _ terminal: Terminal) throws {
         guard let (former, outside) = try cluster.followMove() else { return }
@@ -161,7 +172,8 @@ enum ClusterCommand {
     private static func up(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let nodes = try parsed.integer("--nodes", least: 1, most: 99)
         let port = try parsed.integer("--port", least: 1024, most: 65_000)
-        let configs = try self.configs(parsed)
+        let configs = try self.configs(parsed).map(self.withAbsoluteStore)
+        try LocalCluster.lock(folder: self.folder(parsed))
         var cluster: LocalCluster
         var added: [Int] = []
         if self.exists(parsed) {

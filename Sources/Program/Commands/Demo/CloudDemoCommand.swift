@@ -39,6 +39,7 @@ struct CloudDemoCommand {
         if !cluster.nodes.contains(Self.victim) { _ = try self.addBroker(to: &cluster) }
         let session = try ClientSession(self.parsed, bootstrapServers: cluster.layout.bootstrapServers)
         defer { session.close() }
+        try self.refuseOtherTopics(in: cluster, session)
         let topic = try stage.createTopic(session, isCloud: true)
         let client = session.makeCluster()
         defer { client.close() }
@@ -65,6 +66,17 @@ struct CloudDemoCommand {
         if !self.parsed.has("--stop") { try cluster.start(Self.victim) }
         try stage.tellHowToGoOn(topic, cluster)
         return verdict.isGood && written.failed == 0 ? 0 : 1
+    }
+
+    /// The disk that the demo deletes could have the only replica of a topic that the user has created since.
+    private func refuseOtherTopics(in cluster: LocalCluster, _ session: ClientSession) throws {
+        let topics = try session.administer(self.parsed) { try await $0.topics() }
+        guard let topic = topics.first(where: { !$0.name.hasPrefix("demo-") && !$0.name.hasPrefix("__") }) else {
+            return
+        }
+        throw CommandFailure(
+            "this demo deletes a disk, but \(cluster.folder) has your topic \(topic.name); specify another directory with --dir"
+        )
     }
 
     private func addBroker(to cluster: inout LocalCluster) throws -> Int {

@@ -52,8 +52,6 @@ struct DevCommand: Sendable {
         "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
         "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
         "group.initial.rebalance.delay.ms=0", "apus.inspection.enable=true", "apus.schema.registry.enable=true",
-        // No other node could take over its partitions.
-        "controlled.shutdown.enable=false",
         // The console is as open as the listener for clients, and leaves loopback only with --listen.
         "apus.management.allow.insecure=true",
     ]
@@ -94,8 +92,13 @@ struct DevCommand: Sendable {
             ?? DevFolder(temporaryFor: self.terminal)
         defer { folder.close(self.terminal) }
         try FileManager.default.createDirectory(atPath: "\(folder.path)/store", withIntermediateDirectories: true)
-        let paths = ["log.dirs=\(folder.path)/data", "apus.cloud.store=\(folder.path)/store"]
-        let properties = try Properties(file: nil, overrides: Self.defaults + self.addresses.configs + paths + configs)
+        let storage = [
+            "log.dirs=\(folder.path)/data", "apus.cloud.store=\(folder.path)/store",
+            // It takes a second, and only spares the next start a warning.
+            "controlled.shutdown.enable=\(!folder.isTemporary)",
+        ]
+        let properties = try Properties(
+            file: nil, overrides: Self.defaults + self.addresses.configs + storage + configs)
         let configuration = try NodeConfigurationFile.load(properties, terminal: self.terminal)
         let clusterID = try self.format(configuration)
         let failure = OneShot<CommandFailure>()
@@ -116,7 +119,11 @@ struct DevCommand: Sendable {
 
     private func configs() throws -> [String] {
         let configs = try ClusterCommand.configs(self.parsed)
-        for name in configs.map({ String($0.prefix { $0 != "=" }) }) {
+        for config in configs {
+            let name = String(config.prefix { $0 != "=" })
+            if name.hasSuffix(".replication.factor"), Int(config.dropFirst(name.count + 1)) ?? 1 > 1 {
+                throw self.parsed.misuse("--config \(config): there is only one node; 'apus cluster up' starts several")
+            }
             guard let option = Self.optionsByConfig[name] else { continue }
             throw self.parsed.misuse("--config cannot set \(name); use \(option)")
         }

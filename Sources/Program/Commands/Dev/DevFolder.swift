@@ -18,6 +18,10 @@ struct DevFolder {
     /// Opens or creates a directory that is kept.
     init(keeping path: String) throws {
         try LocalCluster.check(folder: path)
+        guard !FileManager.default.fileExists(atPath: "\(path)/cluster.json") else {
+            throw CommandFailure(
+                "\(path) has a local cluster; start it with 'apus cluster up', or specify another --dir")
+        }
         do {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
         } catch {
