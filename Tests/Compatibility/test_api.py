@@ -395,7 +395,8 @@ def test_each_command_for_a_running_cluster_has_an_operation(description):
     operations = {each["operationId"] for path in description["paths"].values() for each in path.values()}
     missing = []
     for line in interfaces.listed():
-        if not line.endswith(" --bootstrap-server VALUE"):
+        # A context only saves the option.
+        if not line.endswith(" --bootstrap-server VALUE") or " apus context " in line:
             continue
         words = line.split()[2:-2]
         entry = COMMANDS.get(" ".join(words[:-1]) or words[0], {})

@@ -27,7 +27,8 @@ def archive(request):
 
 
 @pytest.fixture(scope="module")
-def receivers():
+def receivers(archive):
+    """New ones for each archive, which have no notification of another."""
     with running_receivers() as server:
         yield server
 
