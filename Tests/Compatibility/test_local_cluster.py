@@ -90,7 +90,7 @@ def test_a_careless_move_is_refused_and_a_node_without_its_file_is_found(local, 
 def test_the_cloud_demo_deletes_no_disk_with_a_topic_of_the_user(apus, local):
     port = free_port()
     local("demo").run("demo-cloud --records 2000 --rate 1000 --port", port, seconds=120)
-    Shell(apus, "-b", f"127.0.0.1:{port}").run("topics create --topic mine --replica-assignment 3")
+    Shell(apus, "-b", f"127.0.0.1:{port}").run("topics create --topic mine --replication-factor 1")
     assert "has your topic mine" in local("demo").error("demo-cloud")
 
 
