@@ -37,9 +37,9 @@ def dev(apus, *options, launcher=()):
 
 
 def end(process, number=signal.SIGTERM):
-    """The exit status and what the node has logged."""
+    """The exit status and the command's messages. The node's log, whose lines begin with a time, depends on the machine's load."""
     process.send_signal(number)
-    return process.wait(30 * PATIENCE), process.stderr.read()
+    return process.wait(30 * PATIENCE), [line for line in process.stderr.read().splitlines() if not line[:4].isdigit()]
 
 
 def web(url, body=None):
@@ -60,7 +60,7 @@ def test_every_service_works_at_once_and_the_data_is_temporary(apus, temporary):
         shell.run("produce --topic stored", input="tea\n")
         assert shell.run("consume --topic stored --group kitchen --from-beginning -n 1").stdout == "tea\n"
         wait_until(lambda: shell.run("inspect", code=None).returncode == 0, 30, "the inspection finds nothing wrong")
-        assert end(process) == (0, "")
+        assert end(process) == (0, [])
     assert list(temporary.iterdir()) == []
 
 
@@ -98,7 +98,7 @@ def test_only_the_data_of_a_killed_node_is_deleted_by_the_next(apus, temporary):
         with dev(apus) as (_, killed):
             subprocess.run(["cp", "-R", killed["directory"], temporary / "apus-dev-backup"], check=True)
         with dev(apus) as (process, _):
-            assert end(process) == (0, f"deleting {killed['directory']}, the temporary data of a killed 'apus dev'\n")
+            assert end(process) == (0, [f"deleting {killed['directory']}, the temporary data of a killed 'apus dev'"])
         assert sorted(map(str, temporary.iterdir())) == sorted([running["directory"], f"{temporary}/apus-dev-backup"])
 
 
