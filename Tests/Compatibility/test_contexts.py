@@ -62,6 +62,7 @@ def test_a_commands_own_file_neither_drops_the_security_of_the_context_nor_takes
     (tmp_path / "own.properties").write_text("acks=all\n")
     shell.run("produce --producer.config own.properties --topic", topic, input="tea\n")
     assert shell.run("consume --consumer.config own.properties --from-beginning -n 1 --topic", topic).stdout == "tea\n"
+    shell.run("topics list --command-property ssl.truststore.type=PEM")
     assert topic not in shell.run("groups list").stdout
     assert "context 'secure' uses TLS" in shell.error("topics list --command-property security.protocol=SASL_PLAINTEXT")
 

@@ -90,8 +90,8 @@ def test_a_careless_move_is_refused_and_a_node_without_its_file_is_found(local, 
 def test_the_cloud_demo_deletes_no_disk_with_a_topic_of_the_user(apus, local):
     port = free_port()
     local("demo").run("demo-cloud --records 2000 --rate 1000 --port", port, seconds=120)
-    Shell(apus, "-b", f"127.0.0.1:{port}").run("topics create --topic mine --replication-factor 1")
-    assert "has your topic mine" in local("demo").error("demo-cloud")
+    Shell(apus, "-b", f"127.0.0.1:{port}").run("topics create --topic demo-mine --replication-factor 1")
+    assert "has your topic demo-mine" in local("demo").error("demo-cloud")
 
 
 def test_growth_says_what_stays_and_health_asks_every_node(local):

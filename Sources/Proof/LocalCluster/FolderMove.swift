@@ -54,8 +54,8 @@ struct FolderMove {
         return result
     }
 
-    /// Where a node with these configs writes outside of the directory. Empty if `rewritten` could compare them with the
-    /// original's.
+    /// Where a node with these configs writes outside of the directory. Empty if the original still exists, because
+    /// `rewritten` has then refused the paths that both have.
     func outsidePaths(in bytes: [UInt8]) -> [String] {
         if self.formerPaths.contains(where: { FileManager.default.fileExists(atPath: "\($0)/cluster.json") }) {
             return []

@@ -36,7 +36,7 @@ package struct LocalCluster: Sendable {
     }
 
     /// Creates the description of a new cluster in `folder` and formats its nodes, except those that are already
-    /// formatted. If the process is killed meanwhile, `startAll` completes that.
+    /// formatted. If the process is killed meanwhile, `start` completes that.
     ///
     /// - Throws: `folder` if it cannot be written, has the data of an unknown cluster, or if `check(folder:)` refuses it.
     package init(
@@ -86,14 +86,18 @@ package struct LocalCluster: Sendable {
     }
 
     /// Creates `folder`, waits until no other command has locked it, and locks it until this process ends.
-    package static func lock(folder: String) throws(LocalClusterError) {
+    ///
+    /// - Parameter waiting: called first if another command has the lock.
+    package static func lock(folder: String, waiting: () -> Void) throws(LocalClusterError) {
         try self.check(folder: folder)
         do {
             try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         } catch {
             throw self.unwritable(folder, error)
         }
-        guard flock(open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), LOCK_EX) == 0 else {
+        let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        if descriptor >= 0, flock(descriptor, LOCK_EX | LOCK_NB) != 0 { waiting() }
+        guard descriptor >= 0, flock(descriptor, LOCK_EX) == 0 else {
             throw LocalClusterError(.folder, "cannot lock \(folder): \(String(cString: strerror(errno)))")
         }
     }
@@ -212,6 +216,7 @@ package struct LocalCluster: Sendable {
         try self.checkKnown(node)
         if let running = self.process(of: node) { return running }
         try self.followMove()
+        try self.completeCreation()
         try self.checkPorts(of: node)
         let process = try NodeProcess.start(
             program: self.program, arguments: ["server", self.propertiesFile(of: node)], logFile: self.logFile(of: node)
@@ -231,7 +236,6 @@ package struct LocalCluster: Sendable {
     ///
     /// - Throws: `portInUse` before any node starts, because the others would connect to the process that has the port.
     package func startAll() throws(LocalClusterError) {
-        try self.completeCreation()
         for node in self.nodes where self.process(of: node) == nil { try self.checkPorts(of: node) }
         for node in self.nodes { try self.start(node) }
     }

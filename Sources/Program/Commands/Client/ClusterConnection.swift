@@ -18,10 +18,6 @@ struct ClusterConnection {
         "Use the options that 'apus context set' has saved; default: APUS_CONTEXT, or the current context.")
     private static let serverVariable = "APUS_BOOTSTRAP_SERVER"
     private static let contextVariable = "APUS_CONTEXT"
-    /// The prefixes of client configs that belong together.
-    private static let identityKeys = ["ssl.keystore.", "ssl.key."]
-    private static let trustKeys = ["ssl.truststore."]
-    private static let loginKeys = ["sasl."]
 
     /// Those of the two variables that are set.
     static var variables: [String: String] {
@@ -69,8 +65,8 @@ struct ClusterConnection {
 
     private var servers: String? { self.options.bootstrapServers ?? self.properties["bootstrap.servers"] }
 
-    /// The command's own options and configs replace those of the context. A certificate, the trusted
-    /// authorities and a SASL login are each replaced as a whole, so that two users are never mixed.
+    /// The command's own options and configs replace those of the context. A key store or a trust store of its own
+    /// replaces all configs of the context's, because their types and passwords may differ.
     private mutating func apply(_ name: String) throws {
         let context = try ContextStore().options(of: name)
         let source = "context '\(name)'"
@@ -83,15 +79,19 @@ struct ClusterConnection {
         self.options.bootstrapServers = self.servers ?? context.bootstrapServers
         self.options.clientID = self.options.clientID ?? self.properties["client.id"] ?? context.clientID
         self.options.usesTLS = self.options.usesTLS || context.asksForTLS
-        if !self.properties.hasAny(of: Self.identityKeys) {
+        // The context's file may be that of an application, whose offsets must not move.
+        var replaced = ["group.id"]
+        if self.properties.hasAny(of: ["ssl.keystore.location", "ssl.keystore.certificate.chain"]) {
+            replaced += ["ssl.keystore.", "ssl.key."]
+        } else {
             self.options.identity = self.options.identity ?? context.identity
         }
-        if !self.properties.hasAny(of: Self.trustKeys) {
+        if self.properties.hasAny(of: ["ssl.truststore.location", "ssl.truststore.certificates"]) {
+            replaced.append("ssl.truststore.")
+        } else {
             self.options.authority = self.options.authority ?? context.authority
         }
-        let replaced = [Self.identityKeys, Self.trustKeys, Self.loginKeys].filter(self.properties.hasAny(of:))
-        // The context's file may be that of an application, whose offsets must not move.
-        self.properties = self.properties.completed(by: saved, except: replaced.joined() + ["group.id"])
+        self.properties = self.properties.completed(by: saved, except: replaced)
         self.source = source
         if try saved.security().usesTLS, try !self.properties.security().usesTLS {
             throw CommandFailure(

@@ -173,7 +173,9 @@ enum ClusterCommand {
         let nodes = try parsed.integer("--nodes", least: 1, most: 99)
         let port = try parsed.integer("--port", least: 1024, most: 65_000)
         let configs = try self.configs(parsed).map(self.withAbsoluteStore)
-        try LocalCluster.lock(folder: self.folder(parsed))
+        try LocalCluster.lock(folder: self.folder(parsed)) {
+            terminal.complain("waiting for another command that uses \(self.folder(parsed))")
+        }
         var cluster: LocalCluster
         var added: [Int] = []
         if self.exists(parsed) {

@@ -71,9 +71,8 @@ struct CloudDemoCommand {
     /// The disk that the demo deletes could have the only replica of a topic that the user has created since.
     private func refuseOtherTopics(in cluster: LocalCluster, _ session: ClientSession) throws {
         let topics = try session.administer(self.parsed) { try await $0.topics() }
-        guard let topic = topics.first(where: { !$0.name.hasPrefix("demo-") && !$0.name.hasPrefix("__") }) else {
-            return
-        }
+        func isOfDemo(_ name: String) -> Bool { name.hasPrefix("demo-") && Int(name.dropFirst(5)) != nil }
+        guard let topic = topics.first(where: { !isOfDemo($0.name) && !$0.name.hasPrefix("__") }) else { return }
         throw CommandFailure(
             "this demo deletes a disk, but \(cluster.folder) has your topic \(topic.name); specify another directory with --dir"
         )
