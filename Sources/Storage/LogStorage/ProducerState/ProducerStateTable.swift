@@ -43,7 +43,9 @@ extension ProducerStateTable {
 
     /// All producers, sorted by id.
     package var entries: [(id: ProducerID, entry: ProducerEntry)] {
-        self.producers.sorted { $0.key < $1.key }.map { (id: $0.key, entry: $0.value) }
+        var entries = self.producers.map { (id: $0.key, entry: $0.value) }
+        entries.sort { $0.id < $1.id }
+        return entries
     }
 
     /// What can be known of the state at an earlier offset without reading the log: the transactions that were open there
