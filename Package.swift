@@ -17,10 +17,14 @@ let shortBuild: [SwiftSetting] = [
         // The compiler would record what it needs to skip unchanged files, which it cannot do here.
         "-Xfrontend", "-disable-incremental-imports", "-Xfrontend", "-disable-incremental-llvm-codegen",
     ]),
-    // This pass only optimizes, and takes a twentieth of the compiler's time.
     .unsafeFlags(
-        ["-index-ignore-system-modules", "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination"],
-        .when(configuration: .debug)),
+        [
+            "-index-ignore-system-modules", "-Xfrontend", "-sil-verify-none",
+            // This pass only optimizes, and takes a twentieth of the compiler's time.
+            "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination",
+        ], .when(configuration: .debug)),
+    // Without the optimizer, each variable would get a copy on the stack that only a debugger reads.
+    .unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"]),
 ]
 
 let settings: [SwiftSetting] =
@@ -41,6 +45,7 @@ let settings: [SwiftSetting] =
 let hot: Set = [
     "ApusCore", "ByteSlices", "FileSystem", "EventLoop", "Telemetry", "KafkaPrimitives", "KafkaRecords", "LogStorage",
     "Replication", "PageCaching", "Networking", "RequestChannels", "Replicas", "Serving", "Broker", "ManagementAPI",
+    "KafkaProtocol", "Quotas", "Shares", "CoordinatorRuntime",
 ]
 
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
@@ -54,8 +59,9 @@ let cold: Set = [
 /// All other targets are optimized for size, and without the slowest pass for loops. That saves a fifth of the time.
 let moderateOptimization = ["-Osize", "-Xllvm", "-sil-disable-pass=loop-invariant-code-motion"]
 
-/// A debug build optimizes these small targets, in which the tests would spend a quarter of their time. Assertions remain.
-let optimizedInDebug: Set = isDebuggable ? [] : ["ApusCore", "EventLoop", "KafkaPrimitives", "Telemetry"]
+/// A debug build optimizes what reads and writes every field of a message, and is a second longer for it.
+/// Assertions remain.
+let optimizedInDebug: Set = isDebuggable ? [] : ["KafkaPrimitives"]
 
 func optimization(of name: String) -> [SwiftSetting] {
     // Specializing generic functions for callers in other modules saves 6 % of the processor time of a broker.

@@ -5,7 +5,7 @@ CDPATH='' cd "$(dirname "$0")/.."
 
 # jemalloc with huge pages makes the compiler about a tenth faster. Without it, these settings of glibc gain most of that.
 if [ -z "$(LD_PRELOAD=libjemalloc.so.2 env true 2>&1)" ]; then
-    allocator=(LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always)
+    allocator=(LD_PRELOAD=libjemalloc.so.2 "MALLOC_CONF=thp:always,metadata_thp:always,dirty_decay_ms:-1,narenas:1")
 else
     allocator=(GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.tcache_count=1000)
 fi

@@ -114,7 +114,8 @@ final class DemoWriter: ProducerHandler, @unchecked Sendable {
                 self.ended.give(true)
             }
         } else {
-            _ = self.loop.schedule(after: .milliseconds(2)) { [weak self] in self?.pump() }
+            // A shorter pause makes batches of one or two records, whose requests would occupy a slow machine.
+            _ = self.loop.schedule(after: .milliseconds(10)) { [weak self] in self?.pump() }
         }
     }
 

@@ -20,8 +20,11 @@ package final class Histogram: Sendable {
     package init(unit: Unit) {
         self.unit = unit
         self.buckets = .allocate(capacity: HistogramScale.bucketCount)
-        for index in 0..<HistogramScale.bucketCount {
+        // A node creates hundreds of histograms at its start, and a loop over a range is slow without the optimizer.
+        var index = 0
+        while index < HistogramScale.bucketCount {
             (self.buckets + index).initialize(to: Atomic<UInt64>(0))
+            index += 1
         }
     }
 
