@@ -347,3 +347,11 @@ def test_stored_values_that_are_invalid_do_no_harm(apus, tmp_path):
         assert (alice.gets_in(), bob.gets_in()) == (False, True)
         node.reset()
         assert Client(node, "alice").gets_in()
+
+
+@pytest.mark.parametrize("scope", ["default", "broker", "topic"])
+def test_a_change_in_each_scope_reaches_the_log(node, scope):
+    too_large = 10
+    wait_until(lambda: node.produce("configured") == 0, 10, "the topic takes records")
+    assert node.alter(scope, {"max.message.bytes" if scope == "topic" else "message.max.bytes": "20"}) == 0
+    wait_until(lambda: node.produce("configured") == too_large, 10, "the topic refuses records")

@@ -3,18 +3,24 @@
 struct TopicConfigResolver: Sendable {
     var layers: ConfigLayers
 
+    /// The synonyms and the parsed default of each topic config, which are the same for all topics.
+    private static let fallbacks = Dictionary(
+        uniqueKeysWithValues: ConfigTable.topic.keys.map {
+            ($0.name, (synonyms: ConfigSynonym.forTopicConfig($0.name), value: $0.defaultValue))
+        })
+
     /// The value of `key` for a topic with `overrides`.
     func value(_ key: ConfigKey, overrides: [String: String]) -> ConfigValue {
         if let text = overrides[key.name], let value = Self.parsed(key, text) { return value }
-        for synonym in ConfigSynonym.forTopicConfig(key.name) {
+        guard let fallback = Self.fallbacks[key.name] else { preconditionFailure("\(key.name) is not declared") }
+        for synonym in fallback.synonyms {
+            guard let text = self.layers.text(synonym.name) else { continue }
             guard let broker = ConfigTable.broker[synonym.name] else {
                 preconditionFailure("the synonym \(synonym.name) is not declared")
             }
-            if let text = self.layers.text(synonym.name), let value = Self.parsed(broker, text) {
-                return Self.scaled(value, by: synonym.factor)
-            }
+            if let value = Self.parsed(broker, text) { return Self.scaled(value, by: synonym.factor) }
         }
-        return key.defaultValue
+        return fallback.value
     }
 
     private static func parsed(_ key: ConfigKey, _ text: String) -> ConfigValue? {

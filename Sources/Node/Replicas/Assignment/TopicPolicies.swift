@@ -13,8 +13,9 @@ import Synchronization
 final class TopicPolicies: Sendable {
     let configuration: BrokerConfiguration
     private let producerTally: ProducerTally
-    /// The last result. The partitions of a topic are usually opened one after the other.
-    private let last = Mutex<(topic: String, offset: Offset, policy: TopicPolicy)?>(nil)
+    /// The last result, with the configs of the topic, this broker and all brokers that it came from. The partitions of
+    /// a topic are usually opened one after the other, and many topics have the same configs.
+    private let last = Mutex<(configs: [[String: String]], policy: TopicPolicy)?>(nil)
 
     init(configuration: BrokerConfiguration, producerTally: ProducerTally) {
         self.configuration = configuration
@@ -22,11 +23,10 @@ final class TopicPolicies: Sendable {
     }
 
     func policy(of topic: String, _ image: MetadataImage) -> TopicPolicy {
-        if let last = self.last.withLock({ $0 }), last.topic == topic, last.offset == image.lastOffset {
-            return last.policy
-        }
+        let configs = [.topic(topic), .broker(self.configuration.nodeID), .defaultBroker].map(image.configuration(of:))
+        if let last = self.last.withLock({ $0 }), last.configs == configs { return last.policy }
         let policy = self.resolve(topic, image)
-        self.last.withLock { $0 = (topic, image.lastOffset, policy) }
+        self.last.withLock { $0 = (configs, policy) }
         return policy
     }
 
